@@ -1,18 +1,19 @@
 package layout
 
-// autoSchemes are those that a cluster gets as it grows where nobody named one, by how many stores
-// they need.
+// autoSchemes lists the schemes that a growing cluster passes through if the operator has not chosen a scheme,
+// each with the number of drives that it needs.
 var autoSchemes = []struct {
 	stores int
 	scheme Scheme
 }{{1, Scheme{1, 1}}, {3, Scheme{2, 1}}, {6, BaseScheme}}
 
-// IsTop reports whether a cluster keeps this automatic scheme however it grows.
+// IsTop reports whether s is at least as wide as BaseScheme. A cluster with such a scheme keeps it when more
+// drives are added.
 func (s Scheme) IsTop() bool { return s.Total() >= BaseScheme.Total() }
 
-// AutoScheme chooses the scheme of a cluster that begins with these stores: the widest that
-// they are enough for, as long as it survives the loss of a node if a narrower one does.
-// Beyond BaseScheme, wideScheme decides.
+// AutoScheme chooses the scheme for a new cluster with the given drives. It picks the widest of autoSchemes for
+// which there are enough drives, but skips a scheme that would not survive a drive or node failure that a narrower
+// one survives. If the result is BaseScheme, wideScheme may choose an even wider scheme.
 func AutoScheme(candidates []Candidate) Scheme {
 	if s := widestScheme(candidates, autoSchemes[0].scheme, LevelNode); s != BaseScheme {
 		return s
@@ -20,12 +21,13 @@ func AutoScheme(candidates []Candidate) Scheme {
 	return wideScheme(candidates)
 }
 
-// Raised returns the scheme that should follow an automatic one now: it never survives
-// less, and may be the same.
+// Raised returns the scheme that a cluster with the automatically chosen scheme s should use now that it has the
+// given drives. The result may be s itself, and never has a lower fault tolerance than s.
 func (s Scheme) Raised(candidates []Candidate) Scheme { return widestScheme(candidates, s, LevelZone) }
 
-// widestScheme takes one scheme after the other that survives as much as the one before, up
-// to a level.
+// widestScheme returns the widest of autoSchemes, starting at from, that fits on the candidates and whose fault
+// tolerance is no lower than that of the narrower schemes before it. Levels above most count as most in this
+// comparison.
 func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
 	best, level := from, LevelNone
 	for _, next := range autoSchemes {
@@ -39,7 +41,8 @@ func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
 	return best
 }
 
-// levelOf is what groups of a scheme would survive, by some of them.
+// levelOf estimates the fault tolerance of scheme s on the candidates. It builds a sample of 32 placement groups
+// and returns the lowest level among them.
 func levelOf(s Scheme, candidates []Candidate) Level {
 	groups, err := NewGroups(s, candidates, 32)
 	if err != nil {

@@ -53,7 +53,8 @@ func TestSmallerPartsGetFewerDataChunksAndTheSameParity(t *testing.T) {
 	}
 }
 
-// The index of the registry lists such a part as narrow, and must go on doing so after an upgrade.
+// In a group without BySize, a 4+4 part in an 8+4 group is narrow (has a reduced scheme). The registry's index
+// lists it as such, so this must not change after an upgrade.
 func TestGroupsOfEarlierVersionsKeepTheirRule(t *testing.T) {
 	v := testView(t, Scheme{8, 4}, 12, 1)
 	p, err := Place(v, NewAttemptID(1, 2, 3), 100<<10)
@@ -62,7 +63,8 @@ func TestGroupsOfEarlierVersionsKeepTheirRule(t *testing.T) {
 	}
 }
 
-// The number of groups is a multiple of their width, and one zone has a single slot.
+// The setup invites two kinds of bias: the number of groups is a multiple of their width, and one zone has only a
+// single slot.
 func TestSmallerPartsLoadTheSlotsOfEachGroupEvenly(t *testing.T) {
 	v := bySizeView(t, Scheme{12, 4}, 16, 1)
 	alone := v.Stores[v.Groups[0].Slots[0]].Node

@@ -5,21 +5,26 @@ import (
 	"slices"
 )
 
-// Usable is what uploads can make of the space on a set of drives. It is an estimate for large objects:
-// small ones are stored as copies.
+// This file estimates how much object data fits in a cluster. A "taker" is a drive in Fleet.Takers, that is,
+// a drive that may be given slots of placement groups.
+
+// Usable describes how much of the space on a set of drives uploads can use. The estimate assumes large objects.
+// Small objects take more space, because they are stored as full copies.
 type Usable struct {
 	// Payload is how many bytes of objects fit before uploads are refused, including those
 	// that are stored with a narrower scheme after the first drives have filled up.
 	Payload int64
-	// Raw is how many bytes of the drives that takes, and FullSchemeRaw how many of them get the full scheme.
+	// Raw is the drive space, in bytes, that Payload takes including parity. FullSchemeRaw is the part of Raw that
+	// is written with the full scheme instead of a narrower one.
 	Raw, FullSchemeRaw int64
 	// Stranded is how many bytes are still free when no part can get the full scheme any more.
 	Stranded int64
-	// Smallest is the drive that is full first; zero if nothing fits.
+	// Smallest is the drive that fills up first. It is zero if nothing fits.
 	Smallest StoreID
 }
 
-// Usable estimates how much fits in new groups on the drives, given how many bytes uploads may use on each.
+// Usable estimates how much data fits in new groups of scheme s on the drives. The function bytes returns how much
+// space uploads may use on a drive.
 func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
 	space := map[StoreID]int64{}
 	for _, c := range drives {
@@ -28,15 +33,15 @@ func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
 	var groups []Group
 	if s.Data > 0 && len(drives) >= s.FewestStores() {
 		s, _ = narrow(s, min(len(drives), s.Total()), false)
-		groups, _ = NewGroups(s, drives, GroupCount(len(drives), s.Total())) // the drives suffice
+		groups, _ = NewGroups(s, drives, GroupCount(len(drives), s.Total())) // cannot fail: there are enough drives for s
 	}
 	return fillGroups(Balanced(groups, drives), space, spacesOf(drives), unlimited).Usable
 }
 
-// Capacity is what would fit if the takers were empty.
+// Capacity estimates how much data would fit if all takers were empty.
 func (v Forecast) Capacity() Usable { return v.usable(v.emptySpace(), NewSlotBytes(v.Groups)) }
 
-// Remaining is what fits in addition to the stored data, on the takers that are online.
+// Remaining estimates how much data fits on the takers in addition to what is already stored.
 func (v Forecast) Remaining() Usable {
 	space := map[StoreID]int64{}
 	for _, c := range v.fleet.Takers {
@@ -48,11 +53,13 @@ func (v Forecast) Remaining() Usable {
 	return v.usable(space, v.fleet.Bytes)
 }
 
-// maxRescues bounds how often usable opens a group. Each time adds less than the one before.
+// maxRescues limits how often usable simulates the unblocking of a group by Plan.Rescue. Each round adds less
+// capacity than the previous one.
 const maxRescues = 64
 
-// usable is what fits in the space, also after the controller has moved slots off the full drives to keep a
-// group open. stored is what the slots hold already.
+// usable estimates how much data fits, given the free bytes of each drive in space and the bytes that each slot
+// already holds in stored. When full drives block every group, the controller moves slots off them so that one
+// group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those moves add.
 func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
@@ -110,8 +117,9 @@ func (v Forecast) healReserve(c Candidate) int64 {
 	return HealReserve(c.CapacityBytes)
 }
 
-// RebuildLimits returns up to how many bytes of objects the other drives can rebuild everything that is
-// on the drive with the most slots, and on the node with the most. capacity is the Payload of Capacity.
+// RebuildLimits returns how many bytes of objects the cluster can store and still have the free space to rebuild a
+// lost drive, and a lost node. It assumes the loss of the drive, or the node, that holds the most slots. The
+// argument is the Payload that Capacity returns.
 func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
 	byDrive, byNode := map[StoreID]int{}, map[NodeID]int{}
 	for _, g := range v.Groups {
@@ -135,7 +143,8 @@ func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
 		v.rebuildLimit(capacity, func(c Candidate) bool { return c.Node == worstNode.Node })
 }
 
-// rebuildLimit searches for the limit to within 1% of the capacity.
+// rebuildLimit finds by binary search the largest payload at which the lost drives can be rebuilt. The result is
+// accurate to within 1% of the capacity.
 func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit int64) {
 	for step := capacity / 2; step > capacity/256; step /= 2 {
 		if v.rebuilds(limit+step, lost) {
@@ -145,7 +154,8 @@ func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit
 	return limit
 }
 
-// rebuilds reports whether all slots of the lost drives can be rebuilt if so many bytes are stored.
+// rebuilds reports whether all slots of the lost drives can be rebuilt on other drives when the cluster stores
+// payload bytes of objects.
 func (v Forecast) rebuilds(payload int64, lost func(Candidate) bool) bool {
 	filled := fillGroups(v.Groups, v.emptySpace(), v.shared, float64(payload))
 	f := Fleet{Places: v.fleet.Places, Bytes: filled.bytes, Departures: map[StoreID]Departure{}}

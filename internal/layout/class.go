@@ -2,42 +2,45 @@ package layout
 
 import "fmt"
 
-// StandardClass is the class of all parts of which nobody says another.
+// StandardClass is the name of the default Class.
 const StandardClass = "STANDARD"
 
-// Class says where new parts go: to groups of its scheme.
+// Class is a storage class. It selects the placement groups for new parts: they go to the groups that have the
+// class's scheme.
 type Class struct {
 	Name   string
 	Scheme Scheme
-	// Auto has the controller raise the scheme as drives come. It is set only where
-	// nobody named a scheme.
+	// Auto allows the cluster to switch to a wider scheme as drives are added. It is set only if the operator has
+	// not chosen a scheme.
 	Auto bool
-	// Paused has the parts of other schemes stay where they are for now.
+	// Paused suspends the re-encoding of parts that are still in groups of another scheme.
 	Paused  bool
-	Version uint64 // grows with every change; 0: nobody decided anything yet
-	// Since is when it got the scheme; 0 also once no attempt gets into groups of others.
+	Version uint64 // incremented by every change; 0 if the class was never set
+	// Since is the time at which the class got its current scheme. It is reset to 0 once the registry stops
+	// accepting parts for groups of other schemes.
 	Since RegistryTime
 }
 
-// Purpose is what a group is for.
+// Purpose holds the properties of a placement group other than its drives.
 type Purpose struct {
-	Class    string
-	Scheme   Scheme
+	Class  string
+	Scheme Scheme
+	// Survives is the recorded fault tolerance: the largest failure domain whose loss the group survives.
 	Survives Level
-	// Filled is when the last slot that nobody had was given to a store; 0 if the group
-	// began with a store for each.
+	// Filled is the time at which the group's last empty slot was assigned to a drive. It is 0 if the group was
+	// created with a drive in every slot.
 	Filled RegistryTime
-	// Ended groups have no parts and get none.
+	// Ended is true if the group holds no parts and accepts no new ones.
 	Ended bool
 	// BySize gives smaller parts fewer data chunks. Like Scheme, it never changes. It needs cluster version 9.
 	BySize bool
 }
 
-// Level is a kind of thing that fails as a whole. What survives the loss of one survives
-// that of any lower level.
+// Level is a kind of failure domain: a drive, node, rack or zone. Data that survives the loss of one domain at
+// some level also survives the loss of one domain at any lower level.
 type Level uint8
 
-// The levels. They are part of the registry's rows.
+// The levels, in ascending order. The registry stores their values, so they must not change.
 const (
 	LevelNone Level = iota
 	LevelDrive

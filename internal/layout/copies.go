@@ -2,9 +2,9 @@ package layout
 
 import "cmp"
 
-// A part of up to SmallPartSize bytes has two valid forms: m+1 copies, or the scheme of its group.
-// View.CopyLimit chooses between them for new parts. Neither form is narrow, so a change of the
-// limit never causes a stored part to be rewritten.
+// A part of up to SmallPartSize bytes has two valid forms: m+1 full copies, where m is the parity of its group's
+// scheme, or erasure-coded like a larger part. View.CopyLimit chooses between them for new parts. Both forms count
+// as fully redundant (see Layout.NarrowIn), so changing the limit never causes a stored part to be re-encoded.
 
 // DefaultCopyLimit is the default of View.CopyLimit in a cluster that accepts both forms.
 const DefaultCopyLimit = 16 << 10
@@ -23,15 +23,14 @@ func (v *View) SchemeIn(p Purpose, size int64) Scheme {
 	return full
 }
 
-// IsFull reports whether part is a scheme with full redundancy for size bytes in a group with
-// this purpose. For a small part, both forms are.
+// IsFull reports whether the scheme part gives full redundancy to a part of size bytes in a group with purpose p.
+// For a small part, it accepts both copies and erasure coding.
 func (p Purpose) IsFull(part Scheme, size int64) bool {
 	return part == p.coded(size) || part == p.ForPart(size)
 }
 
-// PlaceFull is Place for a part that is re-encoded, and so must get full redundancy. A small part
-// is stored as copies if too few drives are writable for the group's scheme. ok is false if
-// neither form is possible now.
+// PlaceFull is like Place, but requires full redundancy, as re-encoding a part does. A small part is stored as
+// copies if too few drives are writable for the group's scheme. ok is false if neither form is possible now.
 func PlaceFull(v *View, attempt AttemptID, size int64) (p Placement, ok bool) {
 	p, err := Place(v, attempt, size)
 	if err == nil && !p.Group.IsFull(p.Scheme, size) {

@@ -5,15 +5,22 @@ import (
 	"slices"
 )
 
-// LeastMoves is the argument of MaxMoves that nodes use.
+// This file estimates how long the slot moves of a Forecast take. Each move keeps drives and network links
+// busy for some time (see the cost type), and the busiest of them determines the result.
+//
+// A slot is "unsettled" from the time it is assigned to a new drive until that drive has all its chunks. A
+// slot is "lost" if its drive is marked out or dead, so that its chunks must be rebuilt.
+
+// LeastMoves is the value that nodes pass to MaxMoves as least.
 const LeastMoves = 16
 
-// MaxMoves is how many slots may be moving at a time between drives that serve: least, or one for every
-// four drives.
+// MaxMoves returns how many slots may be moving off working drives at the same time: one for every four drives,
+// but no fewer than least.
 func MaxMoves(least, drives int) int { return max(least, drives/4) }
 
-// Seconds returns how long the work takes. The busiest drive, link or bandwidth limit decides, including
-// the time for which its moves wait for others of their groups.
+// Seconds estimates how long all moves and rebuilds of the forecast take. The result is the time at which the
+// busiest drive, link or bandwidth limit finishes. It includes the time that a move waits for earlier moves in the
+// same group.
 func (v Forecast) Seconds(speed Speed) float64 {
 	w := &workload{Forecast: v, speed: speed, busy: cost{}, factors: map[NodeID]float64{}}
 	w.addPending()
@@ -25,17 +32,19 @@ func (v Forecast) Seconds(speed Speed) float64 {
 	return longest
 }
 
-// workload adds up the work of the nodes and drives.
+// workload accumulates the time for which each drive, link and bandwidth limit is busy.
 type workload struct {
 	Forecast
 	speed   Speed
 	busy    cost
-	begun   map[StoreID]cost   // the work that each drive has begun
-	factors map[NodeID]float64 // how many times as long as expected a measured node takes
+	begun   map[StoreID]cost   // remaining cost of the transfers in progress, by receiving drive
+	factors map[NodeID]float64 // actual time divided by modelled time, for nodes with a measured speed
 }
 
-// addRound adds steps that may begin after so many seconds, and returns when all work so far has ended.
-// The lost slots of the first round have been added already.
+// addRound adds the steps of one planning round, and returns the time at which all work added so far ends. All
+// times are seconds from now. No step starts before the time after, or before ready[group], which addRound
+// advances. Steps that only spread or balance also wait until the time rebuilt. If first is true, addRound skips
+// the steps for lost slots, which addRebuilds has already added.
 func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
 	type job struct {
 		start float64
@@ -68,17 +77,18 @@ func (w *workload) stepCost(s Step) cost {
 	w.addTransfer(c, w.before[s.Group], s.Slot, s.From, s.To, float64(w.fleet.Bytes[s.Group][s.Slot]))
 	factor := cmp.Or(w.factors[w.fleet.Places[s.To].Node], 1)
 	for r := range c {
-		if factor > 1 || r.kind != bandwidthLimit { // no later work is faster than the limit
+		if factor > 1 || r.kind != bandwidthLimit { // even a fast node cannot exceed its bandwidth limit
 			c[r] *= factor
 		}
 	}
 	return c
 }
 
-// addPending adds the work that has begun, and compares the nodes with their measured speed.
+// addPending adds the transfers that are in progress. It also computes w.factors by comparing the modelled speed
+// of each node with its measured speed.
 func (w *workload) addPending() {
 	w.findPending()
-	perByte := cost{} // while each drive writes one
+	perByte := cost{} // the cost of writing one byte to each receiving drive
 	for s, c := range w.begun {
 		perByte.add(c, 1/float64(w.fleet.Pending[s]))
 	}
@@ -93,8 +103,9 @@ func (w *workload) addPending() {
 	}
 }
 
-// findPending divides what each drive lacks among its unsettled slots. On a drive without any, it is
-// chunks that must be rebuilt, of all its slots.
+// findPending computes w.begun. It divides the bytes that each drive still lacks among the drive's unsettled
+// slots, in proportion to their sizes. If the drive has no unsettled slot, it lacks chunks that must be rebuilt,
+// and findPending divides the bytes among all its slots.
 func (w *workload) findPending() {
 	arriving, held := map[StoreID][]Step{}, map[StoreID][]Step{}
 	for _, g := range w.before {
@@ -131,14 +142,16 @@ func (w *workload) findPending() {
 	}
 }
 
-// rebuiltBy returns the drive that was rebuilding a lost slot until a replacement drive took it over.
+// rebuiltBy returns the drive that was rebuilding a lost slot until the slot moved again, to a replacement drive.
+// It returns false if there is no such drive online.
 func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
 	former := g.Move(slot).Former
 	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
 }
 
-// rebuildProgress estimates which share of such slots each drive had rebuilt, from the used space that its
-// own slots do not explain.
+// rebuildProgress estimates, for each drive that rebuiltBy returns, what fraction of those slots the drive had
+// rebuilt before they moved on. The estimate is the drive's used space minus the data of the slots that it still
+// holds.
 func (w *workload) rebuildProgress() map[StoreID]float64 {
 	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
 	for _, g := range w.before {
@@ -158,8 +171,9 @@ func (w *workload) rebuildProgress() map[StoreID]float64 {
 	return progress
 }
 
-// addRebuilds adds the steps for lost slots, which all begin at once. It returns when each group has no
-// unsettled slot any more, and when the slots of drives that may return are rebuilt.
+// addRebuilds adds the first round's steps for lost slots, which all start immediately. ready is the time at which
+// each group has no unsettled slot left. rebuilt is the time at which the slots of all drives that are marked out,
+// and so may still return, have been rebuilt.
 func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	var begun []Step
 	for _, s := range w.rounds[0] {

@@ -8,32 +8,34 @@ import (
 	"slices"
 )
 
-// filling follows how Place fills the drives. The groups with the most writable slots get all uploads
-// until one of their drives is full, and then the best of the others do.
+// filling simulates how uploads placed by Place fill the drives, in order to estimate capacity. The simulation
+// runs in phases. In each phase, the placement groups with the most writable slots receive all uploads, and the
+// phase ends when one of their drives is full.
 type filling struct {
 	Usable
-	bytes SlotBytes // what was added
+	bytes SlotBytes // bytes that the simulation has added to each slot
 	index map[StoreID]int32
-	left  []float64 // bytes, by index
+	left  []float64 // free bytes of each drive; index maps a drive to its position
 
 	stores []StoreID
-	groups []fillingGroup // that accept new parts
+	groups []fillingGroup // the groups that accept new parts
 }
 
 type fillingGroup struct {
 	*Group
-	drives []int32 // by slot; nobody for an empty one
-	share  float64 // of the uploads in this phase
+	drives []int32 // for each slot, an index into filling.left, or emptySlot
+	share  float64 // the group's fraction of the uploads in the current phase
 }
 
-// fillPrecision is the share of its space, 0.2%, below which a drive counts as full. Drives that fill at
-// almost the same time then end one phase together.
+// A drive counts as full when less than 1/fillPrecision (0.2%) of its initial free space is left. Drives that fill
+// up at almost the same time then end a single phase together.
 const fillPrecision = 500
 
 // unlimited is the limit with which fillGroups continues until the drives are full.
 const unlimited = math.MaxFloat64
 
-// fillGroups adds up to limit bytes of objects to the groups. Stores that share their space fill it together.
+// fillGroups simulates uploading up to limit bytes of objects to the groups. space holds the free bytes of each
+// drive. Drives that share a file system, according to shared, draw on the same free space.
 func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, limit float64) *filling {
 	f := newFilling(groups, space, shared)
 	for payload := 0.0; payload < limit; {
@@ -98,8 +100,11 @@ func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *f
 	return f
 }
 
-// share divides the uploads among the groups, and returns their scheme and whether it is the full one.
-// As in Place, a group also gets the uploads that begin their search at the worse groups before it.
+// share starts a phase by setting each group's share of the uploads. It returns the scheme that the uploads get,
+// and whether that is the groups' full scheme. ok is false if no group accepts uploads.
+//
+// Place starts at a random group and takes the next one that has the most writable slots. Such a group therefore
+// also receives the share of the less writable groups directly before it.
 func (f *filling) share() (scheme Scheme, full, ok bool) {
 	counts, most, last := make([]int, len(f.groups)), 0, 0
 	for i, g := range f.groups {
@@ -132,14 +137,15 @@ func (f *filling) share() (scheme Scheme, full, ok bool) {
 	return scheme, most == len(f.groups[last].drives), ok
 }
 
-// rates returns how many bytes each drive gets for one byte of objects.
+// rates returns how many bytes are written to each drive per byte of uploaded objects.
 func (f *filling) rates(scheme Scheme) []float64 {
 	rates := make([]float64, len(f.left))
 	f.eachSlot(func(g *fillingGroup, slot int) { rates[g.drives[slot]] += g.share / float64(scheme.Data) })
 	return rates
 }
 
-// record divides so many bytes per slot among the groups.
+// record adds the uploads of a phase to f.bytes. chunkBytes is their payload divided by the number of data shards.
+// Each slot that receives uploads gets its group's share of chunkBytes.
 func (f *filling) record(chunkBytes float64) {
 	f.eachSlot(func(g *fillingGroup, slot int) { f.bytes[g.ID][slot] += int64(g.share * chunkBytes) })
 }

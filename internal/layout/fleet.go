@@ -2,43 +2,44 @@ package layout
 
 import "slices"
 
-// Fleet is the stores that hold slots or may: what is needed to give a slot
-// another store and move nothing that need not be moved.
+// Fleet describes the drives of a cluster. It is the input for planning which drive should hold each slot of the
+// placement groups; see Plan.
 type Fleet struct {
-	Takers []Candidate           // stores that may be given slots
-	Places map[StoreID]Candidate // every store there is
-	// Bytes has a slot go only to a taker with room for it; nil: room does not matter.
+	Takers []Candidate           // the drives that may be given slots
+	Places map[StoreID]Candidate // all drives, for looking up their node, zone and capacity
+	// Bytes is the size of each slot. A slot is only moved to a drive with enough free space for it. If Bytes is
+	// nil, free space is ignored.
 	Bytes SlotBytes
-	// Offline are the stores that cannot be read now.
+	// Offline is true for the drives that cannot be read now.
 	Offline map[StoreID]bool
-	// Departures are the stores that are to give up all their slots.
+	// Departures lists the drives whose slots must all move to other drives.
 	Departures map[StoreID]Departure
-	// Pending is how many bytes of its slots each store still lacks. If it is nil, a store is assumed
-	// to lack all of each unsettled slot.
+	// Pending is how many bytes of its slots each drive has yet to receive. If Pending is nil, a drive is assumed
+	// to lack all the data of each slot that is still moving to it.
 	Pending map[StoreID]int64
 }
 
-// Departure says why a store gives up its slots. The zero value is a drain.
+// Departure says why all slots must leave a drive. The zero value means that the drive is being drained.
 type Departure struct {
-	Lost      bool // its slots go wherever they can, all at once
-	MayReturn bool // it is lost, but not marked dead
+	Lost      bool // marked out or dead; its slots all move at once, even if that lowers fault tolerance
+	MayReturn bool // marked out, but not dead
 	Since     RegistryTime
 }
 
-// Change gives a slot of a group to another store.
+// Change assigns a slot of a group to the drive To.
 type Change struct {
 	Group Group
 	Slot  uint8
 	To    StoreID
 }
 
-// weight is a store's capacity in GiB. It is rounded to whole GiB, so that drives of nearly the
-// same size weigh the same, except for small drives, where that would distort their shares.
-// Sums of weights are exact.
+// weight returns a drive's capacity in GiB. It rounds down to whole GiB, so that drives of nearly the same size
+// get the same weight. Drives below 16 GiB are rounded to whole MiB instead, because coarser rounding would
+// distort their shares. Either way, sums of weights have no floating-point error.
 func weight(c Candidate) float64 {
 	const small, mebibyte = 16 << 30, 1 << 20
 	switch {
-	case c.CapacityBytes < mebibyte: // not known
+	case c.CapacityBytes < mebibyte: // the capacity is unknown
 		return 1
 	case c.CapacityBytes < small:
 		return float64(c.CapacityBytes/mebibyte) / 1024
@@ -46,13 +47,14 @@ func weight(c Candidate) float64 {
 	return float64(c.CapacityBytes >> 30)
 }
 
-// AnyUnsettled reports whether chunks of any slot may still be with former holders only.
+// AnyUnsettled reports whether any slot of the group is still moving, so that its drive may lack chunks.
 func (g Group) AnyUnsettled() bool {
 	return slices.ContainsFunc(g.Moves, func(m Move) bool { return !m.Former.IsZero() })
 }
 
-// Balanced applies changes until the candidates are balanced, and says what each group
-// survives then. It is for groups that hold nothing yet.
+// Balanced returns the groups with their slots reassigned in proportion to the capacities of the candidates, and
+// with Survives set to the resulting fault tolerance. It records no moves, so use it only for groups that hold no
+// data yet.
 func Balanced(groups []Group, candidates []Candidate) []Group {
 	f := Fleet{Takers: candidates, Places: map[StoreID]Candidate{}}
 	for _, c := range candidates {

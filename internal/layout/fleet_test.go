@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// newFleet has n nodes with one store each, in zones zones.
+// newFleet returns a fleet of n nodes with one drive each, spread over the given number of zones.
 func newFleet(n, zones int, capacity func() int64) *Fleet {
 	f := &Fleet{Places: map[StoreID]Candidate{}}
 	for i := range n {
@@ -26,8 +26,7 @@ func (f *Fleet) add(i, zones int, capacity int64) Candidate {
 // Balance returns the next change of a plan for these groups.
 func (f *Fleet) Balance(groups []Group) (c Change, ok bool) { return f.Plan(groups).Balance() }
 
-// checkSpread makes sure that every group is on as many nodes and in as many zones as there
-// are.
+// checkSpread checks that every group uses as many different nodes and zones as possible.
 func (f *Fleet) checkSpread(t *testing.T, groups []Group, zones int) {
 	t.Helper()
 	there := map[NodeID]bool{}
@@ -46,8 +45,8 @@ func (f *Fleet) checkSpread(t *testing.T, groups []Group, zones int) {
 	}
 }
 
-// A store that is lost has its slots moved and no others; a node that comes gets
-// its share and no slot moves twice or between old stores for it.
+// When a drive is lost, only its slots move. When a node is added, it receives its share of the slots and passes
+// none of them on.
 func TestMovementIsMinimal(t *testing.T) {
 	r := testrand.New(t)
 	for range 100 {
@@ -104,7 +103,7 @@ func TestMovementIsMinimal(t *testing.T) {
 			g.Slots[c.Slot] = c.To
 		}
 		f.checkSpread(t, groups, zones)
-		share, there := len(groups)*6/zones, 0 // of its zone: all groups use all zones alike
+		share, there := len(groups)*6/zones, 0 // a share of its zone's slots, because groups use all zones equally
 		for _, c := range f.Takers {
 			if c.Zone == fresh.Zone {
 				there++
@@ -117,7 +116,7 @@ func TestMovementIsMinimal(t *testing.T) {
 	}
 }
 
-// A node takes a slot beside another of the group only if no node is free.
+// A node gets a second slot of a group only if every other node already has one.
 func TestANodeTakesTwoSlotsOnlyIfItMust(t *testing.T) {
 	f := newFleet(6, 1, func() int64 { return 1 << 40 })
 	groups, err := NewGroups(Scheme{4, 2}, f.Takers, 32)
@@ -139,13 +138,13 @@ func TestANodeTakesTwoSlotsOnlyIfItMust(t *testing.T) {
 	}
 }
 
-// Whatever stores nodes have and lose, a node holds one slot of a group at most while there
-// are enough, and the stores of a node share what it holds by capacity.
+// For any mix of drives and drive losses, a node holds at most one slot of a group while there are enough nodes.
+// The drives of a node share its slots in proportion to their capacities.
 func TestStoresOfANodeShareItsSlots(t *testing.T) {
 	r := testrand.New(t)
 	for range 20 {
 		f := &Fleet{Places: map[StoreID]Candidate{}}
-		for range 9 + r.IntN(3) { // some may lose their only store
+		for range 9 + r.IntN(3) { // enough nodes that some can lose their only drive
 			node := NewNodeID()
 			for range 1 + r.IntN(3) {
 				c := Candidate{Store: NewStoreID(), Node: node, Zone: "a", CapacityBytes: 1 << (40 + r.IntN(3))}
@@ -159,7 +158,7 @@ func TestStoresOfANodeShareItsSlots(t *testing.T) {
 		groups = Balanced(groups, f.Takers)
 		f.checkSpread(t, groups, 1)
 		f.checkShares(t, groups)
-		for range 3 { // one lost store after the other
+		for range 3 { // lose drives one at a time
 			lost := f.Takers[r.IntN(len(f.Takers))]
 			f.Takers = slices.DeleteFunc(f.Takers, func(c Candidate) bool { return c == lost })
 			for i := range groups {
@@ -182,8 +181,7 @@ func TestStoresOfANodeShareItsSlots(t *testing.T) {
 	}
 }
 
-// checkShares makes sure that no store would be nearer to another of its node
-// with one slot of it more.
+// checkShares checks that moving a slot between two drives of a node would not improve their balance.
 func (f *Fleet) checkShares(t *testing.T, groups []Group) {
 	t.Helper()
 	held := Holdings(groups)
@@ -197,8 +195,8 @@ func (f *Fleet) checkShares(t *testing.T, groups []Group) {
 	}
 }
 
-// While a slot is under way, its chunks may be on its former holder's node alone:
-// another slot goes there only if there is no other node.
+// While a slot is moving, its chunks may be only on the node of its former drive. Another slot of the group goes
+// to that node only if there is no other choice.
 func TestASlotKeepsOffTheChunksOfAnother(t *testing.T) {
 	f := newFleet(8, 1, func() int64 { return 1 << 40 })
 	groups, err := NewGroups(Scheme{4, 2}, f.Takers[:6], 1)

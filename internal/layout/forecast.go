@@ -5,26 +5,27 @@ import (
 	"slices"
 )
 
-// Forecast is the state of a fleet once all its moves have ended, and the work until then. Status,
-// previews and the simulator take their figures for capacity and time from it.
+// Forecast predicts the state of a Fleet after all necessary slot moves have finished, and lists the moves that
+// lead there. Status, the previews of partctl and the simulator take their estimates of capacity and time from it.
 type Forecast struct {
-	Groups []Group           // all slots are settled
-	Free   map[StoreID]int64 // bytes, by taker
-	Steps  []Step            // that have not begun
-	// Waiting are the slots of departing stores that no store can take.
+	Groups []Group           // the groups after all moves have finished
+	Free   map[StoreID]int64 // free bytes of each drive in Fleet.Takers after the moves
+	Steps  []Step            // the moves that have not started yet
+	// Waiting lists the slots that must leave a lost or draining drive, but that no other drive can take.
 	Waiting []Step
 
 	fleet  *Fleet
 	before []Group
-	rounds [][]Step // each uses the space that the earlier ones free
+	rounds [][]Step // Steps by planning round; a round uses the space that earlier rounds free
 	heals  bool
-	shared sharedSpaces // of the takers
+	shared sharedSpaces // which of Fleet.Takers share a file system
 }
 
-// forecastRounds bounds how often a Forecast plans again with the space that earlier moves free.
+// forecastRounds limits how often Fleet.Forecast plans again with the space that earlier moves have freed.
 const forecastRounds = 8
 
-// Forecast plans the moves as the controller does. The fleet must know its Bytes and Pending.
+// Forecast plans the moves as the controller (package node/control) would. The rebalance argument is passed to
+// Plan.Schedule. f.Bytes and f.Pending must be set.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
 	v.shared = spacesOf(f.Takers)
@@ -32,7 +33,7 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	for _, c := range f.Takers {
 		v.Free[c.Store] = c.FreeBytes - pending[c.Store]
 	}
-	var begun []Step // their space is free only after the first round
+	var begun []Step // moves in progress; the space that they free is available from the second round
 	for i, g := range groups {
 		for slot := range uint8(len(g.Moves)) {
 			if origin := g.Origin(slot); origin != g.Slots[slot] {
@@ -43,7 +44,8 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	}
 	next := *f
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
-	// The order breaks ties between equally loaded stores, and the controller has them by ID.
+	// The order of the drives breaks ties between equally loaded ones. Sort them by ID, as the controller does, to
+	// get the same plan.
 	slices.SortFunc(next.Takers, func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
 	for range forecastRounds {
 		for i, c := range next.Takers {
@@ -78,7 +80,8 @@ func settledMoves(g Group) []Move {
 	return moves
 }
 
-// addFree changes the free space of a taker. It can never exceed that of the empty drive.
+// addFree adds bytes to the free space of drive s, up to the free space that the drive has when empty. It ignores
+// drives that are not in Fleet.Takers.
 func (v *Forecast) addFree(s StoreID, bytes int64) {
 	if free, takes := v.Free[s]; takes {
 		capacity := v.fleet.Places[s].CapacityBytes
@@ -86,7 +89,7 @@ func (v *Forecast) addFree(s StoreID, bytes int64) {
 	}
 }
 
-// Bytes returns how much is still to be written.
+// Bytes returns how many bytes the current and planned moves have yet to write.
 func (v Forecast) Bytes() (bytes int64) {
 	for _, pending := range v.fleet.Pending {
 		bytes += pending

@@ -9,29 +9,33 @@ import (
 	"sync"
 )
 
-// Candidate is a store that may hold slots of new groups.
+// This file creates placement groups: it chooses the initial drive for each slot.
+
+// Candidate describes a drive that may hold slots of placement groups.
 type Candidate struct {
 	Store         StoreID
 	Node          NodeID
 	Zone          string
-	CapacityBytes int64 // weight
-	FreeBytes     int64 // matters only where a Fleet has Bytes
-	Refuses       bool  // it takes no chunks now, so a Plan gives it no further slot
+	CapacityBytes int64 // determines the drive's share of the slots
+	FreeBytes     int64 // used only if Fleet.Bytes is set
+	Refuses       bool  // the drive accepts no chunks now, so a Plan gives it no more slots
 
-	// Space is the same for stores that use the same free space, as on one file system. Each of them
-	// has all of it in FreeBytes. If it is "", the store shares with no other.
+	// Space is equal for drives that draw on the same free space, such as directories on one file system. Each of
+	// them reports the whole amount in FreeBytes. Space is "" if the drive shares with no other.
 	Space string
 }
 
-// GroupCount is how many groups a new cluster of n stores gets when each group
-// has width slots: a few dozen per set of stores, so that losing width stores
-// at once hits few groups and every store has many partners.
+// GroupCount returns how many groups a new cluster of n drives gets if each group has width slots. It aims for 32
+// slots per drive. That is few enough that a simultaneous failure of several drives rarely hits many slots of one
+// group, and enough that each drive shares groups with many others, which spreads the work of a rebuild.
 func GroupCount(n, width int) int { return min(max(32*n/width, 32), MaxGroups) }
 
-// NewGroups makes count groups of scheme.Total() slots each, spread as wide as can be by
-// weighted rendezvous hashing: no node has two slots while another has none, and then no
-// zone more than it must, and no rack. One store alone may have groups of copies, whose other
-// slots are left empty; with others that are too few there are none.
+// NewGroups creates count groups of scheme.Total() slots each, and chooses their drives by weighted rendezvous
+// hashing. It spreads each group as widely as possible: no node gets a second slot while another node has none,
+// and within that rule the slots are spread evenly over zones and then racks.
+//
+// It returns an error if there are fewer candidates than slots. The exception is a single drive with a 1+m scheme
+// (plain copies), for which the remaining slots stay empty.
 func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error) {
 	if len(candidates) < scheme.Total() && (len(candidates) != 1 || scheme.Data != 1) {
 		return nil, fmt.Errorf("scheme %s needs %d drives, but there are %d", scheme, scheme.Total(), len(candidates))
@@ -51,9 +55,9 @@ func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error
 	return groups, nil
 }
 
-// picker draws a zone, a rack in it, a node in that and a store of it, each by weighted
-// rendezvous hashing. A store is drawn as often as if it competed with all the others
-// at once, and only its zone, rack and node have to be asked.
+// picker is the tree of zones, racks, nodes and drives from which slots are drawn. It draws a zone, then a rack in
+// that zone, a node in that rack and a drive of that node, each by weighted rendezvous hashing. This picks a drive
+// with the same probability as a single draw among all drives, but computes far fewer hashes.
 type picker struct{ zones []zoneStores }
 
 type zoneStores struct {
@@ -105,17 +109,17 @@ func newPicker(candidates []Candidate) *picker {
 	return p
 }
 
-// drawn is what a group has of a zone or a rack, and what it may still have in this round.
+// drawn is the state of one zone or rack while picker.slots fills a group.
 type drawn struct {
 	slots  int
-	weight float64 // sums are exact, so 0 when there is none
-	racks  []drawn // of a zone
-	nodes  []int32 // of a rack, each as often as it was drawn
+	weight float64 // total weight of the nodes that may still be drawn in this round; exactly 0 if none
+	racks  []drawn // for a zone, the state of its racks
+	nodes  []int32 // for a rack, the nodes drawn so far, with one entry per draw
 }
 
-// slots draws the slots of a group in rounds, in each of which a node has one: in a zone
-// that has as few as any with such a node, and a rack of it that has. What no store is left
-// for stays empty.
+// slots draws the drives for the slots of a group. It works in rounds, and each node gets at most one slot per
+// round. Each draw picks, among the zones that still have an eligible node, a zone with the fewest slots so far,
+// and then a rack of that zone by the same rule. If the drives run out, the remaining slots stay empty.
 func (p *picker) slots(group GroupID, width int) []StoreID {
 	slots, zones, left := make([]StoreID, 0, width), make([]drawn, len(p.zones)), 0.0
 	for round := 0; len(slots) < width; {
@@ -155,8 +159,8 @@ func (p *picker) slots(group GroupID, width int) []StoreID {
 	return slots[:width]
 }
 
-// begin begins a round, after so many: each node with a further store may be drawn once
-// more.
+// begin starts a new round, given the number of rounds already completed. Every node that still has an unused
+// drive becomes eligible again. It returns the total weight of those nodes.
 func (p *picker) begin(zones []drawn, rounds int) (left float64) {
 	for z, zone := range p.zones {
 		if zones[z].racks == nil {
@@ -181,7 +185,7 @@ func (p *picker) begin(zones []drawn, rounds int) (left float64) {
 	return left
 }
 
-// has is how often a node was drawn.
+// has returns how many times a node of the rack has been drawn.
 func (d *drawn) has(node int) (times int) {
 	for _, n := range d.nodes {
 		if int(n) == node {
@@ -191,7 +195,8 @@ func (d *drawn) has(node int) (times int) {
 	return times
 }
 
-// scarcest draws one of those that have the fewest slots and may have more.
+// drawLeastUsed draws one of the given zones or racks, and returns its index. It considers only those that still
+// have an eligible node, and among them only those with the fewest slots.
 func scarcest(of []drawn, hash func(int) uint64) int {
 	fewest := math.MaxInt
 	for _, d := range of {
@@ -207,14 +212,14 @@ func scarcest(of []drawn, hash func(int) uint64) int {
 	})
 }
 
-// earliest is which of n comes first when each takes as long as the exponential
-// variate of its hash, divided by its weight. Without a weight it never comes; -1 if
-// none does.
+// drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. An item's score is the
+// exponential variate of its hash divided by its weight, and the lowest score wins. An item of weight 0 never
+// wins. The result is -1 if all weights are 0.
 func earliest(n int, of func(int) (hash uint64, weight float64)) int {
 	first, least := -1, math.Inf(1)
 	for i := range n {
 		hash, weight := of(i)
-		if (1-uniform(hash))/weight >= least { // -log(u) is at least 1-u, and slow
+		if (1-uniform(hash))/weight >= least { // skip the slow logarithm if its lower bound 1-u already loses
 			continue
 		}
 		if at := exponential(hash) / weight; at < least {
@@ -224,10 +229,10 @@ func earliest(n int, of func(int) (hash uint64, weight float64)) int {
 	return first
 }
 
-// uniform makes a number from 0 to 1 of a hash.
+// uniform maps a hash to a uniformly distributed number between 0 and 1.
 func uniform(hash uint64) float64 { return (float64(hash>>11) + 0.5) / (1 << 53) }
 
-// exponential makes a variate with a mean of 1 of a hash.
+// exponential maps a hash to an exponentially distributed number with mean 1.
 func exponential(hash uint64) float64 { return -math.Log(uniform(hash)) }
 
 func hashName(s string) uint64 {
@@ -238,7 +243,7 @@ func hashName(s string) uint64 {
 	return h
 }
 
-// draw is the hash with which a store competes for a group.
+// draw returns the rendezvous hash of a group and a drive.
 func draw(group GroupID, s StoreID) uint64 {
 	return mix(uint64(group), binary.BigEndian.Uint64(s[:8]), binary.BigEndian.Uint64(s[8:]))
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// ErrBadID reports text or bytes that are no identifier of the wanted kind.
+// ErrBadID means that the input is not a valid identifier of the expected kind.
 var ErrBadID = errors.New("malformed identifier")
 
 // id is the common shape of identifiers: 16 bytes, written as 32 lower-case
@@ -36,13 +36,13 @@ func parseID(kind, s string) (d id, err error) {
 	return d, nil
 }
 
-// ClusterID names one cluster for its whole life. The zero value means "none yet".
+// ClusterID identifies a cluster and never changes. The zero value means that there is no cluster yet.
 type ClusterID id
 
-// NodeID names one node; it is made once, in the node's data directory.
+// NodeID identifies a node. It is generated once and kept in the node's data directory.
 type NodeID id
 
-// StoreID names one store; it is made once, in the store's data directory.
+// StoreID identifies a drive. It is generated once and kept in the drive's directory.
 type StoreID id
 
 // NewClusterID returns a fresh random ClusterID.
@@ -76,16 +76,16 @@ func (d ClusterID) String() string { return id(d).String() }
 func (d NodeID) String() string    { return id(d).String() }
 func (d StoreID) String() string   { return id(d).String() }
 
-// IsZero reports whether d is the absent identifier.
+// IsZero reports whether d is the zero value.
 func (d ClusterID) IsZero() bool { return d == ClusterID{} }
 
-// IsZero reports whether d is the absent identifier.
+// IsZero reports whether d is the zero value.
 func (d NodeID) IsZero() bool { return d == NodeID{} }
 
-// IsZero reports whether d is the absent identifier.
+// IsZero reports whether d is the zero value.
 func (d StoreID) IsZero() bool { return d == StoreID{} }
 
-// MarshalText and UnmarshalText make identifiers read as hex in JSON and YAML.
+// MarshalText implements encoding.TextMarshaler, so that the ID appears as hexadecimal text in JSON and YAML.
 func (d ClusterID) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -106,16 +106,18 @@ func (d *NodeID) UnmarshalText(b []byte) (err error) { *d, err = ParseNodeID(str
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *StoreID) UnmarshalText(b []byte) (err error) { *d, err = ParseStoreID(string(b)); return err }
 
-// UploadID names a multipart upload, and later the object it became. Its first
-// two bytes (four hex digits) name the registry shard; there is one today, 0000.
+// UploadID identifies a multipart upload, and later the object that the upload becomes. Its first two bytes are
+// reserved for the number of a registry shard. The registry (the metadata store) is not sharded, so they are
+// always zero.
 type UploadID id
 
 // NewUploadID returns a fresh UploadID of registry shard 0.
 func NewUploadID() UploadID { return NewUploadIDAt(time.Now()) }
 
-// NewUploadIDAt returns a fresh UploadID: 2 bytes of shard, 4 of Unix seconds and 10 random ones.
-// The time only keeps new registry rows close together, which makes them cheaper to write. Nothing
-// may read it or rely on the order: clocks can be wrong, and older IDs are random there.
+// NewUploadIDAt returns a fresh UploadID: 2 bytes of registry shard, 4 bytes of t in Unix seconds and 10 random
+// bytes. The time only keeps new registry rows close together, which makes them cheaper to write. No code may read
+// it or rely on the order, because clocks can be wrong and IDs from earlier releases have random bytes in its
+// place.
 func NewUploadIDAt(t time.Time) UploadID {
 	var d UploadID
 	binary.BigEndian.PutUint32(d[2:], uint32(t.Unix()))
@@ -123,8 +125,7 @@ func NewUploadIDAt(t time.Time) UploadID {
 	return d
 }
 
-// ParseUploadID reads the text form; errors wrap ErrBadID. Well-formed text of
-// an upload that never existed parses: only the registry knows what exists.
+// ParseUploadID reads the text form; errors wrap ErrBadID. It does not check that the upload exists.
 func ParseUploadID(s string) (UploadID, error) {
 	d, err := parseID("upload ID", s)
 	return UploadID(d), err
@@ -141,8 +142,7 @@ func (d *UploadID) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// RequestID names one registry command, so that a command proposed twice takes
-// effect once.
+// RequestID identifies a registry command, so that a command that is proposed twice takes effect only once.
 type RequestID id
 
 // NewRequestID returns a fresh random RequestID.
@@ -153,24 +153,26 @@ func (d RequestID) String() string { return id(d).String() }
 // PartNumber is the client's number for a part, MinPartNumber to MaxPartNumber.
 type PartNumber uint16
 
-// Part numbers run from 0 to 10000 inclusive (QingStor, Multipart, limits).
+// Part numbers run from 0 to 10000 inclusive, which is the range that the QingStor API allows.
 const (
 	MinPartNumber PartNumber = 0
 	MaxPartNumber PartNumber = 10000
 )
 
-// RegistryTime is time as the registry counts it, in milliseconds since the
-// cluster was born. It never jumps and is no wall clock.
+// RegistryTime is the registry's own monotonic time, in milliseconds since the cluster was created. It is not a
+// wall clock and never jumps.
 type RegistryTime uint64
 
-// Incarnation numbers the starts of nodes. The registry gives each start of
-// each node its own number and never gives one twice.
+// Incarnation identifies one start of one node. The registry assigns a new number at each start, and never reuses
+// a number.
 type Incarnation uint32
 
-// AttemptID names one PUT of one part: 4 bytes incarnation, 6 bytes registry
-// time at which the attempt began, 6 bytes sequence number, all big-endian. An
-// incarnation belongs to one process, so counting is enough to be unique; that it
-// counts from a random number on keeps the successors of one cluster apart.
+// AttemptID identifies one try to upload a part. It consists of the uploading node's incarnation (4 bytes), the
+// registry time at which the attempt began (6 bytes) and a sequence number (6 bytes), all big-endian.
+//
+// An incarnation belongs to a single process, so a counter is enough to make the ID unique within a cluster. The
+// counter starts at a random value, because clusters that are restored from the same backup can assign the same
+// incarnation.
 type AttemptID id
 
 // NewAttemptID builds the ID of the sequence-th attempt of an incarnation.
@@ -182,7 +184,7 @@ func NewAttemptID(inc Incarnation, began RegistryTime, sequence uint64) AttemptI
 	return d
 }
 
-// Incarnation returns the coordinator's incarnation.
+// Incarnation returns the incarnation of the node that made the attempt.
 func (d AttemptID) Incarnation() Incarnation { return Incarnation(binary.BigEndian.Uint32(d[0:4])) }
 
 // Began returns the registry time at which the attempt began.
@@ -192,7 +194,7 @@ func (d AttemptID) Began() RegistryTime {
 
 func (d AttemptID) String() string { return id(d).String() }
 
-// IsZero reports whether d is the absent identifier.
+// IsZero reports whether d is the zero value.
 func (d AttemptID) IsZero() bool { return d == AttemptID{} }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -205,7 +207,7 @@ func (d *AttemptID) UnmarshalText(b []byte) error {
 	return err
 }
 
-// ChunkID names one chunk: all shards with one index of one attempt.
+// ChunkID identifies a chunk: the shards with the same index from all stripes of one attempt.
 type ChunkID struct {
 	Attempt AttemptID
 	Index   uint8 // 0 .. Scheme.Total()-1; data chunks first

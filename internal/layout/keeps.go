@@ -5,9 +5,15 @@ import (
 	"slices"
 )
 
-// Keeps reports whether a group would go on to survive what it is said to, as far as it does, were a
-// slot another store's. That must also hold during the move: until a slot is settled, the failure of
-// any store that has held it can lose it.
+// This file checks whether moving a slot to another drive would lower the fault tolerance of its placement
+// group. As elsewhere in Plan, an int32 identifies a drive by its index in Plan.places. A slot is "unsettled"
+// until its new drive has all its chunks, and "settled" afterwards.
+
+// Keeps reports whether a group keeps its fault tolerance if a slot moves to the drive to. The level to keep is
+// the group's recorded level (Survives) or its actual level, whichever is lower.
+//
+// If the group already has unsettled slots, the level must also hold while the moves are in progress. Until a slot
+// is settled, the failure of any drive that has held it can lose some of its chunks.
 func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
 	return p.keeps(group, slot, p.index[to])
 }
@@ -33,7 +39,8 @@ func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 	return levelInTransit(append(all, slotAt{slot, p.places[to]}), mayLose) >= min(g.Survives, levelInTransit(all, mayLose))
 }
 
-// tolerance is the widest failure that a group survives, and that of how many nodes.
+// tolerance describes the failures that a group survives: the largest failure domain of which it can lose one, and
+// the number of nodes that it can lose.
 type tolerance struct {
 	level Level
 	nodes int
@@ -43,7 +50,8 @@ func (t tolerance) covers(other tolerance) bool {
 	return t.level >= other.level && t.nodes >= other.nodes
 }
 
-// tolerance returns that of a group with another holder of a slot, once its slots are settled.
+// tolerance returns the tolerance that a group would have with slot on the drive holder, once all its slots are
+// settled.
 func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 	places, byNode := p.placesWith(make([]place, 0, 16), group, slot, holder), make([]int, 0, 16)
 	slices.SortFunc(places, func(a, b place) int { return int(a.node - b.node) })
@@ -57,20 +65,22 @@ func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose)}
 }
 
-// keepsTolerance reports whether a group would survive all that it does now.
+// keepsTolerance reports whether moving a slot to the drive to lowers neither the group's level nor the number of
+// node failures that it survives.
 func (p *Plan) keepsTolerance(group GroupID, slot uint8, to int32) bool {
 	return p.tolerance(group, slot, to).covers(p.tolerance(group, slot, p.slots[group][slot]))
 }
 
-// level is what a group survives once its slots are settled.
+// level returns the largest failure domain whose loss a group survives once its slots are settled.
 func (p *Plan) level(group GroupID) Level { return p.levelWith(group, 0, p.slots[group][0]) }
 
-// levelWith is level with another holder of a slot.
+// levelWith is like level, but assumes that slot is on the drive holder.
 func (p *Plan) levelWith(group GroupID, slot uint8, holder int32) Level {
 	return level(p.placesWith(make([]place, 0, 16), group, slot, holder), int(p.Groups[group].Scheme.Parity))
 }
 
-// placesWith appends the places of a group's slots.
+// placesWith appends the node, rack and zone of each non-empty slot of a group to places, assuming that slot is on
+// the drive holder.
 func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int32) []place {
 	for i, s := range p.slots[group] {
 		if s == nobody {
@@ -84,17 +94,18 @@ func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int3
 	return places
 }
 
-// slotAt is a place that has chunks of a slot.
+// slotAt records that some chunks of a slot are at a place.
 type slotAt struct {
 	slot uint8
 	at   place
 }
 
-// levelInTransit is level for slots that may be in several places.
+// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. A moving slot has
+// several entries in all, and the loss of any of those places affects it.
 func levelInTransit(all []slotAt, mayLose int) Level {
 	var most crowd
 	for _, one := range all {
-		var node, rack, zone uint64 // a bit for each slot
+		var node, rack, zone uint64 // bit sets of the slots that share a node, rack or zone with this entry
 		for _, other := range all {
 			var shared crowd
 			shared.add(one.at, other.at)

@@ -67,7 +67,7 @@ func TestAGroupRefusesLayoutsThatAreNonsense(t *testing.T) {
 	}
 }
 
-// Whoever still has a layout of a group that has ended gets no group, and so no slot of it.
+// A caller that still has a layout in an ended group must not find the group, because it has no slots.
 func TestAViewHasNoGroupThatEnded(t *testing.T) {
 	v := View{Groups: []Group{{Slots: make([]StoreID, 2)}, {ID: 1, Purpose: Purpose{Ended: true}}}}
 	for id, want := range []bool{true, false, false} {
@@ -77,8 +77,8 @@ func TestAViewHasNoGroupThatEnded(t *testing.T) {
 	}
 }
 
-// A group that begins on one drive takes parts with one chunk, until its other slot has had a
-// store: attempts that began before go on by what was so then.
+// A group that starts on one drive accepts parts with a single durable chunk until its second slot gets a drive.
+// Attempts that began before then keep the lower write quorum.
 func TestAGroupWithAnEmptySlotTakesLess(t *testing.T) {
 	alone := Group{Slots: []StoreID{{1}, {}}, Purpose: Purpose{Scheme: Scheme{1, 1}}}
 	filled := Group{Slots: []StoreID{{1}, {2}}, Purpose: Purpose{Scheme: Scheme{1, 1}, Filled: 100}}

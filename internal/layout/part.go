@@ -6,14 +6,14 @@ import (
 	"math/bits"
 )
 
-// ErrBadLayout reports a layout that contradicts itself.
+// ErrBadLayout means that a Layout is inconsistent, or is not valid for its group.
 var ErrBadLayout = errors.New("malformed layout")
 
-// GroupID names a placement group.
+// GroupID identifies a placement group.
 type GroupID uint32
 
-// Layout says where the pieces of one part live. It is written once, at
-// commit, and only ever changed by heal and move.
+// Layout says where the chunks of a part are stored. It is written when the part is committed. Afterwards, healing
+// can set more bits in Durable, and re-encoding replaces the whole layout.
 type Layout struct {
 	Attempt AttemptID
 	Scheme  Scheme
@@ -30,11 +30,11 @@ func (l Layout) Chunk(i int) ChunkID { return ChunkID{Attempt: l.Attempt, Index:
 // has been healed since.
 func (l Layout) IsDurable(i int) bool { return l.Durable&(1<<i) != 0 }
 
-// DurableCount is how many chunks are durable in that sense.
+// DurableCount returns the number of chunks for which IsDurable is true.
 func (l Layout) DurableCount() int { return bits.OnesCount32(l.Durable) }
 
-// Validate reports a layout that contradicts itself, such as one with slots missing or
-// doubled. Whether a record may carry it Group.Check says. Errors wrap ErrBadLayout.
+// Validate returns an error that wraps ErrBadLayout if the layout is inconsistent, for example if slots are
+// missing or repeated. Group.Check also checks the layout against its group and the write quorum.
 func (l Layout) Validate() error {
 	if l.Size == 0 && l.Scheme == (Scheme{}) && len(l.Slots) == 0 && l.Durable == 0 {
 		return nil // an empty part has no chunks

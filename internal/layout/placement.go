@@ -7,37 +7,39 @@ import (
 	"slices"
 )
 
-// ErrNoMargin reports that no group has enough writable stores to take a part with a
-// margin: too much is down, and the part would be lost with the next store.
+// ErrNoMargin means that no placement group has enough writable drives to store a part with redundancy.
 var ErrNoMargin = errors.New("too few writable drives")
 
-// ErrNoRoom is ErrNoMargin for no other reason than that stores are full.
+// ErrNoRoom wraps ErrNoMargin. It means that the part could be placed if the full drives had free space.
 var ErrNoRoom = fmt.Errorf("%w: drives are full", ErrNoMargin)
 
-// SmallPartSize is the largest part, in bytes, that may be kept as copies (scheme
-// 1+m) instead of being cut up: one block, so one write on each of m+1 stores. The state
-// machine depends on it; View.CopyLimit lowers the limit for new parts.
+// SmallPartSize is the size, in bytes, of the largest part that may be stored as full copies (scheme 1+m) instead
+// of being erasure-coded. Such a part is a single block, so it costs one write on each of m+1 drives. The
+// registry's state machine depends on this value. View.CopyLimit can lower the limit for new parts.
 const SmallPartSize = BlockSize
 
-// Placement is where a new attempt goes.
+// Placement says where the chunks of a new upload attempt are to be written.
 type Placement struct {
 	Group  Group
 	Scheme Scheme
 	Slots  []uint8 // slot of chunk i
 }
 
-// Store returns the store that takes chunk i.
+// Store returns the drive that receives chunk i.
 func (p Placement) Store(i int) StoreID { return p.Group.Slots[p.Slots[i]] }
 
-// WriteQuorum is how many chunks of the attempt must be durable.
+// WriteQuorum returns how many chunks of the attempt must be durable before the part is committed.
 func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuorum(p.Scheme, attempt) }
 
-// Place chooses group, scheme and slots for an attempt of size payload bytes
-// (-1 if unknown). It is a pure function. Of the groups that new parts go to it prefers
-// those whose slots are all writable; when none is, it takes the group with the most such
-// slots and narrows the scheme to them, keeping the parity as long as it can. A group with
-// fewer of them than its scheme has data shards takes nothing. In a group with BySize, a smaller
-// part gets fewer data shards. Errors wrap ErrNoMargin, and ErrNoRoom if room is all that lacks.
+// Place chooses the group, scheme and slots for an attempt to upload size bytes (-1 if unknown). The result
+// depends only on the arguments.
+//
+// Among the groups that accept new parts, Place prefers those whose slots are all writable. If there is no such
+// group, it takes the group with the most writable slots and narrows the scheme to fit, dropping data shards
+// before parity shards. It never uses a group that has fewer writable slots than its scheme has data shards. In a
+// group with BySize, a smaller part gets fewer data shards.
+//
+// The error wraps ErrNoMargin. It also wraps ErrNoRoom if a lack of free space is the only obstacle.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
 	group, slots := chooseGroup(v, seed, v.Writable)
@@ -51,9 +53,10 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
 			lacks, len(slots), roomy.Scheme.Total(), roomy.Scheme, roomy.Scheme.FewestStores())
 	}
-	start := int(mix(seed) % uint64(len(slots))) // the seed itself has chosen the group
+	start := int(mix(seed) % uint64(len(slots))) // hash again, because the seed has already chosen the group
 	if coded := group.coded(size); coded.Data < scheme.Data {
-		// Preferring zones would overload the slots of small ones, and any slots have the group's fault tolerance.
+		// Take consecutive slots. Spreading them over zones would overload the slots in small zones, and any
+		// subset of the slots has at least the group's fault tolerance.
 		scheme.Data, slots = coded.Data, slices.Concat(slots[start:], slots[:start])
 	} else {
 		slots = spread(v, group, slots, start)
@@ -61,10 +64,13 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	return Placement{Group: group, Scheme: scheme, Slots: slots[:scheme.Total()]}, nil
 }
 
-// chooseGroup walks the groups that new parts go to from a place the seed picks and
-// returns the first of which all stores are fit, else the first of those with the most, and
-// the slots of these stores. A group with an empty slot is whole only if no other is: while
-// a new drive gets its slots, new parts already get their second copy.
+// chooseGroup returns a group for a new part, and the group's usable slots: those that are empty or whose drive
+// satisfies fit. It searches the groups that accept new parts, starting at a position that seed determines. It
+// returns the first group in which every slot has a usable drive, or else the first of the groups with the most
+// usable slots.
+//
+// A group without empty slots is thus preferred. While a second drive is being given its slots, new parts already
+// go to the groups where they get a second copy.
 func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, bestSlots []uint8) {
 	seed = v.startAt(seed)
 	for i := range v.Groups {
@@ -74,7 +80,7 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 		}
 		slots := make([]uint8, 0, len(g.Slots))
 		for slot, store := range g.Slots {
-			if store.IsZero() || fit(store) { // what nobody has, nobody writes
+			if store.IsZero() || fit(store) { // an empty slot counts as usable, but nothing is written to it
 				slots = append(slots, uint8(slot))
 			}
 		}
@@ -88,8 +94,8 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 	return best, bestSlots
 }
 
-// startAt changes a seed that picks an old group, so that the groups behind a row of them
-// are not picked more often than others.
+// startAt rehashes seed until it selects a group that accepts new parts. Otherwise the first such group after a
+// run of old groups would be chosen more often than the rest.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
 	for range tries {
@@ -101,8 +107,8 @@ func (v *View) startAt(seed uint64) uint64 {
 	return seed
 }
 
-// schemeFor returns the scheme for a part when so many stores of a group take
-// chunks; ok is false if they are too few.
+// schemeFor returns the scheme for a part in a group of scheme full that has the given number of writable drives.
+// ok is false if there are too few drives.
 func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if stores < int(full.Data) {
 		return Scheme{}, false
@@ -110,9 +116,9 @@ func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return narrow(full, stores, copies)
 }
 
-// narrow returns the scheme for a part when so many stores of a group take chunks:
-// the full one if they all do, otherwise as many data shards as leave the parity
-// whole, or one for copies. ok is false if no margin would be left.
+// narrow reduces the scheme full to fit the given number of writable drives. It drops data shards first, and drops
+// parity shards only when a single data shard is left. If copies is true, the result always has one data shard. ok
+// is false if no parity would be left, unless full is SingleCopy, which has none.
 func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if full == SingleCopy {
 		return full, stores >= 1
@@ -128,22 +134,22 @@ func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return Scheme{Data: data, Parity: uint8(max(parity, 0))}, parity >= 1
 }
 
-// ForPart returns the scheme of a part of size bytes, in a group with this purpose,
-// when all its stores are up and every small part is stored as copies.
+// ForPart returns the scheme of a part of size bytes in a group with purpose p, assuming that all drives are
+// writable and that every part of up to SmallPartSize is stored as copies.
 func (p Purpose) ForPart(size int64) Scheme {
 	full, _ := narrow(p.coded(size), p.Scheme.Total(), isSmall(size))
 	return full
 }
 
-// NarrowIn reports whether a part was written under a narrower scheme than it would
-// be in a group with purpose p and all stores up.
+// NarrowIn reports whether the part is narrow: it has fewer data or parity shards than ForPart gives it in a group
+// with purpose p. That happens if drives were unavailable when the part was written.
 func (l Layout) NarrowIn(p Purpose) bool {
 	full := p.ForPart(l.Size)
 	return l.Size > 0 && (l.Scheme.Data < full.Data || l.Scheme.Parity < full.Parity)
 }
 
-// spread orders slots, starting at the given one, so that each next slot is in
-// a zone seen as seldom as possible. Empty ones come last: they have no data.
+// spread orders the slots so that any prefix covers the zones as evenly as possible. Ties are broken in cyclic
+// order from slots[start]. Empty slots come last, because they store no data.
 func spread(v *View, g Group, slots []uint8, start int) []uint8 {
 	seen := make(map[string]int, len(slots))
 	left := append(append(make([]uint8, 0, len(slots)), slots[start:]...), slots[:start]...)
@@ -170,7 +176,7 @@ func spread(v *View, g Group, slots []uint8, start int) []uint8 {
 
 func (v *View) zone(s StoreID) string { return v.Nodes[v.Stores[s].Node].Zone }
 
-// mix hashes words into one (the finaliser of SplitMix64, word by word).
+// mix hashes the words by applying the SplitMix64 finaliser to each in turn.
 func mix(words ...uint64) uint64 {
 	var h uint64
 	for _, w := range words {

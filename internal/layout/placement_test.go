@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// testView has n nodes with one store each, in zones zones, and groups for scheme.
+// testView returns a view of n nodes with one drive each, spread over the given number of zones, with groups for
+// scheme.
 func testView(t *testing.T, scheme Scheme, n, zones int) *View {
 	t.Helper()
 	v := &View{Nodes: map[NodeID]NodeState{}, Stores: map[StoreID]StoreState{}}
@@ -40,7 +41,7 @@ func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
 		scheme Scheme
 		down   int
 		size   int64
-		want   Scheme // zero: ErrNoMargin
+		want   Scheme // zero if Place must return ErrNoMargin
 	}{
 		{"all up", Scheme{4, 2}, 0, large, Scheme{4, 2}},
 		{"size unknown", Scheme{4, 2}, 0, -1, Scheme{4, 2}},
@@ -77,17 +78,17 @@ func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
 	}
 }
 
-// TestFullIsNotDown: a refusal says whether room would have helped.
+// The error from Place says whether more free space would have been enough.
 func TestFullIsNotDown(t *testing.T) {
 	tests := []struct {
 		full, down int
-		want       error // nil: placed
+		want       error // nil if the part must be placed
 	}{
 		{0, 0, nil},
 		{2, 0, nil},
 		{3, 0, ErrNoRoom},
 		{6, 0, ErrNoRoom},
-		{2, 1, ErrNoRoom}, // with the node back it would go, and with room too
+		{2, 1, ErrNoRoom}, // either the offline node or more free space would be enough
 		{1, 3, ErrNoMargin},
 		{0, 3, ErrNoMargin},
 	}
@@ -141,8 +142,7 @@ func TestPlaceKeepsItsPromises(t *testing.T) {
 	}
 }
 
-// Whatever is up, a part is narrow if it got another scheme than it would have
-// with all stores up, and only then.
+// A part is narrow if, and only if, it got a different scheme than it would get with all drives up.
 func TestOnlyWhatWasPlacedNarrowlyIsNarrow(t *testing.T) {
 	for _, scheme := range []Scheme{{1, 1}, {1, 2}, {2, 1}, {4, 2}, {8, 3}} {
 		for _, size := range []int64{1, SmallPartSize, SmallPartSize + 1, 5 << 20} {

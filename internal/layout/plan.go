@@ -5,34 +5,39 @@ import (
 	"slices"
 )
 
-// Plan is what a fleet and its groups come to when changes are applied one after
-// the other. What it takes to choose the next is brought up to date by each, not
-// counted anew.
+// Plan chooses drives for the slots of placement groups. It starts from a Fleet and its groups, proposes changes
+// one at a time, and tracks the result of those passed to Apply. It updates its counters and rankings
+// incrementally, so choosing the next change is cheap. A Plan never modifies the cluster.
+//
+// The drive that a slot is assigned to is the slot's "holder". A "taker" is a drive in Fleet.Takers, which may be
+// given slots. A slot is "unsettled" until its holder has received all its chunks. Internally, an int32 identifies
+// a drive by its index in places. The takers come first, so the same index works for the slices that have one
+// element per taker.
 type Plan struct {
-	Groups []Group // as changed so far; ascending ID, dense from 0
+	Groups []Group // the groups with all changes applied, indexed by ID
 
 	fleet     *Fleet
-	before    []Group // without the changes
+	before    []Group // the groups before any change
 	takers    []Candidate
-	places    []place // takers first, in their order, then the other stores
+	places    []place // location of each drive; the takers come first
 	index     map[StoreID]int32
 	where     places
-	slots     [][]int32      // of each group, the places of its holders
-	held      []int          // slots of groups that are not old, by taker
-	bytes     SlotBytes      // nil: room does not matter
-	room      []int64        // by taker, at its spaceAt; nil without bytes
-	spaceAt   []int32        // by taker, the first one that shares its space
-	firstSlot []RegistryTime // by taker; nil until it is needed
-	groups    [][]int32      // by taker, in no order; nil until Balance needs them
-	successor ranking        // made when Successor needs it
-	richest   ranking        // these two with groups
+	slots     [][]int32      // the holder of each slot, by group and slot
+	held      []int          // by taker: its number of slots, not counting old groups
+	bytes     SlotBytes      // size of each slot; nil if free space is ignored
+	room      []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
+	spaceAt   []int32        // by taker: the first taker that shares its free space
+	firstSlot []RegistryTime // by taker: when it got its oldest slot; nil until needed
+	groups    [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
+	successor ranking        // takers by ascending load; built by bestTaker
+	richest   ranking        // this ranking and the next are built by initBalance
 	poorest   ranking
 
-	schedule *Schedule       // nil unless one is being made; unsettled slots then count as settled
-	lastStep map[GroupID]int // of each group in the schedule
+	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
+	lastStep map[GroupID]int // by group: the index of its last step in schedule
 }
 
-// Plan begins a plan.
+// Plan returns a new Plan that starts from the given groups.
 func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
 		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
@@ -75,7 +80,7 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 	return p
 }
 
-// number numbers keys in the order in which they come.
+// number returns the number of key k in numbers. A new key gets the next free number.
 func number[K comparable](numbers map[K]int32, k K) int32 {
 	n, ok := numbers[k]
 	if !ok {
@@ -85,7 +90,7 @@ func number[K comparable](numbers map[K]int32, k K) int32 {
 	return n
 }
 
-// Held is how many slots a taker has.
+// Held returns how many slots a taker holds, not counting old groups.
 func (p *Plan) Held(s StoreID) int {
 	if i, ok := p.index[s]; ok && int(i) < len(p.held) {
 		return p.held[i]
@@ -93,7 +98,7 @@ func (p *Plan) Held(s StoreID) int {
 	return 0
 }
 
-// load is what a taker would have for its capacity with one slot more. It is infinite for one that
+// load returns a taker's slots per unit of capacity if it were given one more slot. It is infinite if the taker
 // refuses chunks.
 func (p *Plan) load(i int32) float64 {
 	if p.takers[i].Refuses {
@@ -102,12 +107,12 @@ func (p *Plan) load(i int32) float64 {
 	return float64(p.held[i]+1) / weight(p.takers[i])
 }
 
-// gives and takes are how much the sum of slots² / capacity falls by one slot
-// less, and rises by one more, halved.
+// Balance minimizes the sum of slots²/capacity over all takers. removalGain is half the amount by which that sum
+// falls if a taker loses a slot. additionCost is half the amount by which it rises if a taker gains a slot.
 func (p *Plan) gives(i int32) float64 { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
 func (p *Plan) takes(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 
-// Apply makes a change, of which only group, slot and receiver count.
+// Apply applies a change to the plan. Of c.Group, it uses only the ID.
 func (p *Plan) Apply(c Change) {
 	g := &p.Groups[c.Group.ID]
 	from, to := p.slots[g.ID][c.Slot], p.index[c.To]
@@ -146,11 +151,15 @@ func (p *Plan) hold(i int32, more int) {
 	}
 }
 
-// Successor chooses the store that takes over a slot: none of the group's, with as few
-// other slots of the group on its node as can be, if possible on none that still has the
-// chunks of another slot, in the zone and the rack the group uses least, and of those one
-// with the fewest slots for its capacity; none without room for it. ok is false if there is
-// none.
+// Successor chooses the drive that should take over a slot. It considers the takers that hold no slot of the
+// group and have enough free space, and prefers, in this order:
+//
+//   - a node with the fewest other slots of the group;
+//   - a node with the fewest drives from which other slots of the group are still moving;
+//   - the zone, and then the rack, with the fewest other slots of the group;
+//   - the drive with the fewest slots for its capacity.
+//
+// ok is false if no drive qualifies.
 func (p *Plan) Successor(group GroupID, slot uint8) (to StoreID, ok bool) {
 	i, ok := p.successorOf(group, slot)
 	if !ok {
@@ -163,7 +172,7 @@ func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
-// bestTaker is Successor among the takers that accept approves, whatever their free space.
+// bestTaker is like Successor, but calls accept on each taker instead of checking its free space.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
 	if p.successor.order == nil {
 		p.successor = newRanking(len(p.takers), p.load)
@@ -174,7 +183,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 		}
 	}
 	g, u := p.Groups[group], p.usage(group, slot)
-	formers, most := map[int32]int{}, 0 // by node, stores that may be the only ones with chunks of another slot
+	formers, most := map[int32]int{}, 0 // by node: how many of its drives other slots are still moving from
 	for i := range g.Moves {
 		if i == int(slot) {
 			continue
@@ -207,7 +216,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 	return 0, false
 }
 
-// usage is how many slots of a group, but for one, are where.
+// usage counts the slots of a group in each node, rack and zone, leaving out the slot that is to move.
 type usage struct{ nodes, racks, zones map[int32]int }
 
 func (p *Plan) usage(group GroupID, slot uint8) usage {
@@ -223,7 +232,8 @@ func (p *Plan) usage(group GroupID, slot uint8) usage {
 	return u
 }
 
-// counts are the different numbers of slots that so many places have, the fewest first.
+// counts returns the distinct values of the map in ascending order. places is the total number of nodes, racks or
+// zones. If the map lacks some of them, the result includes 0.
 func counts(of map[int32]int, places int) (all []int) {
 	if len(of) < places {
 		all = append(all, 0)
@@ -235,7 +245,7 @@ func counts(of map[int32]int, places int) (all []int) {
 	return slices.Compact(all)
 }
 
-// others is how many slots of a group, but for one, are where a store is.
+// others counts the slots of a group, except slot, that are in the same node, rack and zone as the given drive.
 func (p *Plan) others(group GroupID, slot int, store int32) (c crowd) {
 	for i, s := range p.slots[group] {
 		if i != slot && s != nobody {
@@ -245,9 +255,9 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c crowd) {
 	return c
 }
 
-// Fill returns one change that gives a store a slot that nobody has; ok is false if there is
-// none. It skips groups whose only copy is offline: there is nothing to copy, and the store may
-// be needed to replace that holder.
+// Fill returns a change that assigns an empty slot to a drive. ok is false if there is no such change. It skips
+// groups whose only copy is offline, because there is nothing to copy from, and the receiving drive may be needed
+// to replace the offline one.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
 		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
@@ -265,9 +275,9 @@ func (p *Plan) Fill() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// Widen returns one change that spreads a group wider: a slot leaves a node for one with
-// fewer of the group, or a rack or a zone that has more than may be lost for one that then
-// has no more; ok is false if there is none. It leaves groups alone that have an unsettled
+// Spread returns a change that spreads a group over more failure domains. Either a slot moves to a node with fewer
+// slots of the group, or it leaves a rack or zone that has more slots than the group can lose and enters one that
+// stays within that limit. ok is false if there is no such change. Spread skips groups that have an unsettled
 // slot.
 func (p *Plan) Widen() (c Change, ok bool) {
 	for id := range p.Groups {
@@ -278,8 +288,8 @@ func (p *Plan) Widen() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// widen takes the slot from the fullest of the stores that qualify, or Balance would have to
-// move more slots afterwards.
+// spreadGroup is Spread for one group. If several slots qualify, it moves the slot on the most loaded drive, so
+// that Balance has fewer slots to move afterwards.
 func (p *Plan) widen(id GroupID) (c Change, ok bool) {
 	g, most := p.Groups[id], 0.0
 	if !p.mayImprove(g) {
@@ -301,8 +311,9 @@ func (p *Plan) widen(id GroupID) (c Change, ok bool) {
 	return c, ok
 }
 
-// mayImprove reports whether a group may be spread wider or balanced now. A plan made without a store
-// that is only offline would have to be corrected when it returns.
+// mayImprove reports whether a group may be spread or balanced now. A group must wait while one of its drives is
+// offline but not marked out, because the plan would have to be corrected when the drive returns. Unless a
+// schedule is being built, it must also wait while it has an unsettled slot.
 func (p *Plan) mayImprove(g Group) bool {
 	for slot, at := range p.slots[g.ID] {
 		if s := g.Slots[slot]; int(at) >= len(p.takers) && p.fleet.Offline[s] && !p.fleet.Departures[s].Lost {
@@ -312,7 +323,9 @@ func (p *Plan) mayImprove(g Group) bool {
 	return p.schedule != nil || !g.AnyUnsettled()
 }
 
-// isCrowded reports whether a slot may be better off elsewhere.
+// isCrowded reports whether moving a slot off the given drive might spread the group more widely. That is the case
+// if the slot shares its node with another slot, or if its rack or zone has more slots than the group can lose
+// while another rack or zone could take one more.
 func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	c, mayLose := p.others(g.ID, slot, store), int(g.Scheme.Parity)
 	if c.node > 0 || c.zone < mayLose {
@@ -322,8 +335,8 @@ func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	return fullZones < len(p.where.zones) || c.rack >= mayLose && fullRacks < len(p.where.racks)
 }
 
-// fullDomains counts the racks and zones in which the other slots of a group are already as many as
-// it may lose. If all are, searching for a better store is futile.
+// fullDomains counts the racks and zones that already have as many slots of the group as it can lose, not counting
+// slot. If that is true of all of them, there is no point in searching for a better drive.
 func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
 	for i, s := range slots {
@@ -357,22 +370,21 @@ func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
 	return is.rack >= mayLose && would.rack < mayLose
 }
 
-// Balance returns one change that brings the takers nearer to holding slots in
-// the proportion of their capacities, from one that has too many to one that has
-// too few; ok is false if there is none. Each change lowers the sum of slots² /
-// capacity, so changes come to an end, and what the spread over nodes and zones
-// gives a node is shared by its stores in proportion. It leaves groups alone that
-// have an unsettled slot, spreads none less wide, and counts no old ones: these empty
-// themselves.
+// Balance returns a change that moves a slot from a taker with too many slots for its capacity to a taker with too
+// few. ok is false if there is no such change. Each change lowers the sum of slots²/capacity, so repeated calls
+// terminate. If spreading forces extra slots onto a node, its drives share them in proportion to their capacities.
+//
+// Balance skips groups that have an unsettled slot, and never lowers a group's fault tolerance. It ignores old
+// groups (see Group.Old), because re-encoding empties them.
 func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
 		p.ready()
 	}
-	var closed []int32 // zones that no slot of the rich store may enter
+	var closed []int32 // zones to which no slot of the overloaded drive may move
 	for _, rich := range p.richest.order {
 		closed = closed[:0]
 		for _, poor := range p.poorest.order {
-			if p.gives(rich) <= p.takes(poor)*(1+1e-9) { // the change would not bring them nearer
+			if p.gives(rich) <= p.takes(poor)*(1+1e-9) { // the move would not improve the balance
 				break
 			}
 			zone := p.places[poor].zone
@@ -390,8 +402,9 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// mayEnterZone reports whether any slot of one store could go to the zone of another. Zones of
-// different sizes never even out, and Balance would otherwise try all pairs of their stores each time.
+// mayEnterZone reports whether any slot of the drive from could move to the zone of the drive to without
+// concentrating its group there. This is an optimization: zones of different sizes never even out, so Balance
+// would otherwise try all pairs of their drives on every call.
 func (p *Plan) mayEnterZone(from, to int32) bool {
 	return slices.ContainsFunc(p.groups[from], func(id int32) bool {
 		slot := slices.Index(p.slots[id], from)
@@ -399,7 +412,7 @@ func (p *Plan) mayEnterZone(from, to int32) bool {
 	})
 }
 
-// ready makes what only Balance needs.
+// initBalance builds the indexes that only Balance needs.
 func (p *Plan) ready() {
 	p.groups = make([][]int32, len(p.takers))
 	for i := range p.groups {
@@ -416,8 +429,9 @@ func (p *Plan) ready() {
 	p.poorest = newRanking(len(p.takers), p.takes)
 }
 
-// change finds a slot that one store can give to another: of the groups where that is possible, one
-// whose slot has not arrived yet, and then the one whose draw favours the receiver most.
+// change finds a slot that can move from one drive to another. While a schedule is being built, it prefers a slot
+// whose data has not reached the first drive yet (see Plan.saving). Among the remaining choices, it picks the
+// group that has the highest rendezvous hash with the receiving drive.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	receiver, most := p.takers[to].Store, uint64(0)
 	for _, id := range p.groups[from] {
@@ -430,7 +444,7 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
-			continue // a node that joins never gets the only copy of anything
+			continue // without redundancy, each additional node is another way to lose data
 		}
 		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
 			continue
@@ -442,8 +456,8 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	return best, ok
 }
 
-// crowds reports whether the other slots use the receiver's node, rack or zone more than
-// the giver's.
+// crowds reports whether the node, rack or zone of the drive to has more of the group's other slots than the
+// corresponding domain of the drive from.
 func (p *Plan) crowds(group GroupID, slot int, from, to int32) bool {
 	is, would := p.others(group, slot, from), p.others(group, slot, to)
 	return would.node > is.node || would.rack > is.rack || would.zone > is.zone

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// Holdings are how many slots each store has.
+// Holdings returns how many slots each drive holds.
 func Holdings(groups []Group) map[StoreID]int {
 	held := map[StoreID]int{}
 	for _, g := range groups {
@@ -22,7 +22,7 @@ func Holdings(groups []Group) map[StoreID]int {
 	return held
 }
 
-// neighbours are the nodes and zones of a group's other slots.
+// neighbours counts the other slots of a group by node and by zone.
 func (f *Fleet) neighbours(g Group, slot int) (nodes map[NodeID]int, zones map[string]int) {
 	nodes, zones = map[NodeID]int{}, map[string]int{}
 	for i, s := range g.Slots {
@@ -34,7 +34,7 @@ func (f *Fleet) neighbours(g Group, slot int) (nodes map[NodeID]int, zones map[s
 	return nodes, zones
 }
 
-// slowBalance is what Plan.Balance does, counted anew.
+// slowBalance is a reference implementation of Plan.Balance that computes everything from scratch.
 func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 	held := Holdings(groups)
 	gives := func(c Candidate) float64 { return (float64(held[c.Store]) - 0.5) / weight(c) }
@@ -66,8 +66,8 @@ func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 	return Change{}, false
 }
 
-// costs are what Successor makes least, first things first; ok is false for a
-// store that may not have the slot.
+// costs returns the values that Plan.Successor minimizes, the most significant first. ok is false if the drive is
+// not eligible for the slot.
 func (f *Fleet) costs(held map[StoreID]int, g Group, slot int, to Candidate) (costs []float64, ok bool) {
 	nodes, zones := f.neighbours(g, slot)
 	formers := 0
@@ -103,8 +103,7 @@ func (f *Fleet) checkSuccessor(t *testing.T, p *Plan, group, slot int) Change {
 	return Change{Group: g, Slot: uint8(slot), To: to}
 }
 
-// randomFleet has nodes of one to three stores of different capacities, in zones
-// of different sizes.
+// randomFleet returns nodes with one to three drives of different capacities, in zones of different sizes.
 func randomFleet(r *rand.Rand) *Fleet {
 	f := &Fleet{Places: map[StoreID]Candidate{}}
 	zones := 1 + r.IntN(5)
@@ -118,8 +117,8 @@ func randomFleet(r *rand.Rand) *Fleet {
 	return f
 }
 
-// A plan that is brought up to date with each change chooses what one that counts
-// everything anew chooses, whatever happened before.
+// A Plan updates its counters incrementally. After any sequence of changes, it must make the same choices as an
+// implementation that computes everything from scratch.
 func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 	r := testrand.New(t)
 	for range 20 {
@@ -129,16 +128,16 @@ func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range groups {
-			if r.IntN(8) == 0 { // a slot of it is under way
+			if r.IntN(8) == 0 { // one slot of the group is moving
 				slot := r.IntN(len(groups[i].Slots))
 				groups[i].Moves = make([]Move, len(groups[i].Slots))
 				groups[i].Moves[slot] = Move{Former: f.Takers[r.IntN(len(f.Takers))].Store, Epoch: 2}
-				for range r.IntN(4) { // and has moved on
+				for range r.IntN(4) { // the slot has had earlier holders too
 					groups[i].Past = append(groups[i].Past, Past{uint8(slot), f.Takers[r.IntN(len(f.Takers))].Store})
 				}
 			}
 		}
-		for range 1 + r.IntN(3) { // stores that may not be given slots, but have some
+		for range 1 + r.IntN(3) { // drives that hold slots but may not be given more
 			i := r.IntN(len(f.Takers))
 			f.Takers = slices.Delete(f.Takers, i, i+1)
 		}
@@ -170,7 +169,7 @@ func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 	}
 }
 
-// Who comes first is who would if every variate were made.
+// The shortcut in drawWeighted must pick the same winner as computing every score.
 func TestEarliestSkipsNobodyWhoComesFirst(t *testing.T) {
 	r := testrand.New(t)
 	for range 2000 {
@@ -178,7 +177,7 @@ func TestEarliestSkipsNobodyWhoComesFirst(t *testing.T) {
 		hashes, weights := make([]uint64, n), make([]float64, n)
 		want, least := -1, math.Inf(1)
 		for i := range n {
-			hashes[i], weights[i] = r.Uint64(), float64(r.IntN(4)) // some have none
+			hashes[i], weights[i] = r.Uint64(), float64(r.IntN(4)) // some weights are 0
 			if at := exponential(hashes[i]) / weights[i]; at < least {
 				want, least = i, at
 			}
@@ -189,11 +188,10 @@ func TestEarliestSkipsNobodyWhoComesFirst(t *testing.T) {
 	}
 }
 
-// What a zone, a node and a store get of the slots of new groups is in proportion
-// to their capacity: drawn zone by zone it is what competing with all stores at
-// once gives.
+// Zones, nodes and drives get the slots of new groups in proportion to their capacities. Drawing level by level
+// gives the same distribution as a single draw among all drives.
 func TestNewGroupsDrawsByCapacity(t *testing.T) {
-	seed := rand.New(rand.NewPCG(1, 2)) // the choices of NewGroups follow from the IDs
+	seed := rand.New(rand.NewPCG(1, 2)) // fixed, because the IDs determine the choices of NewGroups
 	var stores []Candidate
 	for z := range 8 {
 		for range 3 {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// ranking keeps numbers in the order of their keys, equal ones in their own.
+// ranking keeps the integers 0 to n-1 sorted by a key that can change. Integers with equal keys are in ascending
+// order. Plan uses rankings to order drives by load.
 type ranking struct {
 	order []int32
 	key   []float64
@@ -25,7 +26,7 @@ func (r *ranking) compare(a, b int32) int {
 	return cmp.Or(cmp.Compare(r.key[a], r.key[b]), cmp.Compare(a, b))
 }
 
-// set gives a number another key.
+// set changes the key of i and moves i to its new position.
 func (r *ranking) set(i int32, key float64) {
 	from, _ := slices.BinarySearchFunc(r.order, i, r.compare)
 	before := r.key[i] > key
@@ -41,8 +42,8 @@ func (r *ranking) set(i int32, key float64) {
 	r.order[from+to] = i
 }
 
-// first is a number with the lowest finite key that will do. The seed says where to
-// begin among those with the same key.
+// first returns an integer with the lowest finite key among those that accept approves, or false if there is none.
+// Among integers with equal keys, seed determines where the search starts.
 func (r *ranking) first(seed uint64, will func(int32) bool) (int32, bool) {
 	for low := 0; low < len(r.order) && !math.IsInf(r.key[r.order[low]], 1); {
 		key := r.key[r.order[low]]

@@ -5,27 +5,31 @@ import (
 	"slices"
 )
 
-// FewestStores is how many stores of a group must take chunks for it to accept a part.
+// This file handles the case that no placement group accepts uploads, because each has too many drives that
+// are down or full. Plan.Rescue then moves slots of one group to writable drives. A "taker" is a drive in
+// Fleet.Takers, which may be given slots.
+
+// FewestStores returns how many drives of a group with scheme s must be writable for the group to accept a part.
 func (s Scheme) FewestStores() int { return min(max(int(s.Data), 2), s.Total()) }
 
-// StoreUse says whether a store takes chunks now, and if not, why.
+// StoreUse says whether a drive accepts chunks now, and if not, why.
 type StoreUse uint8
 
 // The values of StoreUse.
 const (
 	UseWritable StoreUse = iota
-	UseFull              // it has no free space; its chunks are safe
-	UseDown              // it is offline, missing or fenced
+	UseFull              // the drive has no free space, but its chunks are readable
+	UseDown              // the drive is offline or missing, or refuses writes after an I/O failure
 )
 
-// Blocked reports whether no group accepts new parts, because each has too few writable stores.
+// Blocked reports whether no group accepts new parts, because each has too few writable drives.
 func Blocked(groups []Group, use func(StoreID) StoreUse) bool {
 	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g Group) bool {
 		return !g.Old && writableSlots(g, use) >= g.Scheme.FewestStores()
 	})
 }
 
-// writableSlots counts empty slots too, as Place does.
+// writableSlots counts the slots of g that are on a writable drive. Like Place, it also counts empty slots.
 func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 	for _, s := range g.Slots {
 		if s.IsZero() || use(s) == UseWritable {
@@ -35,13 +39,15 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 	return n
 }
 
-// Rescue returns one change on the way to a group that accepts new parts, for groups that are
-// Blocked; ok is false if no group can get there, or the best one must first finish a move. It
-// chooses the group that is closest to accepting parts, and of those the slot with the least data. A
-// slot leaves a store that is only full unless that lowers the group's fault tolerance. The fleet must
-// know its Bytes.
+// Rescue returns the next slot move towards making one group accept new parts again. Call it when Blocked is true.
+// It chooses the group with the most writable slots, and among equal groups the slot with the least data. A slot
+// leaves a full drive only if the group keeps its fault tolerance. That condition does not apply to a drive that
+// is down.
+//
+// ok is false if no group can be made writable, or if the chosen group must first finish another move. Fleet.Bytes
+// must be set.
 func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
-	open := map[int32]int{} // takers that accept chunks, by node
+	open := map[int32]int{} // by node: the number of takers that accept chunks
 	for i, c := range p.takers {
 		if !c.Refuses {
 			open[p.places[i].node]++
@@ -61,8 +67,9 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 	return best, ok && (use(best.Group.Slots[best.Slot]) == UseDown || p.Keeps(best.Group.ID, best.Slot, best.To))
 }
 
-// mayOpen is a quick test that rules out most groups of a full cluster: are there enough takers that
-// accept chunks, if no node may get more slots than now, or than the group can lose?
+// mayOpen is a cheap test of whether g could get enough writable drives. It rules out most groups of a full
+// cluster. It assumes that a node may hold only as many slots as the group has parity shards, unless a drive of
+// the group is down or a node already holds more.
 func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) bool {
 	perNode, slots := int(g.Scheme.Parity), 0
 	for slot, s := range g.Slots {
@@ -76,8 +83,9 @@ func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) 
 	return slots+writableSlots(g, use) >= g.Scheme.FewestStores()
 }
 
-// rescue returns the first of so many changes that give a group further writable slots, if all of them
-// are possible. Moves that open no group would only delay those that free space.
+// rescue looks for the given number of changes that each move a slot of g to a writable drive, and returns the
+// first. ok is true only if all of them are possible, because moves that leave the group blocked would only delay
+// other moves that free space.
 func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
 	holders := p.slots[g.ID]
 	p.slots[g.ID] = slices.Clone(holders)
@@ -110,9 +118,10 @@ func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first C
 	return first, false
 }
 
-// Rewriter returns the store whose node re-encodes a part of the group: the one with the first
-// chunk among those that are writable, so that an offline or full store holds up no part. If
-// two nodes disagree and both re-encode it, the registry accepts one result.
+// Rewriter returns the drive whose node is responsible for re-encoding the part with layout l in group g. This is
+// the first writable drive in chunk order, so that an offline or full drive does not delay the part. If no drive
+// is writable, it is the first drive. If two nodes have different views and both re-encode the part, the registry
+// accepts only one result.
 func (v *View) Rewriter(g Group, l Layout) StoreID {
 	var first StoreID
 	for _, slot := range l.Slots {

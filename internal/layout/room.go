@@ -5,10 +5,17 @@ import (
 	"slices"
 )
 
-// SlotBytes is what the chunks in each slot take up, by group and slot.
+// This file decides whether a drive has enough free space to receive a slot of a placement group. See "Free
+// space" in DESIGN.md.
+//
+// A "taker" is a drive in Fleet.Takers, which may be given slots. A slot's "holder" is the drive that it is
+// assigned to. After a move, the slot is "unsettled" until the holder has all its chunks, and its "origin" is
+// the drive that held it when it was last settled.
+
+// SlotBytes is the space that the chunks in each slot take up, indexed by group ID and slot.
 type SlotBytes [][]int64
 
-// NewSlotBytes returns that of groups without a chunk.
+// NewSlotBytes returns a SlotBytes for the groups in which all slots are 0.
 func NewSlotBytes(groups []Group) SlotBytes {
 	b := make(SlotBytes, len(groups))
 	for i, g := range groups {
@@ -17,7 +24,7 @@ func NewSlotBytes(groups []Group) SlotBytes {
 	return b
 }
 
-// Add takes in the chunks of some parts. groups are those that b was made for.
+// Add adds the chunks of the parts that t counts. The groups must be those that b was created for.
 func (b SlotBytes) Add(groups []Group, t Tally) {
 	t.Current(groups, func(g Group, share Tally) {
 		for _, slot := range t.Layout.Slots {
@@ -34,11 +41,11 @@ func (b SlotBytes) addAll(more SlotBytes) {
 	}
 }
 
-// chunkOverhead is about how much more than its size a chunk takes up on a drive.
+// chunkOverhead is the approximate space that a chunk takes up on a drive in addition to its payload.
 const chunkOverhead = 4096
 
-// Footprint is the space that the chunks of one slot take up on a drive. For small parts, that is several
-// times their size.
+// Footprint returns the space that the tallied parts take up in each of their slots, including the overhead per
+// chunk. For small parts, that is several times their size.
 func (t Tally) Footprint() int64 { return t.ChunkBytes + t.Parts*chunkOverhead }
 
 // Footprints returns the Footprint of each slot.
@@ -51,26 +58,27 @@ func Footprints(groups []Group, tallies []Tally) SlotBytes {
 	return b
 }
 
-// FixedReserve is the space on a drive that chunks never take. It is left for the registry and for
-// deletes, and is not included in a drive's free bytes.
+// FixedReserve returns the space on a drive that chunks never use. It is left for the registry and for deletes,
+// and is not included in a drive's free bytes.
 func FixedReserve(capacityBytes int64) int64 { return min(384<<20, capacityBytes/10) }
 
-// HealReserve is the free space that uploads leave to healing: 1% of a large drive, and up to 2.5% of a
-// small one. Without it, the parts that were written while a drive filled up would stay degraded.
+// HealReserve returns the free space that uploads leave for healing: 1% of a large drive, and up to 2.5% of a
+// small one. Without it, the chunks that uploads skipped while a drive was filling up could never be added.
 func HealReserve(capacityBytes int64) int64 {
 	return max(capacityBytes/100, min(capacityBytes/40, 1<<30))
 }
 
-// Heals reports whether a cluster with so many drives has redundancy to heal from, and so keeps a HealReserve.
+// Heals reports whether a cluster with these groups and this number of drives has redundancy to heal from. Only
+// such a cluster keeps a HealReserve.
 func Heals(groups []Group, drives int) bool { return drives > 1 && !IsSingleCopy(groups) }
 
-// ClientShare is the part of a drive, a twentieth, that chunks of other stores leave
-// to clients. Without it a lost store would end writes to those that take over.
+// ClientShare returns the space, 5% of a drive, that slot moves leave free for uploads. Without it, rebuilding a
+// lost drive could fill the other drives and stop all writes to them.
 func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
 
-// countRoom counts what takers have room for: what is free, without the clients'
-// share and without what is still to come to slots that changed hands. Chunks of such
-// a slot that are there already count twice until it settles, unless the fleet has Pending.
+// countAvailable computes p.available, the space that each taker has for further slots. That is its free space
+// minus the ClientShare and minus the data that is still moving to it. If Fleet.Pending is nil, the whole size of
+// each unsettled slot is subtracted, so chunks that have already arrived count twice until the slot is settled.
 func (p *Plan) countRoom() {
 	p.room, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
 	for i, c := range p.takers {
@@ -91,8 +99,8 @@ func (p *Plan) countRoom() {
 	}
 }
 
-// Room is how many bytes of chunks the takers have room for, together. The fleet
-// must know its Bytes.
+// Room returns the total space, in bytes, that the takers have available for further slots. Fleet.Bytes must be
+// set.
 func (p *Plan) Room() (bytes int64) {
 	for _, room := range p.room {
 		bytes += max(room, 0)
@@ -100,13 +108,15 @@ func (p *Plan) Room() (bytes int64) {
 	return bytes
 }
 
-// fits reports whether a taker accepts chunks and has room for a slot.
+// fits reports whether a taker accepts chunks and has enough available space for a slot.
 func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
 	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))
 }
 
-// fitsReplacement reports whether a taker has replaced the lost holder of a slot, and has space for it
-// without the clients' share. The lost drive may have been full, and its replacement must hold as much.
+// fitsReplacement reports whether a taker is a replacement for the lost holder of a slot, and has enough space for
+// the slot. A taker counts as a replacement if it got all its slots after the holder was marked out or dead. It
+// may use its ClientShare, except for half the HealReserve, because the lost drive may have been full and the
+// replacement must hold just as much.
 func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	c, lost := p.takers[taker], p.fleet.Departures[p.Groups[group].Slots[slot]]
 	if !lost.Lost || c.Refuses || p.bytes == nil {
@@ -118,7 +128,8 @@ func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.room[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
 }
 
-// findFirstSlots finds out when each taker got its oldest slot, before this plan.
+// findFirstSlots computes p.firstSlot: the time at which each taker got the oldest of the slots that it held
+// before this plan.
 func (p *Plan) findFirstSlots() {
 	p.firstSlot = slices.Repeat([]RegistryTime{math.MaxUint64}, len(p.takers))
 	for _, g := range p.before {
@@ -130,8 +141,8 @@ func (p *Plan) findFirstSlots() {
 	}
 }
 
-// MayReturn reports whether the origin of an unsettled slot is a taker with space for what was written
-// to the slot without it.
+// MayReturn reports whether an unsettled slot can move back to its origin. The origin must be a taker that holds
+// no slot of the group, and must have enough free space for the data that was written to the slot since it moved.
 func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	origin := p.Groups[group].Origin(slot)
 	at := p.index[origin]
@@ -143,7 +154,8 @@ func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	return int64(need) <= max(p.takers[at].FreeBytes-HealReserve(p.takers[at].CapacityBytes)/2, 0)
 }
 
-// Lacks reports whether a taker has less data than its slots.
+// Lacks reports whether a taker's used space is less than the size of its slots, which means that it has yet to
+// receive data for unsettled slots.
 func (p *Plan) Lacks(s StoreID) bool {
 	at, known := p.index[s]
 	if !known || int(at) >= len(p.takers) {
@@ -153,8 +165,9 @@ func (p *Plan) Lacks(s StoreID) bool {
 	return missed > 0
 }
 
-// missed estimates from its used space how many bytes a taker lacks of the slots that it holds or is
-// the origin of. It also returns the size of the unsettled ones, and of those of them that it holds.
+// missed estimates from a taker's used space how many bytes it lacks of the slots whose holder or origin it is.
+// moving is the total size of those slots that are unsettled, and arriving is the part of moving for which the
+// taker is the holder.
 func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	c, all := p.takers[taker], int64(0)
 	for _, g := range p.Groups {

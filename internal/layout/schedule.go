@@ -5,15 +5,20 @@ import (
 	"slices"
 )
 
-// Cause is why a slot moves. The more urgent causes come first.
+// This file plans all slot moves that a cluster needs. See "The schedule" in DESIGN.md.
+//
+// A drive is "departing" if all its slots must leave it (see Fleet.Departures), and "lost" if the reason is
+// that it is marked out or dead. A slot is "unsettled" while its data is still moving to its new drive.
+
+// Cause is the reason why a slot moves. More urgent causes have lower values.
 type Cause uint8
 
 // The values of Cause.
 const (
-	CauseLost    Cause = iota // its store is out or dead
-	CauseDrain                // its store is being drained
-	CauseSpread               // its group is then spread wider
-	CauseBalance              // the stores are then loaded more evenly
+	CauseLost    Cause = iota // the slot's drive is marked out or dead
+	CauseDrain                // the slot's drive is being drained
+	CauseSpread               // the move spreads the group over more failure domains
+	CauseBalance              // the move evens out the load of the drives
 )
 
 // Step is the move of one slot.
@@ -24,16 +29,16 @@ type Step struct {
 	Cause    Cause
 }
 
-// Schedule is the moves that a fleet needs, the most urgent first. The steps of a group must be made
-// in their order. It does not count on the space that they free.
+// Schedule lists the moves that a fleet needs, the most urgent first. Steps of the same group must be carried out
+// in order. No step relies on space that an earlier step frees.
 type Schedule struct {
 	Steps []Step
-	// Waiting are the slots of departing stores that no store can take. They have no To.
+	// Waiting lists the slots of departing drives that no other drive can take. Their To is zero.
 	Waiting []Step
 }
 
-// Schedule plans all moves as if the unsettled slots had arrived, and applies them. Without rebalance,
-// slots leave a store that stays only to restore the fault tolerance that their group once had.
+// Schedule plans all moves, assuming that the moves in progress have finished, and applies them to p. If rebalance
+// is false, a slot leaves a drive that is not departing only to restore its group's recorded fault tolerance.
 func (p *Plan) Schedule(rebalance bool) Schedule {
 	s := p.ScheduleDepartures()
 	p.schedule = &s
@@ -54,8 +59,8 @@ func (p *Plan) Schedule(rebalance bool) Schedule {
 	return s
 }
 
-// spread adds the changes that raise a group's fault tolerance. Others that spread it wider are worth
-// their cost only if they also even out the load.
+// addSpreadSteps schedules the moves that raise a group's fault tolerance. Further moves that spread the group
+// without raising its fault tolerance are scheduled only if rebalance is true and they also even out the load.
 func (p *Plan) spread(id GroupID, rebalance bool) {
 	holders := p.slots[id]
 	p.slots[id] = slices.Clone(holders)
@@ -79,7 +84,7 @@ func (p *Plan) spread(id GroupID, rebalance bool) {
 	}
 }
 
-// ScheduleDepartures is Schedule for only the slots of departing stores.
+// ScheduleDepartures is like Schedule, but moves only the slots of departing drives.
 func (p *Plan) ScheduleDepartures() (s Schedule) {
 	p.schedule, p.lastStep = &s, map[GroupID]int{}
 	defer func() { p.schedule = nil }()
@@ -93,8 +98,8 @@ func (p *Plan) ScheduleDepartures() (s Schedule) {
 	return s
 }
 
-// departing lists the slots of departing stores: first the lost ones, and of those always one of a group
-// that still lacks the most.
+// departing lists the slots of departing drives. Lost slots come first, ordered so that the next one always
+// belongs to a group with the most lost slots remaining.
 func (p *Plan) departing() (steps []Step) {
 	lacks := map[Step]int{}
 	stays := func(s StoreID) bool { _, departs := p.fleet.Departures[s]; return !departs }
@@ -117,8 +122,9 @@ func (p *Plan) departing() (steps []Step) {
 	return steps
 }
 
-// Replacement chooses a Successor that Keeps the group's fault tolerance. A lost slot goes to any other
-// if there is none, because healing onto fewer machines is better than not healing.
+// Replacement chooses a new drive for a slot as Successor does, but only among the drives on which the group
+// keeps its fault tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with
+// enough space, because healing onto fewer machines is better than not healing.
 func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {
 	fits := func(to int32) bool { return p.fits(group, slot, to) }
 	fitsAtAll := func(to int32) bool { return fits(to) || p.fitsReplacement(group, slot, to) }
@@ -132,8 +138,8 @@ func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool)
 	return p.takers[to].Store, true
 }
 
-// addStep applies a change. If the last step of its group moves the same slot, that step is redirected,
-// so that the data moves only once.
+// addStep applies a change and adds it to the schedule. If the group's last step moves the same slot, addStep
+// changes the destination of that step instead, so that the data moves only once.
 func (p *Plan) addStep(c Change, cause Cause) {
 	from := c.Group.Slots[c.Slot]
 	p.Apply(c)
@@ -158,8 +164,9 @@ func (p *Plan) plannedStep(group GroupID, slot uint8) *Step {
 	return nil
 }
 
-// mustMove reports whether the last step of a group takes a slot off a departing store. Such a move may
-// as well end in a place that is more crowded, but as safe.
+// mustMove reports whether the group's last step moves this slot off a departing drive. That move happens in any
+// case, so Balance may redirect it to a node, rack or zone with more slots of the group, as long as the fault
+// tolerance stays the same.
 func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 	if p.schedule == nil {
 		return false
@@ -168,8 +175,9 @@ func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 	return step != nil && step.Cause <= CauseDrain
 }
 
-// saving ranks how much work it saves to move this slot instead of one that has arrived: 2 if its move
-// has not begun, 1 if it is being rebuilt, and otherwise 0.
+// saving ranks how much work is saved by moving this slot to the drive to, compared with moving a settled slot. It
+// returns 2 if the slot has a planned move that can be redirected, 1 if it has a rebuild in progress that can be
+// redirected, and 0 otherwise.
 func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	switch {
 	case p.plannedStep(g.ID, slot) != nil:
@@ -180,8 +188,9 @@ func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	return 0
 }
 
-// Redirects reports whether a slot of a dead drive is being rebuilt on the node of another store. It can
-// then move there at once without delaying the rebuild. That is the case for a replacement drive.
+// Redirects reports whether a slot of a dead drive is being rebuilt on the same node as the drive to. The slot can
+// then move to that drive immediately without delaying the rebuild. This typically happens when the dead drive has
+// been replaced.
 func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	if !g.Unsettled(slot) {
 		return false
@@ -190,8 +199,8 @@ func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	return origin.Lost && !origin.MayReturn && f.Places[g.Slots[slot]].Node == f.Places[to].Node
 }
 
-// Allows reports whether a step of an earlier plan is still possible: its group has not ended, the slot has not
-// moved, and its receiver has the space. Use Keeps to check the fault tolerance.
+// Allows reports whether a step from an earlier plan is still possible: its group has not ended, the slot has not
+// moved, and the receiving drive is eligible and has enough space. Use Keeps to check the fault tolerance.
 func (p *Plan) Allows(s Step) bool {
 	to, known := p.index[s.To]
 	return known && !p.Groups[s.Group].Ended && int(to) < len(p.takers) && p.Groups[s.Group].Slots[s.Slot] == s.From && !slices.Contains(p.slots[s.Group], to) &&

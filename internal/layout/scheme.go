@@ -10,21 +10,21 @@ import (
 // checksummed on disk and on the wire, and the size of a full shard.
 const BlockSize = 64 << 10
 
-// BlockRoom is the room a block takes where several are read at a time, in
-// bytes: the block, and what stands between blocks where they come from.
+// BlockRoom is the buffer space, in bytes, that each block needs when several blocks are read at once. It covers
+// the block and the framing between blocks on disk or on the wire.
 const BlockRoom = BlockSize + 64
 
-// MaxShards bounds Data+Parity of a scheme; a layout's durable mask has 32 bits.
+// MaxShards is the limit for Data+Parity of a scheme, because the bit mask Layout.Durable has 32 bits.
 const MaxShards = 32
 
-// Scheme says how many data and parity shards a stripe has. The zero Scheme
-// is that of an empty part, which has no stripes and so no chunks.
+// Scheme is a Reed–Solomon code: the number of data shards (k) and parity shards (m) in each stripe of a part. An
+// empty part has the zero Scheme, because it has no stripes and no chunks.
 type Scheme struct {
-	Data   uint8 // k, also the read threshold
+	Data   uint8 // k; any k shards are enough to read a stripe
 	Parity uint8 // m
 }
 
-// ParseScheme reads "4+2".
+// ParseScheme parses a scheme of the form "4+2", and validates it.
 func ParseScheme(s string) (Scheme, error) {
 	k, m, ok := strings.Cut(s, "+")
 	data, err1 := strconv.ParseUint(k, 10, 8)
@@ -36,8 +36,7 @@ func ParseScheme(s string) (Scheme, error) {
 	return sc, sc.Validate()
 }
 
-// Validate reports a scheme no part may be written with: without data, without
-// margin, or with more than MaxShards shards.
+// Validate returns an error if the scheme has no data shards, no parity shards, or more than MaxShards shards.
 func (s Scheme) Validate() error {
 	if s.Data < 1 || s.Parity < 1 || int(s.Data)+int(s.Parity) > MaxShards {
 		return fmt.Errorf("scheme %s: want at least 1+1 and at most %d shards", s, MaxShards)
@@ -50,9 +49,8 @@ func (s Scheme) String() string { return fmt.Sprintf("%d+%d", s.Data, s.Parity) 
 // Total is the number of shards of a stripe, k+m.
 func (s Scheme) Total() int { return int(s.Data) + int(s.Parity) }
 
-// WriteQuorum is how many chunks must be durable before a part is committed:
-// k + max(1, m-1), so that an acknowledged part always survives the loss of one
-// more store. Without parity it is k.
+// WriteQuorum returns how many chunks must be durable before a part is committed. It is k + max(1, m-1), so that
+// an acknowledged part always survives the loss of one more drive. Without parity it is k.
 func (s Scheme) WriteQuorum() int {
 	if s.Data == 0 || s.Parity == 0 {
 		return int(s.Data)

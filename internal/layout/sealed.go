@@ -1,14 +1,14 @@
 package layout
 
-// A part that was given with a customer's key is sealed before it is encoded:
-// each SealedBlock bytes of payload, the last ones perhaps fewer, become as many
-// and SealOverhead more. These are part of the format of sealed parts.
+// An encrypted (sealed) part is encrypted before it is erasure-coded. The payload is divided into blocks of
+// SealedBlock bytes, of which the last may be shorter, and encryption adds SealOverhead bytes to each block. Both
+// constants are part of the stored format.
 const (
 	SealedBlock  = 64 << 10
 	SealOverhead = 16
 )
 
-// SealedSize is how many bytes a payload has once it is sealed.
+// SealedSize returns the size of a payload after encryption.
 func SealedSize(payload int64) int64 {
 	blocks := (payload + SealedBlock - 1) / SealedBlock
 	return payload + blocks*SealOverhead

@@ -1,6 +1,10 @@
 package layout
 
-// sharedSpaces has the Space of each store that names one.
+// Several drives can draw on the same free space, for example if they are directories on one file system.
+// Such drives have the same Candidate.Space. The functions in this file make sure that their free space is
+// counted only once.
+
+// sharedSpaces maps each drive to its Candidate.Space. It omits drives whose Space is empty.
 type sharedSpaces map[StoreID]string
 
 func spacesOf(stores []Candidate) sharedSpaces {
@@ -13,7 +17,8 @@ func spacesOf(stores []Candidate) sharedSpaces {
 	return spaces
 }
 
-// totals returns bytes by store, where each store also has the bytes of those that share its space.
+// totals takes a byte count for each drive. In the result, each drive that shares its space has the sum over all
+// drives in that space, and the other drives keep their counts.
 func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	if len(spaces) == 0 {
 		return bytes
@@ -29,12 +34,14 @@ func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	return totals
 }
 
-// BySpace returns bytes by store, where each taker also has the bytes of those that share its space.
+// BySpace takes a byte count for each drive. In the result, each of f.Takers that shares its space has the sum
+// over all drives in that space, and the other drives keep their counts.
 func (f *Fleet) BySpace(bytes map[StoreID]int64) map[StoreID]int64 {
 	return spacesOf(f.Takers).totals(bytes)
 }
 
-// firstOfSpace returns, for each store, the index of the first one that has the same space.
+// firstOfSpace returns, for each drive, the index of the first drive with the same Space. A drive that shares with
+// no other gets its own index.
 func firstOfSpace(stores []Candidate) []int32 {
 	indexes, first := make([]int32, len(stores)), map[string]int32{}
 	for i, c := range stores {
@@ -48,7 +55,7 @@ func firstOfSpace(stores []Candidate) []int32 {
 	return indexes
 }
 
-// FreeBytes is the free space of the takers. Space that they share counts once.
+// FreeBytes returns the total free space of f.Takers. Shared space counts once.
 func (f *Fleet) FreeBytes() (bytes int64) {
 	for i, first := range firstOfSpace(f.Takers) {
 		if int(first) == i {
@@ -58,8 +65,8 @@ func (f *Fleet) FreeBytes() (bytes int64) {
 	return bytes
 }
 
-// UsableAfter estimates how much fits in the groups once the takers have freed so many bytes, if each
-// keeps the clients' share.
+// UsableAfter estimates how much data fits in the groups after the drives have gained the free space given in
+// freed. It leaves the ClientShare of each drive unused.
 func (f *Fleet) UsableAfter(groups []Group, freed map[StoreID]int64) Usable {
 	spaces, space := spacesOf(f.Takers), map[StoreID]int64{}
 	freed = spaces.totals(freed)

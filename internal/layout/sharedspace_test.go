@@ -2,7 +2,8 @@ package layout
 
 import "testing"
 
-// emptyFleet returns empty drives of 1 TiB on their own nodes, and groups on the first holders of them.
+// emptyFleet returns one empty 1 TiB drive, on its own node, for each element of spaces. It also returns groups on
+// the first drives, whose number is holders.
 func emptyFleet(t *testing.T, scheme Scheme, holders int, spaces ...string) (*Fleet, []Group) {
 	t.Helper()
 	f := &Fleet{Places: map[StoreID]Candidate{}, Pending: map[StoreID]int64{}}
@@ -23,7 +24,7 @@ func TestSharedSpaceIsForecastOnce(t *testing.T) {
 	const disk = 1 << 40
 	for _, tc := range []struct {
 		spaces       []string
-		disks, holds float64 // in disks
+		disks, holds float64 // expected free space and capacity, as multiples of one disk
 	}{
 		{[]string{"", "", ""}, 3, 2},
 		{[]string{"a", "b", "c"}, 3, 2},

@@ -6,7 +6,7 @@ import "slices"
 // explicit override selects it, so ParseScheme and Validate reject it.
 var SingleCopy = Scheme{Data: 1}
 
-// ParseStoredScheme is ParseScheme that also accepts SingleCopy.
+// ParseStoredScheme is like ParseScheme, but also accepts SingleCopy.
 func ParseStoredScheme(s string) (Scheme, error) {
 	if s == SingleCopy.String() {
 		return SingleCopy, nil
@@ -14,7 +14,7 @@ func ParseStoredScheme(s string) (Scheme, error) {
 	return ParseScheme(s)
 }
 
-// ValidateStored is Validate that also accepts SingleCopy.
+// ValidateStored is like Validate, but also accepts SingleCopy.
 func (s Scheme) ValidateStored() error {
 	if s == SingleCopy {
 		return nil
@@ -27,12 +27,16 @@ func IsSingleCopy(groups []Group) bool {
 	return slices.ContainsFunc(groups, func(g Group) bool { return g.Scheme == SingleCopy && !g.Old && !g.Ended })
 }
 
-// WithoutSecondCopies returns the groups without the slots that a cluster no longer needs
-// after a change from 1+1 to SingleCopy. In an old 1+1 group, either slot has every part. If
-// one is settled on a store that stays (it is in, and takes new parts), the other is returned
-// as empty, unless its store stays too. That store can be removed before the parts are re-encoded.
+// WithoutSecondCopies returns the groups with those slots emptied that a cluster no longer needs after a scheme
+// change from 1+1 to SingleCopy. The function isIn reports whether a drive is in service, that is, not draining,
+// out or dead.
 //
-// Use the result to judge what is needed, never to locate chunks.
+// In an old 1+1 group, each of the two slots has a full copy of every part. A drive "stays" if it is in service
+// and holds a SingleCopy group. If only one slot is on a drive that stays, and is not still moving there, the
+// other slot is returned as empty. The other slot's drive can therefore be removed before the parts are
+// re-encoded.
+//
+// Use the result to decide which drives are needed, never to locate chunks.
 func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 	if !IsSingleCopy(groups) {
 		return groups
@@ -58,8 +62,9 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 	return groups
 }
 
-// homeSuccessor chooses the successor for a group of SingleCopy among the stores of the nodes
-// that already hold such groups. Each further node would be one more whose loss loses data.
+// singleCopyTaker chooses a new drive for the slot of a SingleCopy group, and returns its index in p.takers. It
+// considers only nodes that already hold slots, because each additional node would be one more whose failure loses
+// data.
 func (p *Plan) homeSuccessor(group GroupID, accept func(int32) bool) (to int32, ok bool) {
 	holder := p.slots[group][0]
 	homes := map[int32]bool{p.places[holder].node: true}

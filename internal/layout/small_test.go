@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// drive is store i of a node, with a size in MiB.
+// drive returns a drive with ID i on the given node, with a size in MiB.
 func drive(i, node byte, mib int64) Candidate {
 	return Candidate{Store: StoreID{i}, Node: NodeID{node}, Zone: string('a' + rune(node)), CapacityBytes: mib << 20, FreeBytes: mib << 20}
 }
@@ -105,7 +105,7 @@ func TestRescue(t *testing.T) {
 	a1, a2, b, c := drive(1, 1, 100), drive(2, 1, 100), drive(3, 2, 100), drive(4, 3, 100)
 	for name, tc := range map[string]struct {
 		spare Candidate
-		use   StoreUse // of b
+		use   StoreUse // the state of drive b
 		bytes int64    // in each slot
 		moves bool
 	}{

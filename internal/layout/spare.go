@@ -5,8 +5,11 @@ import (
 	"math/bits"
 )
 
-// Spare is how many more stores a group could lose and still be read. It is negative if
-// the group cannot be read now.
+// This file computes the redundancy that placement groups and parts have left, given the drives that a View
+// considers alive.
+
+// Spare returns how many more drives a group could lose and still be readable. It is negative if the group is
+// unreadable now.
 func (v *View) Spare(g Group) int {
 	spare := -int(g.Scheme.Data)
 	for slot := range uint8(len(g.Slots)) {
@@ -17,7 +20,8 @@ func (v *View) Spare(g Group) int {
 	return spare
 }
 
-// reaches reports whether every store is alive on which a chunk of a slot may be.
+// reaches reports whether all drives that may have chunks of a slot are alive: its current drive and, if the slot
+// is still moving, its former drives.
 func (v *View) reaches(g Group, slot uint8) bool {
 	for _, former := range g.Formers(slot) {
 		if !v.Stores[former].Alive {
@@ -27,7 +31,7 @@ func (v *View) reaches(g Group, slot uint8) bool {
 	return v.Stores[g.Slots[slot]].Alive
 }
 
-// Unreached counts the stores that may have chunks and are not alive.
+// Unreached counts the drives that may have chunks and are not alive.
 func (v *View) Unreached() int {
 	unreached := map[StoreID]bool{}
 	for _, g := range v.Groups {
@@ -42,7 +46,7 @@ func (v *View) Unreached() int {
 	return len(unreached)
 }
 
-// GroupsBySpare counts the groups by what Spare says. Those that cannot be read are at -1.
+// GroupsBySpare returns the number of groups for each value of Spare. All unreadable groups are counted under -1.
 func (v *View) GroupsBySpare() map[int]int64 {
 	counts := map[int]int64{}
 	for _, g := range v.Groups {
@@ -53,18 +57,18 @@ func (v *View) GroupsBySpare() map[int]int64 {
 	return counts
 }
 
-// Census counts parts by the slots in which they have durable chunks. It names no store, so
-// it stays true when stores fail and slots move. Its size depends on the number of groups.
+// Census counts parts by the slots in which they have durable chunks. It does not refer to drives, so it stays
+// valid when drives fail and slots move. Its size grows with the number of groups, not with the number of parts.
 type Census map[footprint]int64
 
-// footprint is what parts have in common that survive the same losses.
+// censusKey identifies a set of parts that survive the same drive failures.
 type footprint struct {
 	group GroupID
-	slots uint32 // one bit each
-	data  uint8  // how many of them it takes
+	slots uint32 // bit set of the slots that have a durable chunk
+	data  uint8  // number of chunks needed to read a part
 }
 
-// Add counts parts, if they have chunks.
+// Add adds the parts that t counts. It ignores empty parts, which have no chunks.
 func (c Census) Add(t Tally) {
 	l := t.Layout
 	if len(l.Slots) == 0 {
@@ -79,9 +83,10 @@ func (c Census) Add(t Tally) {
 	c[f] += t.Parts
 }
 
-// BySpare counts the parts by how many more chunks they could lose. Those that cannot be
-// read are at -1. Parts of groups that have ended since are elsewhere, and left out. The parts of
-// a split group are divided evenly among its halves, and the worst half gets the remainder.
+// BySpare counts the parts by how many more chunks they could lose. All unreadable parts are counted under -1. If
+// a group has ended since the census was taken, its parts have been deleted or re-encoded, and are left out. The
+// parts of a split group are divided evenly among the groups that replaced it, and the least redundant of those
+// gets the remainder.
 func (c Census) BySpare(v *View) map[int]int64 {
 	reached := make([]uint32, len(v.Groups))
 	for i, g := range v.Groups {

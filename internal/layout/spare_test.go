@@ -14,8 +14,8 @@ func TestSpareChunksFollowStoresAndSlots(t *testing.T) {
 	census.Add(TallyOf(Layout{Scheme: Scheme{Data: 1, Parity: 2}, Slots: []uint8{1, 2, 3}, Durable: 0b111}))
 	for _, tc := range []struct {
 		name   string
-		alive  []byte // store i+1 has slot i
-		former byte   // of slot 0
+		alive  []byte // the drives that are alive; drive i+1 holds slot i
+		former byte   // the former holder of slot 0, or 0 if it has none
 		group  int
 		parts  map[int]int64
 	}{

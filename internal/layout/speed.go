@@ -2,22 +2,24 @@ package layout
 
 import "cmp"
 
-// Speed is what limits the healing of each node. All rates are in bytes per second.
+// Speed holds the limits on each node's healing speed, from which Forecast.Seconds estimates how long moves take.
+// All rates are in bytes per second.
 type Speed struct {
-	// Rebuild and Copy limit what a node reads and writes together; +Inf for no limit. Copying also
-	// yields to clients.
+	// Rebuild and Copy limit the sum of a node's reads and writes when it rebuilds chunks, and when it copies them
+	// from another drive. +Inf means no limit. They differ because copying also yields to client requests.
 	Rebuild, Copy float64
-	// Link is the speed of a node's link in each direction. Zero: 10 Gbit/s.
+	// Link is the speed of a node's network link in each direction. Zero means 10 Gbit/s.
 	Link float64
-	// Measured is how much a node has recently written, if that is known.
+	// Measured is the rate at which each node has recently written healed chunks, where that is known.
 	Measured map[NodeID]float64
 }
 
-// Until a node has been measured, healing is assumed to get usedShare of its link and of spinning drives.
+// Until a node's speed has been measured, healing is assumed to get 70% of the speed of its network link and of a
+// spinning drive (180 MB/s).
 const usedShare, driveSpeed, linkSpeed = 0.7, 180e6, 10e9 / 8
 
-// NodeRate returns how many bytes per second the hardware of an average node can read and write, in a
-// cluster with so many drives and nodes.
+// NodeRate returns how many bytes per second the hardware of an average node can read and write, in a cluster with
+// the given numbers of drives and nodes.
 func (s Speed) NodeRate(drives, nodes int) float64 {
 	rate := usedShare * driveSpeed * float64(max(drives, 1)) / float64(max(nodes, 1))
 	if nodes <= 1 {
@@ -28,11 +30,12 @@ func (s Speed) NodeRate(drives, nodes int) float64 {
 
 func (s Speed) linkRate() float64 { return usedShare * cmp.Or(s.Link, linkSpeed) }
 
-// resource is something that transfers take turns on.
+// resource is something that concurrent transfers share: a drive, one direction of a node's link, or a node's
+// bandwidth limit.
 type resource struct {
 	kind  resourceKind
-	drive StoreID // for driveTransfer
-	node  NodeID  // for the others
+	drive StoreID // set if kind is driveTransfer
+	node  NodeID  // set for all other kinds
 }
 
 type resourceKind uint8
@@ -55,7 +58,7 @@ func (c cost) add(other cost, factor float64) {
 
 func (c cost) longest() float64 { return c.longestOf(c) }
 
-// longestOf considers only the resources that other uses.
+// longestOf returns the longest time in c among the resources that appear in other.
 func (c cost) longestOf(other cost) (seconds float64) {
 	for r := range other {
 		seconds = max(seconds, c[r])
@@ -63,8 +66,8 @@ func (c cost) longestOf(other cost) (seconds float64) {
 	return seconds
 }
 
-// addTransfer adds the cost of bringing some bytes of a slot to a drive. They are copied if from is online,
-// and otherwise rebuilt from the rest of the group.
+// addTransfer adds to c the cost of bringing the given number of bytes of a slot to the drive to. The bytes are
+// copied from the drive from if it is online. Otherwise they are rebuilt from the other slots of the group.
 func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
 	node := w.fleet.Places[to].Node
 	read := func(source StoreID, bytes float64) {

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// A split replaces a group with two new groups, its halves, which start with the same slots.
-// Part records keep the ID that they were written with, and a hash of the attempt ID says which
-// half has the part. So a split changes no record and moves no data.
+// A split replaces a placement group with two new groups, its halves, which start with the same drives in their
+// slots. Part records keep the group ID that they were written with, and a hash of the part's attempt ID says
+// which half has the part. So a split changes no record and moves no data.
 //
-// The split group is Ended and has no slots. Code that looks it up by a record's ID, and does not
-// follow the split, therefore finds no drive instead of a wrong one.
+// The split group is marked Ended and has no slots. Code that looks it up by a record's group ID without following
+// the split therefore finds no drive instead of a wrong one.
 
 // IsSplit reports whether the group was replaced by two halves.
 func (g Group) IsSplit() bool { return g.Halves != 0 }
@@ -37,9 +37,9 @@ func Resolve(groups []Group, l Layout) GroupID {
 // is not known yet.
 func (v *View) GroupOf(l Layout) (Group, bool) { return v.Group(Resolve(v.Groups, l)) }
 
-// Successors yields the groups that have the parts recorded under an ID: the group itself, or
-// all the halves that its splits lead to. Each comes with the number of splits in between, so it
-// has about n>>splits of n parts. Groups that have ended or are not known are left out.
+// Successors yields the groups that now hold the parts recorded under id: the group itself or, if it was split,
+// all the groups that its splits lead to. Each group comes with the number of splits between id and that group, so
+// it has about n>>splits of the n parts. Groups that have ended or are not in groups are left out.
 func Successors(groups []Group, id GroupID) iter.Seq2[Group, int] {
 	return func(yield func(Group, int) bool) { successors(groups, id, 0, yield) }
 }
@@ -55,10 +55,9 @@ func successors(groups []Group, id GroupID, splits int, yield func(Group, int) b
 	return g.Ended || yield(*g, splits)
 }
 
-// Halve returns the group as a split leaves it, and the two groups that replace it, whose IDs
-// begin at first. They take over its slots and unfinished moves, and continue its epochs, so what
-// a drive learned about its slot before the split stays valid. The registry applies it, so the
-// result must never change.
+// Halve splits g. It returns g in its ended state, and the two halves, whose IDs are first and first+1. The halves
+// inherit g's slots and unfinished moves and continue its epoch numbering, so what a drive learned about its slot
+// before the split stays valid. The registry's state machine calls Halve, so the result must never change.
 func (g Group) Halve(first GroupID) (ended, a, b Group) {
 	g.Epoch++
 	a, b = g, g
@@ -82,15 +81,15 @@ func Split(groups []Group) []Group {
 }
 
 const (
-	// MaxGroups is the most groups that creating or splitting gives a scheme.
+	// MaxGroups limits the number of groups of one scheme, both at creation and through splits.
 	MaxGroups = 4096
 	// splitBelow is the average number of slots per drive below which groups are split. With 16,
 	// one slot more or less changes a drive's load by at most 6%.
 	splitBelow = 16
 )
 
-// NeedsSplit reports whether the groups that accept new parts have too few slots to load the
-// takers evenly, and may still be doubled.
+// NeedsSplit reports whether the groups that accept new parts have too few slots to load f.Takers evenly, and can
+// be doubled without exceeding MaxGroups.
 func (f *Fleet) NeedsSplit(groups []Group) bool {
 	current, slots, homes := 0, 0, map[NodeID]bool{}
 	for _, g := range groups {
@@ -104,7 +103,7 @@ func (f *Fleet) NeedsSplit(groups []Group) bool {
 	}
 	drives := 0
 	for _, c := range f.Takers {
-		if len(homes) == 0 || homes[c.Node] { // balancing keeps single copies on their node
+		if len(homes) == 0 || homes[c.Node] { // balancing never moves SingleCopy slots to other nodes
 			drives++
 		}
 	}

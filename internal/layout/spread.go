@@ -2,14 +2,17 @@ package layout
 
 import "strings"
 
-// place is where a store is. A zone may be a path, such as eu1/r12: the zone first, and
-// the whole of it is a rack.
+// This file computes fault tolerance as a Level: the largest kind of failure domain (drive, node, rack or
+// zone) of which any one can be lost without losing data.
+
+// place is the location of a drive, as numbers that a places value has assigned. A node's zone setting may be a
+// path, such as eu1/r12. Its first element is the zone, and the whole path is the rack.
 type place struct{ node, rack, zone int32 }
 
-// nobody is the place of who holds an empty slot.
+// emptySlot is the drive index that stands for a slot without a drive.
 const nobody int32 = 1<<31 - 1
 
-// places numbers where stores are.
+// places assigns consecutive numbers to nodes, racks and zones.
 type places struct {
 	nodes        map[NodeID]int32
 	racks, zones map[string]int32
@@ -28,9 +31,10 @@ func zoneOf(path string) string {
 	return zone
 }
 
-// crowd is how many slots of a group are in a place besides one.
+// domainCounts counts slots of a group that are in the same node, the same rack and the same zone.
 type crowd struct{ node, rack, zone int }
 
+// add counts a slot at the place other in each domain that it shares with the place at.
 func (c *crowd) add(at, other place) {
 	if at.zone != other.zone {
 		return
@@ -44,7 +48,7 @@ func (c *crowd) add(at, other place) {
 	}
 }
 
-// level is the widest level at which nothing has more slots than may be lost.
+// level returns the highest level at which no failure domain has more than mayLose of the slots.
 func level(slots []place, mayLose int) Level {
 	var most crowd
 	for i, at := range slots {
@@ -62,7 +66,7 @@ func level(slots []place, mayLose int) Level {
 	return most.level(mayLose)
 }
 
-// level is the widest level at which c has no more slots than may be lost.
+// level returns the highest level at which c does not exceed mayLose.
 func (c crowd) level(mayLose int) Level {
 	switch {
 	case c.node > mayLose:
@@ -75,9 +79,11 @@ func (c crowd) level(mayLose int) Level {
 	return LevelZone
 }
 
-// Level is the widest level of which the group survives the loss of one, with chunks in
-// all its slots: what Survives may say. The registry decides by it, so it must never give
-// another answer than it did.
+// Level returns the highest level at which the group survives the loss of one failure domain. This is the highest
+// value that g.Survives may have. It is LevelNone if a slot is empty or still moving. The function where returns
+// the node and zone of a drive.
+//
+// The registry's state machine calls Level, so its results must never change.
 func (g Group) Level(where func(StoreID) Candidate) Level {
 	all, slots := newPlaces(), make([]place, len(g.Slots))
 	for i, s := range g.Slots {
@@ -94,15 +100,15 @@ func (v *View) where(s StoreID) Candidate {
 	return Candidate{Store: s, Node: node, Zone: v.Nodes[node].Zone}
 }
 
-// Spread is the widest level of which a group would survive the loss of one, were all its
-// chunks there.
+// Spread is like Group.Level, but assumes that all moves in the group have finished.
 func (v *View) Spread(g Group) Level {
 	g.Moves = nil
 	return g.Level(v.where)
 }
 
-// Survives is the widest level of which no group would lose a part now, were one lost. What is
-// down is lost already. A moving slot is lost with its holder or with any of its former holders.
+// Survives returns the highest level at which every group would survive the loss of one more failure domain now.
+// Drives that are down count as already lost. A moving slot is lost if its new drive or any of its former drives
+// is lost.
 func (v *View) Survives() Level {
 	least, any := LevelZone, false
 	for _, g := range v.Groups {
@@ -116,8 +122,9 @@ func (v *View) Survives() Level {
 	return least
 }
 
-// MajoritySurvives is the widest level at which one loss leaves a majority of the voters, and so
-// a copy of every acknowledged record. A voter that is offline counts: the others have the records.
+// MajoritySurvives returns the highest level at which the loss of one failure domain leaves a majority of the Raft
+// voters, and so a copy of every acknowledged record. Offline voters are counted like the others, because what is
+// acknowledged without them is still stored on a majority.
 func (v *View) MajoritySurvives(voters []NodeID) Level {
 	all, places := newPlaces(), make([]place, 0, len(voters))
 	for _, id := range voters {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// fleetOf has nodes by their zone and number of stores.
+// fleetOf returns a fleet with the given nodes, each described as for join.
 func fleetOf(nodes ...string) *Fleet {
 	f := &Fleet{Places: map[StoreID]Candidate{}}
 	for _, n := range nodes {
@@ -14,7 +14,8 @@ func fleetOf(nodes ...string) *Fleet {
 	return f
 }
 
-// join adds a node, such as "a/r1 2": two stores in rack r1 of zone a.
+// join adds a node, described by its zone and number of drives. For example, "a/r1 2" is two drives in rack r1 of
+// zone a.
 func (f *Fleet) join(n string) {
 	var zone string
 	var stores int
@@ -30,7 +31,7 @@ func (f *Fleet) join(n string) {
 
 func (f *Fleet) where(s StoreID) Candidate { return f.Places[s] }
 
-// Groups are spread as wide as their stores allow, and say what they survive.
+// New groups are spread as widely as the drives allow, and record the resulting fault tolerance.
 func TestNewGroupsAreSpreadAsWideAsCanBe(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -67,8 +68,8 @@ func TestNewGroupsAreSpreadAsWideAsCanBe(t *testing.T) {
 	}
 }
 
-// Groups of a cluster that grows are spread wider and wider, and all the way evened out,
-// without ever surviving less; then nothing moves any more.
+// As a cluster grows, its groups are spread more widely and rebalanced. No move lowers a group's fault tolerance,
+// and the moves come to an end.
 func TestGroupsWidenAsNodesCome(t *testing.T) {
 	f := fleetOf("a/1 6")
 	groups, err := NewGroups(Scheme{4, 2}, f.Takers, 32)
@@ -110,7 +111,7 @@ func TestGroupsWidenAsNodesCome(t *testing.T) {
 	}
 }
 
-// Without a scheme of somebody's choice, parts are coded over as many drives as there are.
+// If the operator has not chosen a scheme, the scheme depends on the number of drives and nodes.
 func TestTheSchemeFollowsTheDrives(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
@@ -138,8 +139,8 @@ func TestTheSchemeFollowsTheDrives(t *testing.T) {
 	}{
 		{Scheme{1, 1}, []string{"a 1", "a 1", "a 1"}, Scheme{2, 1}},
 		{Scheme{1, 1}, []string{"a 3", "a 3"}, Scheme{1, 1}},
-		{Scheme{1, 1}, []string{"a 3", "b 3", "a 3", "b 3"}, Scheme{1, 1}}, // which survives a zone
-		{Scheme{2, 1}, []string{"a 2", "a 2"}, Scheme{2, 1}},               // it never goes back
+		{Scheme{1, 1}, []string{"a 3", "b 3", "a 3", "b 3"}, Scheme{1, 1}}, // only 1+1 survives the loss of a zone here
+		{Scheme{2, 1}, []string{"a 2", "a 2"}, Scheme{2, 1}},               // the scheme never gets narrower
 		{Scheme{2, 1}, []string{"a 2", "a 2", "a 2"}, Scheme{4, 2}},
 	} {
 		if got := tc.from.Raised(fleetOf(tc.fleet...).Takers); got != tc.want {
@@ -148,7 +149,7 @@ func TestTheSchemeFollowsTheDrives(t *testing.T) {
 	}
 }
 
-// What is down is lost already: the rest survives less.
+// Drives that are down count as already lost, which lowers the fault tolerance.
 func TestAViewSurvivesWhatIsLeft(t *testing.T) {
 	v := testView(t, Scheme{4, 2}, 6, 3)
 	store := func(i int) StoreID { return v.Groups[0].Slots[i] }
@@ -160,7 +161,7 @@ func TestAViewSurvivesWhatIsLeft(t *testing.T) {
 		{func() { v.setUp(store(0), false) }, LevelNode},
 		{func() { v.setUp(store(1), false) }, LevelNone},
 		{func() { v.setUp(store(0), true) }, LevelNode},
-		{func() { v.setUp(store(1), true); v.Groups[7].Moves = []Move{{Former: v.Groups[7].Slots[0], Epoch: 2}} }, LevelNode}, // nobody had it
+		{func() { v.setUp(store(1), true); v.Groups[7].Moves = []Move{{Former: v.Groups[7].Slots[0], Epoch: 2}} }, LevelNode}, // a formerly empty slot is being filled
 	} {
 		step.change()
 		if got := v.Survives(); got != step.want {

@@ -5,12 +5,12 @@ import "slices"
 // Tally counts parts that have the same group, scheme, slots and durable chunks, and are either
 // all small or all large. Such parts survive the same failures.
 type Tally struct {
-	// Layout is what the parts have in common. It has no attempt and no size, and the order of its
-	// chunks means nothing. Call Current before you look up its group.
+	// Layout is what the parts have in common. Its Attempt and Size are zero, and the order of its chunks is not
+	// significant. Its group may have been split since, so use Current to look the group up.
 	Layout     Layout
 	Parts      int64
-	Bytes      int64 // the sum of their sizes
-	ChunkBytes int64 // what they take up in each of their slots
+	Bytes      int64 // the sum of the parts' sizes
+	ChunkBytes int64 // the sum of their chunk sizes in any one of their slots
 	Overhead   int64 // how much of Bytes was added by encryption
 }
 
@@ -21,11 +21,11 @@ func TallyOf(l Layout) Tally {
 	return t
 }
 
-// Current calls visit for each group that has the parts now, with a tally for that group. It skips
-// groups that have ended, are not known, or lack one of the slots.
+// Current calls visit for each group that now holds some of the parts, with that group's share of the tally. It
+// skips groups that have ended, are not in groups, or lack one of the tally's slots.
 //
-// A tally does not say which half of a split group has a part, so it is divided evenly. The shares
-// add up to the whole. A half whose share is zero is still visited, because it may have a part.
+// If the group was split in two, the tally does not say which half has which part, so it is divided evenly. The
+// shares add up to the whole. A half whose share is zero is still visited, because it may have a part.
 func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 	if int64(t.Layout.Group) >= int64(len(groups)) {
 		return
@@ -44,8 +44,9 @@ func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 	second.Current(groups, visit)
 }
 
-// BytesUnder returns what all chunks of the parts would take up in a new group of another scheme. It
-// assumes equal sizes, so it is too low if a few large parts hide many that get fewer data chunks.
+// BytesUnder estimates the total size of the parts' chunks if they were re-encoded into a new group of scheme s.
+// It assumes that all parts have the average size. The estimate is too low if a few large parts raise the average
+// of many small ones, because small parts get fewer data chunks and so more overhead.
 func (t Tally) BytesUnder(s Scheme) int64 {
 	if t.Parts == 0 {
 		return 0

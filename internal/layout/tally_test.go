@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// splitTwice has group 0 split into 1 and 2, and group 2 into 3 and 4. Group i has stores {i, slot}.
+// splitTwice returns a view in which group 0 is split into 1 and 2, and group 2 into 3 and 4. The drive in slot s
+// of group i has the ID {i, s}.
 func splitTwice() *View {
 	v := &View{Groups: make([]Group, 5), Stores: map[StoreID]StoreState{}}
 	for i := range v.Groups {

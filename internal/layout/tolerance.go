@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// Hardware names the disks and hosts of drives and nodes, as far as they are known. Those with the same
-// name fail together. In the zero value, nothing is shared.
+// Hardware maps drives to physical disks and nodes to hosts, as far as they are known. Drives on the same disk
+// fail together, and so do nodes on the same host. In the zero value, nothing is shared.
 type Hardware struct {
 	Disks map[StoreID]string
 	Hosts map[NodeID]string
 }
 
-// Tolerance returns how many more drives, or else nodes, can fail without making a group
-// unreadable, whichever they are, if no group may lose more than limit chunks. It counts slots
-// as Survives does.
+// Tolerance returns how many more drives can fail, in the worst case, without making any placement group
+// unreadable, and likewise how many nodes. It assumes that no group can lose more than limit slots. Drives that
+// are down count as already lost.
 func (v *View) Tolerance(limit int) (drives, nodes int) { return v.ToleranceOn(Hardware{}, limit) }
 
-// ToleranceOn is Tolerance if a failure takes a whole disk, or a whole host.
+// ToleranceOn is like Tolerance, but counts failures of whole disks and hosts.
 func (v *View) ToleranceOn(h Hardware, limit int) (drives, nodes int) {
 	disk := func(s StoreID) string { return cmp.Or(h.Disks[s], string(s[:])) }
 	host := func(s StoreID) string {
@@ -41,8 +41,8 @@ func (v *View) ToleranceOn(h Hardware, limit int) (drives, nodes int) {
 	return drives, nodes
 }
 
-// completeSlots returns the stores of each slot whose chunks can all be read. A moving slot has its older
-// chunks on its former holders and the newer ones on its holder, so it needs all of them.
+// completeSlots returns, for each slot whose chunks can all be read, the drives that it depends on. A moving slot
+// has its older chunks on its former drives and the newer ones on its current drive, so it depends on all of them.
 func (v *View) completeSlots(g Group) (slots [][]StoreID) {
 	for slot := range uint8(len(g.Slots)) {
 		if v.reaches(g, slot) && !g.Filling(slot) {
@@ -54,7 +54,8 @@ func (v *View) completeSlots(g Group) (slots [][]StoreID) {
 
 func (g Group) storesOf(slot uint8) []StoreID { return append(g.Formers(slot), g.Slots[slot]) }
 
-// slotsBy returns how many slots the failure of each domain would take, in no order.
+// slotsBy returns, in no particular order, how many slots the failure of each domain would affect. The function
+// domain maps a drive to its failure domain.
 func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
 	counts := map[K]int{}
 	for _, stores := range slots {
@@ -67,8 +68,8 @@ func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
 	return slices.Collect(maps.Values(counts))
 }
 
-// FailuresTolerated returns how many domains can fail, whichever they are, given how many copies or chunks
-// each holds and how many may be lost. It sorts held.
+// FailuresTolerated returns how many failure domains can be lost in the worst case. held has the number of copies
+// or chunks in each domain, and spare is how many of them may be lost. It sorts held in place.
 func FailuresTolerated(held []int, spare int) (domains int) {
 	slices.Sort(held)
 	for _, n := range slices.Backward(held) {
@@ -80,7 +81,8 @@ func FailuresTolerated(held []int, spare int) (domains int) {
 	return domains
 }
 
-// levelOfSlots is the widest level at which one failure leaves so many of the slots.
+// levelOfSlots returns the highest level at which the failure of any one domain leaves at least needed slots
+// intact. Each element of slots lists the drives that one slot depends on.
 func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) Level {
 	spare := len(slots) - needed
 	if spare < 1 || slices.Max(slotsBy(slots, func(s StoreID) StoreID { return s })) > spare {
@@ -93,7 +95,7 @@ func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) 
 	}.level(spare)
 }
 
-// Level is like Group.Level, but a moving slot counts while its former holders are online.
+// Level is like Group.Level, but counts a moving slot as intact while its former drives are online.
 func (f *Fleet) Level(g Group) Level {
 	var slots [][]StoreID
 	for slot := range uint8(len(g.Slots)) {

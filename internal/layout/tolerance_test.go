@@ -8,7 +8,7 @@ import (
 func TestAMovingSlotNeedsItsOldAndItsNewDrive(t *testing.T) {
 	for _, tc := range []struct {
 		name          string
-		former        byte // of slot 0; drives 1 to 3 hold the slots, and 5 is on the node of 2
+		former        byte // former holder of slot 0; drives 1 to 3 hold the slots, and drive 5 shares a node with 2
 		offline       byte
 		level         Level
 		drives, nodes int

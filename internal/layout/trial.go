@@ -5,11 +5,15 @@ import (
 	"slices"
 )
 
-// cluster is the drives for which a scheme is chosen.
+// This file evaluates candidate schemes for wideScheme. It builds sample placement groups for a scheme, and
+// measures their fault tolerance and how much of the drives they can fill. A "domain" is a failure domain: a
+// node, rack or zone.
+
+// cluster is the set of drives for which a scheme is being chosen.
 type cluster struct {
 	drives  []Candidate
 	places  map[StoreID]place
-	nodes   []nodeDrives // by place.node
+	nodes   []nodeDrives // indexed by place.node
 	domains [domainKinds]map[int32][]Candidate
 }
 
@@ -50,17 +54,18 @@ func (c cluster) largestNode() (drives int) {
 	return drives
 }
 
-// trial describes the groups that a scheme would get.
+// trial describes the sample groups of one scheme.
 type trial struct {
 	scheme    Scheme
 	groups    [][]place
-	tolerance [domainKinds]int // how many domains of each kind may fail, whichever they are
-	most      [domainKinds]int // slots of a group in one domain
-	fillable  float64          // how much of the drives' weight the groups can fill
+	tolerance [domainKinds]int // by kind: how many domains can fail in the worst case
+	most      [domainKinds]int // by kind: the most slots that a group has in one domain
+	fillable  float64          // how much of the drives' total weight (capacity) the groups can fill
 }
 
-// try places some groups of a scheme. There must be enough drives for it. It does not balance them, which
-// keeps their spread and can take minutes on thousands of unequal drives.
+// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. It does not
+// balance the groups, because balancing would not change their spread and can take minutes on thousands of unequal
+// drives.
 func (c cluster) try(s Scheme) trial {
 	groups, _ := NewGroups(s, c.drives, 32)
 	t := trial{scheme: s, tolerance: [...]int{MaxShards, MaxShards, MaxShards}}
@@ -79,9 +84,13 @@ func (c cluster) try(s Scheme) trial {
 	return t
 }
 
-// fillable searches for the largest x that the groups can hold in each of their slots, added up over all
-// groups. A drive takes at most x. A domain takes x for each slot that every group has there, and at most
-// x for each that any group may have.
+// fillable estimates how much of the drives' capacity the trial's scheme can use. Let x be the amount of data in
+// one slot position, summed over all groups, so that the drives hold width*x in total. The function finds the
+// largest feasible x by binary search, under these constraints:
+//
+//   - A drive holds at most x, because it has at most one slot of each group, and at most its capacity.
+//   - A domain holds at most x times the most slots that a group has in one domain of that kind.
+//   - A domain must be able to hold x times the number of slots that leastShares gives it.
 func (c cluster) fillable(t trial) float64 {
 	width, low, high := float64(t.scheme.Total()), 0.0, 0.0
 	for _, d := range c.drives {
@@ -108,14 +117,15 @@ func (c cluster) fillable(t trial) float64 {
 	return width * low
 }
 
-// share is how many slots of every group some drives must hold.
+// share says that the given drives together must hold this many slots of every group.
 type share struct {
 	drives []Candidate
 	slots  float64
 }
 
-// leastShares returns the share of each domain. Groups are spread evenly, so that is the fewest slots
-// that a group has in any domain of its kind which could take more.
+// leastShares returns the minimum number of slots that each domain holds of every group. Groups are spread evenly,
+// so this is the fewest slots that any sample group has in a domain of the same kind, not counting domains in
+// which the group uses every drive.
 func (c cluster) leastShares(t trial) (shares []share) {
 	for kind, domains := range c.domains {
 		least := MaxShards
@@ -141,8 +151,9 @@ func sumUpTo[T any](limit float64, items []T, of func(T) float64) (sum float64) 
 	return min(sum, limit)
 }
 
-// toleratesAsMuchAs compares the failures that lose no data, and those that interrupt no upload. The write
-// quorum lets an upload continue without one chunk, so without a node only if that has a single slot.
+// toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. If base has at most
+// one slot per node, it requires the same of t. The write quorum lets an upload continue without one chunk, so a
+// running upload survives a node failure only if that node has a single slot.
 func (t trial) toleratesAsMuchAs(base trial) bool {
 	return atLeast(t.tolerance, base.tolerance) && (t.most[nodeDomain] == 1 || base.most[nodeDomain] > 1)
 }
@@ -150,7 +161,8 @@ func (t trial) toleratesAsMuchAs(base trial) bool {
 // usesSpaceOf reports whether the groups can fill unequal drives as well as those of base, within 2%.
 func (t trial) usesSpaceOf(base trial) bool { return t.fillable >= 0.98*base.fillable }
 
-// rebuildsEveryDrive reports whether each slot has another drive on which it keeps the trial's tolerance.
+// rebuildsEveryDrive reports whether every slot of the sample groups could be rebuilt on another drive without
+// lowering the trial's fault tolerance.
 func (c cluster) rebuildsEveryDrive(t trial) bool {
 	for _, slots := range t.groups {
 		used, after := slotsPer(slots, nodeDomain), slices.Clone(slots)

@@ -5,28 +5,31 @@ import (
 	"slices"
 )
 
-// Group is a placement group: a fixed, ordered list of stores, its slots.
+// Group is a placement group: an ordered list of drives on which parts are stored. Each position in the list is a
+// slot, and the drive in that position is the slot's holder. When a slot is reassigned, it is unsettled until the
+// new holder has received all its chunks, and settled after that.
 type Group struct {
 	ID    GroupID
-	Epoch uint32    // grows when a slot changes hands
+	Epoch uint32    // increases whenever a slot is reassigned or the group is split
 	Slots []StoreID // holder of each slot
-	Moves []Move    // by slot, how it came to its holder; nil if no slot ever changed hands
-	Past  []Past    // of unsettled slots that moved on, who held them before the former holder
+	Moves []Move    // the last reassignment of each slot; nil if there has been none
+	Past  []Past    // earlier holders of slots that were reassigned again while unsettled
 	Purpose
-	// Old says that the class of the group has another scheme by now: what is there stays
-	// readable, and new parts go elsewhere.
+	// Old is true if the cluster has changed to another scheme, or the group was split. Parts in an old group stay
+	// readable, but new parts go to other groups.
 	Old bool
 	// Halves is the ID of the first of the two groups that replaced this one in a split, and the
 	// second has the next ID. It is 0 if the group was not split.
 	Halves GroupID
 }
 
-// HasEmpty reports whether a slot of the group has no store yet.
+// HasEmpty reports whether the group has a slot without a drive. Such slots exist in a cluster that started with a
+// single drive.
 func (g Group) HasEmpty() bool { return slices.Contains(g.Slots, StoreID{}) }
 
-// WriteQuorum is how many chunks of an attempt under a scheme must be durable before a
-// record may name it: the scheme's write quorum. In a group that began with too few
-// stores that is as many as it takes to read, until each slot has had its store.
+// WriteQuorum returns how many chunks of an attempt with scheme s must be durable before a part record may
+// reference them. Normally that is the scheme's write quorum. If the group has an empty slot, or had one when the
+// attempt began, it is only the number of chunks needed to read the part.
 func (g Group) WriteQuorum(s Scheme, attempt AttemptID) int {
 	if g.HasEmpty() || g.Filled > 0 && attempt.Began() <= g.Filled {
 		return int(s.Data)
@@ -34,9 +37,9 @@ func (g Group) WriteQuorum(s Scheme, attempt AttemptID) int {
 	return s.WriteQuorum()
 }
 
-// Check reports a layout that no record may carry: one that contradicts itself, has a
-// slot that the group lacks, or fewer durable chunks than the write quorum. Errors wrap
-// ErrBadLayout.
+// Check returns an error that wraps ErrBadLayout if l must not be recorded for a part in this group. That is the
+// case if l is inconsistent, uses SingleCopy in a group of another scheme, uses a slot that the group lacks, or
+// has fewer durable chunks than the write quorum.
 func (g Group) Check(l Layout) error {
 	if err := l.Validate(); err != nil {
 		return err
@@ -55,27 +58,26 @@ func (g Group) Check(l Layout) error {
 	return nil
 }
 
-// Past is a store that held a slot and may still have chunks nobody else has.
+// Past records a drive that held a slot before Move.Former did, and may still have the only copy of some of the
+// slot's chunks.
 type Past struct {
 	Slot  uint8
 	Store StoreID
 }
 
-// Move is the last time a slot changed hands.
+// Move describes the last reassignment of a slot.
 type Move struct {
-	// Former is the store that held the slot before, and may still be the only
-	// one with its chunks, or some of them; zero once the holder has them all. After a
-	// restore it may be any that was found to have them. Of a slot that nobody had it is
-	// the holder itself.
+	// Former is the drive that held the slot before, and may still have the only copy of some chunks. It is zero
+	// once the slot is settled. After a restore, it may be any drive that was found to have chunks of the slot. If
+	// the slot was empty before, Former is the new holder itself.
 	Former StoreID
-	Epoch  uint32       // of the group since then; 0 if the slot never changed hands
-	At     RegistryTime // when it did
-	// Settled is when the holder had all chunks, 0 if it has not.
+	Epoch  uint32       // the group's epoch after the move; 0 if the slot was never reassigned
+	At     RegistryTime // when the slot was reassigned
+	// Settled is when the slot was settled, or 0 if it is still unsettled.
 	Settled RegistryTime
 }
 
-// Move returns how a slot came to its holder; the zero Move if it always was
-// its.
+// Move returns the last reassignment of a slot, or the zero Move if there has been none.
 func (g Group) Move(slot uint8) Move {
 	if int(slot) >= len(g.Moves) {
 		return Move{}
@@ -83,18 +85,17 @@ func (g Group) Move(slot uint8) Move {
 	return g.Moves[slot]
 }
 
-// Unsettled reports whether chunks of a slot may still be with its former
-// holders only.
+// Unsettled reports whether the holder of a slot may still lack chunks because the slot was reassigned.
 func (g Group) Unsettled(slot uint8) bool { return !g.Move(slot).Former.IsZero() }
 
-// Filling reports whether the holder of a slot is the first it has, and may lack chunks that
-// were there before: nobody else has them.
+// Filling reports whether a slot is unsettled and was empty before. Its missing chunks must be rebuilt, because
+// there is no former holder to copy them from.
 func (g Group) Filling(slot uint8) bool {
 	return g.Unsettled(slot) && g.Moves[slot].Former == g.Slots[slot]
 }
 
-// Formers are the stores that may have chunks of a slot which its holder has not:
-// none if it is settled, else all that held it since it was.
+// Formers returns the drives that may have chunks of a slot that its holder lacks: those that have held it since
+// it was last settled. It returns nil for a settled slot.
 func (g Group) Formers(slot uint8) []StoreID {
 	if !g.Unsettled(slot) || g.Filling(slot) {
 		return nil
@@ -108,8 +109,8 @@ func (g Group) Formers(slot uint8) []StoreID {
 	return formers
 }
 
-// Origin returns the store that held a slot when it was last settled. If it is intact, it has all the
-// chunks from before the move. It is the holder if the slot is settled, or has returned to it.
+// Origin returns the drive that held a slot when it was last settled. If that drive is intact, it has all the
+// chunks from before the move. The origin is the current holder if the slot is settled or has been moved back.
 func (g Group) Origin(slot uint8) StoreID {
 	if !g.Unsettled(slot) {
 		return g.Slots[slot]
@@ -122,8 +123,8 @@ func (g Group) Origin(slot uint8) StoreID {
 	return g.Moves[slot].Former
 }
 
-// NodeState is what one node believes about another at one moment. It is a
-// hint: it decides where to try first, never what is true.
+// NodeState is what one node believes about another at one moment. It is only a hint for which nodes to try first,
+// and safety never depends on it.
 type NodeState struct {
 	ID    NodeID
 	Name  string // the operator's name for the node
@@ -131,25 +132,25 @@ type NodeState struct {
 	Alive bool
 }
 
-// StoreState is what one node believes about a store at one moment; a hint.
+// StoreState is what one node believes about a drive at one moment. Like NodeState, it is only a hint.
 type StoreState struct {
 	ID    StoreID
 	Node  NodeID
-	Alive bool // its node seems alive and has it, and it does not fail: read here first
-	// An alive store is one of these, or fenced.
-	Writable bool // takes new chunks
-	Full     bool // takes none for want of room; all else is well
+	Alive bool // its node appears to be up, and the drive is present and working; reads try it first
+	// A drive that is alive but neither Writable nor Full is fenced: it refuses writes after an I/O failure.
+	Writable bool // the drive accepts new chunks
+	Full     bool // the drive is healthy, but has no free space for new chunks
 }
 
-// View is an immutable snapshot of the cluster as one node sees it. Whoever
-// holds a View may read it for as long as it likes; changes make a new View.
+// View is an immutable snapshot of the cluster as one node sees it. It is safe to keep and to read concurrently,
+// because every change produces a new View.
 type View struct {
 	Self   NodeID
 	Nodes  map[NodeID]NodeState
 	Stores map[StoreID]StoreState
-	Groups []Group // ascending ID, dense from 0
+	Groups []Group // indexed by group ID
 
-	Topology uint64 // version of what the registry says in it
+	Topology uint64 // version of the registry's topology from which the view was built
 
 	// CopyLimit is the largest new part, in bytes, that is stored as copies. Zero means
 	// SmallPartSize, which is also the maximum.
@@ -165,12 +166,12 @@ func (v *View) Group(id GroupID) (Group, bool) {
 	return v.Groups[id], true
 }
 
-// Holding counts the nodes whose stores hold slots.
+// Holding counts the nodes whose drives hold slots.
 func (v *View) Holding() int {
 	return Holding(v.Groups, func(s StoreID) NodeID { return v.Stores[s].Node })
 }
 
-// Holding counts the nodes whose stores hold slots of groups.
+// Holding counts the nodes whose drives hold slots of the given groups.
 func Holding(groups []Group, nodeOf func(StoreID) NodeID) int {
 	nodes := map[NodeID]bool{}
 	for _, g := range groups {
@@ -183,8 +184,8 @@ func Holding(groups []Group, nodeOf func(StoreID) NodeID) int {
 	return len(nodes)
 }
 
-// Writable reports whether the View believes that the store takes new chunks.
+// Writable reports whether the drive accepts new chunks, according to the view.
 func (v *View) Writable(s StoreID) bool { return v.Stores[s].Writable }
 
-// writableWithRoom reports whether the store would take new chunks if it had room.
+// writableOrFull reports whether the drive would accept new chunks if it had free space.
 func (v *View) writableWithRoom(s StoreID) bool { return v.Stores[s].Writable || v.Stores[s].Full }

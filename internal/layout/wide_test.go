@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// nodesOf returns nodes for fleetOf: count of each kind, in turn.
+// nodesOf returns node descriptions for fleetOf: the given kinds, repeated count times.
 func nodesOf(count int, kinds ...string) []string { return slices.Repeat(kinds, count) }
 
 func TestANewClusterGetsAWideSchemeWhereThatCostsNoTolerance(t *testing.T) {
@@ -54,7 +54,8 @@ func TestANewClusterGetsAWideSchemeWhereThatCostsNoTolerance(t *testing.T) {
 	}
 }
 
-// Eight large drives could fill each other with 4+2, but every group of 8+4 needs four of the small ones.
+// With 4+2, groups can consist of large drives only. Every 8+4 group needs four of the small drives, which would
+// limit the capacity.
 func TestSmallDrivesDoNotMakeASchemeWider(t *testing.T) {
 	for _, nodes := range [][]string{nodesOf(1, "a 16"), nodesOf(4, "a 4")} {
 		drives := fleetOf(nodes...).Takers
@@ -71,13 +72,13 @@ func TestAnExistingClusterOnlyGetsASuggestion(t *testing.T) {
 	for _, tc := range []struct {
 		has   Scheme
 		fleet []string
-		want  Scheme // has: none
+		want  Scheme // equal to has if nothing must be suggested
 	}{
 		{Scheme{4, 2}, nodesOf(4, "a 4"), Scheme{8, 3}},
 		{Scheme{4, 2}, nodesOf(3, "a 4"), Scheme{4, 2}},
 		{Scheme{4, 2}, nodesOf(2, "a 4"), Scheme{4, 2}},
 		{Scheme{8, 3}, nodesOf(5, "a 4"), Scheme{12, 4}},
-		{Scheme{8, 3}, nodesOf(6, "a 4"), Scheme{4, 2}}, // which tolerates two nodes
+		{Scheme{8, 3}, nodesOf(6, "a 4"), Scheme{4, 2}}, // 4+2 tolerates two node failures here
 		{Scheme{12, 4}, nodesOf(8, "a 4"), Scheme{12, 4}},
 		{Scheme{12, 4}, nodesOf(1, "a 24"), Scheme{12, 4}},
 		{Scheme{12, 4}, nodesOf(3, "a 4"), Scheme{12, 4}},
@@ -95,8 +96,8 @@ func TestAnExistingClusterOnlyGetsASuggestion(t *testing.T) {
 	}
 }
 
-// The choice looks at a few groups, and computes their space. This compares it with the groups that the
-// cluster really gets.
+// AutoScheme evaluates only a sample of groups, and estimates their capacity. This test checks its choice against
+// the groups that the cluster really gets.
 func TestAWideSchemeNeverCostsToleranceOrSpace(t *testing.T) {
 	r, wide := rand.New(rand.NewPCG(1, 2)), 0
 	for range 150 {
