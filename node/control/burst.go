@@ -12,7 +12,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Reasons of moves that no decision about a store asks for.
+// This file builds the events that tell operators about slot moves. A drain or rebalance can move thousands
+// of slots, so the controller records one event for a whole series of moves, before the first move.
+
+// The reasons that are recorded for moves other than those off a draining, out or dead drive.
 const (
 	reasonFill      = "adding a second copy"
 	reasonWiden     = "improving fault tolerance"
@@ -22,31 +25,34 @@ const (
 	reasonStuck     = "the receiving drive is full"
 )
 
-// burst is moves with one reason, of which one event tells: the slots of a store that
-// is not in, or all that even out what the stores hold. What it says is the plan when
-// the first of them is decided; another leader tells of what is left by then. Slots
-// that cannot move are told of in the same way.
+// announcement is an event that has yet to be recorded. It describes a series of moves with the same reason, such
+// as all moves off a draining drive, or a drive's slots that cannot move. The event shows the plan at the time of
+// the first move. A new leader records another event for the moves that are left.
+//
+// Controller.announced keeps the last trigger for each subject, so that the same event is not recorded twice.
 type burst struct {
 	subject  subject
 	occasion occasion
 	event    metadata.Event
 }
 
-// subject is what a burst is about.
+// subject identifies what an announcement is about.
 type subject struct {
-	store  layout.StoreID // whose slots they are; zero if of several
-	kind   string         // of the event
-	reason string         // if they are of several
+	store  layout.StoreID // the drive concerned; zero if the moves concern several drives
+	kind   string         // the kind of event
+	reason string         // one of the reason constants, or "" for a draining, out or dead drive
 }
 
-// occasion is what gives rise to a burst: a decision about its store, or stores and
-// decisions about them that are new.
+// trigger identifies the cluster state that caused an announcement. A subject is announced again only when its
+// trigger changes. Typically, stores is the number of drives and decisions is the sum of the versions of the
+// relevant drive states. Some callers use other values that change when a new event is due.
 type occasion struct {
 	stores    int
 	decisions uint64
 }
 
-// clearance is the burst that takes all slots off a store; nil if an event tells of it already.
+// announceDeparture returns the announcement that all slots move off a draining, out or dead drive. It returns nil
+// if that has already been announced.
 func (c *Controller) clearance(t metadata.Topology, store layout.StoreID, steps []layout.Step) *burst {
 	duty := t.Duty(store)
 	b := &burst{subject: subject{store: store, kind: metadata.EventSlotsMove}, occasion: occasion{decisions: duty.Version}}
@@ -63,8 +69,8 @@ func (c *Controller) clearance(t metadata.Topology, store layout.StoreID, steps 
 	return b
 }
 
-// waiting tells of a store whose slots no other may have now, or has room for; nil if
-// events tell of all such stores already.
+// announceWaiting returns an announcement for a drive whose slots must move but cannot, because no other drive is
+// eligible or has enough free space. It returns nil if all such drives have already been announced.
 func (c *Controller) waiting(t metadata.Topology, s *schedule) *burst {
 	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
 	for _, w := range s.Waiting {
@@ -83,13 +89,14 @@ func (c *Controller) waiting(t metadata.Topology, s *schedule) *burst {
 	return nil
 }
 
-// say sets the event.
+// setEvent builds the event with the given text.
 func (b *burst) say(t metadata.Topology, reason string) {
-	s, _ := t.Store(b.subject.store) // else of no node
+	s, _ := t.Store(b.subject.store) // if the subject has no drive, the event has no node
 	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
 }
 
-// series is the burst of steps with one reason; nil if an event tells of it already.
+// announceSeries returns the announcement for the moves that steps returns, which all have the given reason. It
+// returns nil if they have already been announced.
 func (c *Controller) series(t metadata.Topology, reason string, steps func() []layout.Step) *burst {
 	b := &burst{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, occasion: occasion{stores: len(t.Stores)}}
 	for _, d := range t.Duties {
@@ -125,8 +132,8 @@ func (c *Controller) series(t metadata.Topology, reason string, steps func() []l
 	return b
 }
 
-// tell records the event of a burst before its first move, once. A move of which no
-// event tells is not made.
+// record writes the event of an announcement to the registry. It does nothing if b is nil. The caller must not
+// start the move if record fails, so that every move is covered by an event.
 func (c *Controller) tell(ctx context.Context, b *burst) error {
 	if b == nil {
 		return nil
@@ -152,10 +159,10 @@ func slots(n int) string {
 	return fmt.Sprintf("%d slots", n)
 }
 
-// maxShares is how many stores an event names.
+// maxShares is the most drives that shares lists by ID.
 const maxShares = 8
 
-// shares says how many slots each store has, the largest share first.
+// shares formats the number of slots of each drive as a list, the largest number first.
 func shares(counts map[layout.StoreID]int) string {
 	stores := slices.SortedFunc(maps.Keys(counts), func(a, b layout.StoreID) int {
 		return cmp.Or(-cmp.Compare(counts[a], counts[b]), slices.Compare(a[:], b[:]))

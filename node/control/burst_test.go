@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// takenOver is what an event is to say of slots that others took over, in no order.
+// takenOver returns, in no particular order, the text that an event must contain for each drive that received
+// slots in moves.
 func (f *fakeCluster) takenOver(moves []metadata.MoveSlot) (shares []string) {
 	counts := map[layout.StoreID]int{}
 	for _, m := range moves {
@@ -23,8 +24,8 @@ func (f *fakeCluster) takenOver(moves []metadata.MoveSlot) (shares []string) {
 	return shares
 }
 
-// wantEvent wants one event more since the last call, of a store, or of none in
-// particular, that says so.
+// wantEvent checks that exactly one event was recorded since the last call, that it is about drive id (zero for no
+// particular drive), and that it contains the given texts.
 func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string) {
 	t.Helper()
 	if len(f.events) != 1 || f.events[0].Kind != metadata.EventSlotsMove || f.events[0].Store != id {
@@ -38,8 +39,8 @@ func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string)
 	f.events = nil
 }
 
-// All moves with one reason are one event, with who gets how many slots; another
-// decision about the store is another event.
+// All moves with the same reason share one event, which says how many slots each drive gets. Another change of the
+// drive's state causes another event.
 func TestABurstOfMovesIsOneEvent(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -71,7 +72,7 @@ func TestABurstOfMovesIsOneEvent(t *testing.T) {
 	})
 }
 
-// What a new leader finds left to do is an event again, and says how much it is.
+// A new leader records another event, with the number of slots that are left to move.
 func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -90,7 +91,7 @@ func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
 	})
 }
 
-// The groups of a previous scheme end once they are empty, whatever was planned for them.
+// The groups of a previous scheme end once they are empty, even if moves are planned for them.
 func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -109,7 +110,7 @@ func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 	})
 }
 
-// A move of which the registry takes no event is not made.
+// A slot is not moved if the registry fails to record the event for the move.
 func TestNoMoveWithoutItsEvent(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -127,7 +128,7 @@ func TestNoMoveWithoutItsEvent(t *testing.T) {
 	})
 }
 
-// An event of very many stores is not longer than an event may be.
+// An event about a large number of drives stays within the size limit for events.
 func TestAnEventNamesTheLargestShares(t *testing.T) {
 	counts := map[layout.StoreID]int{}
 	for i := 1; i <= 200; i++ {

@@ -1,12 +1,15 @@
-// Package control manages drive states and slot assignments on the registry leader. It marks drives
-// out after a long absence, reassigns the slots of drives that are out, dead or draining, and gives
-// slots to drives that have too few, after splitting the groups if the cluster has outgrown them. It
-// undoes a move whose reason is gone or that cannot finish. It makes one decision at a time, and records
-// each as a registry command with a reason and an event. Package node/repair then moves the data.
+// Package control manages drive states and slot assignments on the leader of the registry, the cluster's Raft
+// metadata store. A slot is one position in a placement group, and is assigned to one drive.
 //
-// A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks
-// until the new holder has them. So the controller may lose leadership at any time, and two may run
-// at once: the registry refuses a decision that is based on outdated state.
+// The controller marks drives out after they have been offline for a grace period, reassigns the slots of drives
+// that are out, dead or draining, and gives slots to drives that have too few, after splitting the groups if the
+// cluster has outgrown them. It undoes a move that is no longer needed or cannot finish. It makes one decision at
+// a time, and records each as a registry command with a reason and an event. Package node/repair then moves the
+// data.
+//
+// A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks until the
+// slot's new drive has them. So the controller may lose leadership at any time, and two may run at once: the
+// registry refuses a decision that is based on outdated state.
 package control
 
 import (
@@ -22,7 +25,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Registry is what a Controller needs of the registry.
+// Registry is the part of the registry that a Controller uses. SetDuty sets a drive's state, and Knows reports
+// whether the cluster version is at least v.
 type Registry interface {
 	LocalTopology() (metadata.Topology, uint64)
 	TopologyChanged(version uint64) <-chan struct{}
@@ -33,73 +37,75 @@ type Registry interface {
 	Knows(v metadata.Version) bool
 }
 
-// Report is what a node said when it was asked.
+// Report is a node's response to Config.Ask. It describes the node's drives.
 type Report struct {
-	Fenced  []layout.StoreID          // its stores that take no writes any more
-	Missing []layout.StoreID          // its stores that it has not found, or could not open
-	Free    map[layout.StoreID]int64  // bytes, of its stores that are open
+	Fenced  []layout.StoreID          // drives that permanently refuse writes after an I/O failure
+	Missing []layout.StoreID          // drives that the node has not found or could not open
+	Free    map[layout.StoreID]int64  // free bytes of each open drive
 	Spaces  map[layout.StoreID]string // see layout.Candidate.Space
-	// Starting says that the node has not looked at its stores yet, so Missing may be incomplete.
+	// Starting is true if the node has not checked its drives yet, so Missing may be incomplete.
 	Starting bool
 }
 
-// Config says how to decide. All fields but View, Split and Now are required.
+// Config configures a Controller. All fields except View, Split and Now are required.
 type Config struct {
 	Registry Registry
-	// Leads reports whether this node is to decide.
+	// Leads reports whether this node is the registry leader.
 	Leads func() bool
-	// Ask asks a node directly. An error means that it does not answer.
+	// Ask requests a Report directly from a node. An error means that the node is unresponsive.
 	Ask func(ctx context.Context, node layout.NodeID) (Report, error)
-	// Gossips reports whether gossip believes that a node is there. It can only
-	// keep a node from being out, never make it so.
+	// Gossips reports whether gossip considers a node alive. Gossip can prevent the node's drives from being
+	// marked out, but never causes them to be.
 	Gossips func(node layout.NodeID) bool
-	// View says which stores take chunks, as uploads on this node see it. If it is nil,
-	// only the reports of the nodes count.
+	// View returns the view that uploads on this node use, which says which drives are writable. If View is nil,
+	// the controller relies on the nodes' reports alone.
 	View func() *layout.View
-	// SlotBytes says what slots hold. It reads every part while the registry has no index.
+	// SlotBytes returns the size of each slot. It can be expensive: until the registry has built its index of
+	// parts, it reads every part record.
 	SlotBytes func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error)
 	// Split splits the groups of t that accept new parts. If it is nil, groups are never split.
 	Split func(ctx context.Context, t metadata.Topology) error
-	// Grace is how long a node does not answer before its stores are out.
+	// Grace is how long a node must be unresponsive, or a drive missing, before drives are marked out.
 	Grace time.Duration
-	// Pace is the least time between two decisions.
+	// Pace is the minimum time between two decisions.
 	Pace time.Duration
-	// Moves bounds the slots that are under way from stores that still serve. A large cluster moves
-	// more; see layout.MaxMoves.
+	// Moves limits how many slots may be moving off working drives at the same time. A large cluster gets a higher
+	// limit; see layout.MaxMoves.
 	Moves int
-	// Rebalance fills up stores that have fewer slots than others.
+	// Rebalance enables moving slots to drives that have too few for their capacity.
 	Rebalance bool
 	Logger    *slog.Logger
-	// Now replaces the clock for a caller of Step.
+	// Now replaces time.Now, for simulations that call Step.
 	Now func() time.Time
 }
 
-// Controller decides while its node leads.
+// Controller decides drive states and slot moves while its node is the leader.
 type Controller struct {
 	cfg Config
 	experience
 
-	measured uint64 // topology of which the groups say what they survive
+	measured uint64 // topology version at which no group's recorded fault tolerance needed raising
 
-	bytes   layout.SlotBytes // what slots held
-	recount time.Time        // when that is too old
+	bytes   layout.SlotBytes // cached result of Config.SlotBytes
+	recount time.Time        // when that cache expires
 }
 
-// experience is what a leader has seen and done. The next leader starts without it.
+// leaderState is what the controller has observed and done since its node became leader. It is kept only in
+// memory, and is reset when the node loses leadership.
 type experience struct {
 	seen   map[layout.NodeID]*sighting
-	asked  time.Time // when the nodes were last asked
-	stores int       // how many there were then
+	asked  time.Time // when the nodes were last polled
+	stores int       // the number of drives at that time
 
 	unwritable map[layout.StoreID]refusal
 	arrivals   map[slotID]arrival
-	rescued    map[slotID]uint32 // the epochs of moves away from a store that was down, but in
+	rescued    map[slotID]uint32 // for slots that rescue moved off a drive that was down: the epoch of the move
 
-	filled  state     // of which it is known that no empty slot can be given to a store
-	looked  time.Time // when that was found
-	planned *schedule // nil: a new one is needed
+	filled  state     // the state in which fill last found no empty slot to assign
+	looked  time.Time // when fill found that
+	planned *schedule // nil if a new schedule is needed
 
-	told map[subject]occasion // of which an event tells already
+	told map[subject]occasion // the events that have already been recorded
 }
 
 func newExperience() experience {
@@ -114,24 +120,25 @@ type slotID struct {
 	slot  uint8
 }
 
-// state is what a look for empty slots depends on.
+// fillState holds the inputs of the search for empty slots: the topology version and the number of drives that can
+// take slots. The search is repeated when they change.
 type state struct {
 	topology uint64
 	takers   int
 }
 
-// sighting is what this leader knows of a node by its own experience. A new
-// leader starts anew, so that a change of leaders only makes it wait longer.
+// observation is what this leader has learned about a node by polling it. A new leader starts without
+// observations, so a leader change can only lengthen the grace period.
 type sighting struct {
-	asked   time.Time // first, since the node began to be as it is
+	asked   time.Time // the first poll at which answers had its current value
 	answers bool
 	report  Report
-	at      time.Time                    // of the report
-	missing map[layout.StoreID]time.Time // since when it has been without a store
-	full    map[layout.StoreID]time.Time // since when a store has had no space even for healing
+	at      time.Time                    // when the last poll ended
+	missing map[layout.StoreID]time.Time // since when each missing drive has been missing
+	full    map[layout.StoreID]time.Time // since when each full drive has had no space, even for healing
 }
 
-// New returns a Controller that decides nothing before Run.
+// New returns a Controller. Call Run to start it.
 func New(cfg Config) *Controller {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -139,27 +146,29 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, experience: newExperience()}
 }
 
-// A controller that found nothing to decide looks again idlePaces after the topology changes, or
-// after lookInterval: nodes go and come back.
+// After finding nothing to do, the controller waits for a topology change and then for idlePaces times
+// Config.Pace. Without a topology change, it checks again after at most checkInterval, because nodes can go
+// offline or return at any time.
 const (
 	idlePaces    = 10
 	lookInterval = time.Second
 )
 
-// askInterval is how often nodes are asked, or more often if the grace is short.
+// askInterval is how often the nodes are polled. They are polled more often if Config.Grace is short.
 const askInterval = 5 * time.Second
 
-// askTimeout bounds the question to one node.
+// askTimeout is the timeout for polling a node.
 const askTimeout = 2 * time.Second
 
-// Run decides until ctx ends.
+// Run makes decisions whenever this node is the leader, until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
 	look := min(c.cfg.Grace/8, lookInterval)
 	tick.WhileLeading(ctx, look, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, look) })
 	return nil
 }
 
-// lead decides while this node leads a cluster that has groups, and then forgets what it saw.
+// lead makes decisions for as long as this node is the leader and the cluster has placement groups. It then resets
+// the leaderState.
 func (c *Controller) lead(ctx context.Context, look time.Duration) {
 	for pause := c.cfg.Pace; tick.Sleep(ctx, pause) == nil; {
 		topology, version := c.cfg.Registry.LocalTopology()
@@ -184,8 +193,8 @@ func (c *Controller) lead(ctx context.Context, look time.Duration) {
 	c.experience = newExperience()
 }
 
-// Step makes the most urgent decision, and reports whether there was one. It lets a simulation drive
-// the controller in its own time, instead of Run.
+// Step makes the most urgent decision, and reports whether there was one. A simulation calls Step instead of Run
+// to drive the controller in virtual time.
 func (c *Controller) Step(ctx context.Context) (decided bool, err error) {
 	topology, version := c.cfg.Registry.LocalTopology()
 	return c.step(ctx, topology, version)
@@ -203,7 +212,8 @@ func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint
 
 func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t) }
 
-// decide makes the most urgent decision there is, or none.
+// decide makes at most one decision. In order of priority, it changes a drive's state, raises the recorded fault
+// tolerance of groups, or moves a slot.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	if d, ok := c.duty(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
@@ -232,12 +242,12 @@ func (c *Controller) decide(ctx context.Context, t metadata.Topology, version ui
 	return true, err
 }
 
-// ask asks every node at the same time.
+// ask polls all nodes concurrently and updates c.seen.
 func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 	type answer struct {
 		report Report
 		ok     bool
-		at     time.Time // a slow node must not delay the grace of the others
+		at     time.Time // taken per node, so that a slow node does not delay the others' grace periods
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -255,7 +265,7 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 	}
 }
 
-// note takes in what the node said. A node that does not answer says nothing.
+// note records the result of a poll. The report is empty if the node did not respond.
 func (s *sighting) note(r Report, now time.Time) {
 	var full []layout.StoreID
 	for id, free := range r.Free {
@@ -266,7 +276,8 @@ func (s *sighting) note(r Report, now time.Time) {
 	s.report, s.at, s.missing, s.full = r, now, firstSeen(r.Missing, s.missing, now), firstSeen(full, s.full, now)
 }
 
-// firstSeen returns since when each of the stores has been listed, given the previous result.
+// firstSeen returns the time since which each of the drives has been listed without interruption. before is the
+// result of the previous call.
 func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
 	since := make(map[layout.StoreID]time.Time, len(stores))
 	for _, id := range stores {
@@ -277,7 +288,7 @@ func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now
 	return since
 }
 
-// lacks reports whether the node said that a store of its takes nothing.
+// lacks reports whether the node reported the drive as fenced or missing.
 func (s *sighting) lacks(id layout.StoreID) bool {
 	return slices.Contains(s.report.Fenced, id) || slices.Contains(s.report.Missing, id)
 }

@@ -13,28 +13,27 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// fakeCluster is a registry and nodes that answer or do not.
+// fakeCluster simulates the registry and the nodes that the controller polls.
 type fakeCluster struct {
 	t         metadata.Topology
 	version   uint64
-	silent    map[layout.NodeID]bool // does not answer, and gossip has lost it
-	flaps     bool                   // node 2 comes and goes every 20 seconds
+	silent    map[layout.NodeID]bool // nodes that do not respond, and that gossip considers down
+	flaps     bool                   // node 2 goes offline or returns every 20 seconds
 	fenced    map[layout.StoreID]bool
 	missing   map[layout.StoreID]bool
 	moves     []metadata.MoveSlot
 	events    []metadata.Event
-	deaf      bool // takes no events
+	deaf      bool // RecordEvents fails
 	free      map[layout.StoreID]int64
 	full      int64 // bytes in each slot
-	unsettled bool  // slots that move do not settle
+	unsettled bool  // moved slots never finish moving
 	afterMove func()
 }
 
 func node(i int) layout.NodeID   { return layout.NodeID{byte(i)} }
 func store(i int) layout.StoreID { return layout.StoreID{byte(i)} }
 
-// newFakeCluster has n nodes of one store each in zones of three, and groups of
-// 4+2.
+// newFakeCluster returns a cluster of n nodes with one drive each, spread over three zones, with 4+2 groups.
 func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	f := &fakeCluster{silent: map[layout.NodeID]bool{}, fenced: map[layout.StoreID]bool{}, missing: map[layout.StoreID]bool{}, free: map[layout.StoreID]int64{}}
 	for i := 1; i <= n; i++ {
@@ -44,7 +43,7 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	return f
 }
 
-// found makes groups of the stores there are.
+// createGroups creates groups on the existing drives.
 func (f *fakeCluster) found(t *testing.T, scheme layout.Scheme) {
 	t.Helper()
 	var candidates []layout.Candidate
@@ -58,7 +57,7 @@ func (f *fakeCluster) found(t *testing.T, scheme layout.Scheme) {
 	f.t.Groups = layout.Balanced(groups, candidates)
 }
 
-// survives is what all groups say that they survive, the least of it.
+// survives returns the lowest recorded fault tolerance of any group.
 func (f *fakeCluster) survives() layout.Level {
 	return slices.MinFunc(f.t.Groups, func(a, b layout.Group) int { return int(a.Survives) - int(b.Survives) }).Survives
 }
@@ -84,7 +83,7 @@ func (f *fakeCluster) ChangeGroups(_ context.Context, changes []metadata.GroupCh
 }
 
 func (f *fakeCluster) LocalTopology() (metadata.Topology, uint64) { return f.t, f.version }
-func (f *fakeCluster) TopologyChanged(uint64) <-chan struct{}     { return nil } // only a controller changes it
+func (f *fakeCluster) TopologyChanged(uint64) <-chan struct{}     { return nil } // only the controller changes the topology
 
 func (f *fakeCluster) SetDuty(_ context.Context, d metadata.Duty) error {
 	if f.t.Duty(d.Store).Version != d.Version {
@@ -102,7 +101,7 @@ func (f *fakeCluster) SetDuty(_ context.Context, d metadata.Duty) error {
 	return nil
 }
 
-// MoveSlot moves a slot; it settles at once, or never.
+// MoveSlot reassigns a slot. The move finishes immediately, or never if f.unsettled is set.
 func (f *fakeCluster) MoveSlot(_ context.Context, s metadata.MoveSlot) error {
 	groups := append([]layout.Group(nil), f.t.Groups...)
 	g := &groups[s.Group]
@@ -147,7 +146,7 @@ func (f *fakeCluster) held(i int) (n int) {
 	return n
 }
 
-// run has a controller decide for a while, in the time of a bubble.
+// run runs a new controller for the duration d of the test's virtual time. Each call is like a new leader.
 func (f *fakeCluster) run(t *testing.T, d time.Duration) {
 	t.Helper()
 	c := New(Config{
@@ -195,7 +194,7 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 			t.Fatalf("decided within the grace period: %+v, %d moves", f.t.Duties, len(f.moves))
 		}
 		had := f.held(2)
-		f.run(t, 15*time.Minute) // another leader, that starts anew
+		f.run(t, 15*time.Minute) // a new leader, which restarts the grace period
 		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
 			t.Errorf("duty %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
 		}
@@ -207,8 +206,8 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 	})
 }
 
-// A drive that is missing is a store that is absent: it is out after the grace
-// period, its slots go to the node's other drive too, and it comes back as a node does.
+// A missing drive is treated like a drive of an offline node. It is marked out after the grace period, its slots
+// may go to the node's other drive, and it is marked in when it returns.
 func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6) // no spare node
@@ -240,7 +239,8 @@ func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 	})
 }
 
-// A node that came back with an empty directory may find its drive again.
+// A node that was replaced by a new node of the same name is only marked out, because it may still return with its
+// drive.
 func TestANodeThatWasReplacedMayComeBack(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -323,9 +323,8 @@ func TestOperatorsWordStands(t *testing.T) {
 	})
 }
 
-// A cluster that begins on one drive has a second copy on the next, and is spread wider with
-// each node that comes. It says what it survives then, and goes on saying it when it lost
-// that again.
+// A cluster that starts on one drive gets a second copy on the next drive, and its groups are spread further with
+// each new node. The recorded fault tolerance rises accordingly, and is not lowered when a zone is lost.
 func TestAClusterGrowsFromOneDrive(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := &fakeCluster{free: map[layout.StoreID]int64{}}

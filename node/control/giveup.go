@@ -9,7 +9,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// duty is the next decision about a store, if one is due.
+// This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives,
+// and when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead.
+
+// nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
+// is due.
 func (c *Controller) duty(t metadata.Topology, now time.Time) (metadata.Duty, bool) {
 	for _, s := range t.Stores {
 		d := t.Duty(s.ID)
@@ -22,9 +26,9 @@ func (c *Controller) duty(t metadata.Topology, now time.Time) (metadata.Duty, bo
 	return metadata.Duty{}, false
 }
 
-// judge says what the duty of a store should be by what is known of its node. What
-// an operator decided stays. That a store is dead, only operators say: a node that came
-// back with another directory may find its drive again.
+// desiredState returns the state that drive s should have, based on the polls of its node, and the reason for a
+// change. d is the current state. It never overrides an operator who has drained the drive or marked it out. It
+// never marks a drive dead either, because a node that runs without the drive may find it again.
 func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
 	node := c.seen[s.Node]
 	if node == nil || d.State == metadata.DutyDead {
@@ -53,16 +57,20 @@ func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Dut
 	return d.State, ""
 }
 
-// inMaintenance reports whether an operator has announced that a node may be offline now. The grace
-// period runs meanwhile, so a node that stays offline is marked out as soon as that ends.
+// inMaintenance reports whether an operator has announced that a node may be offline now. The grace period keeps
+// running during maintenance, so the drives of a node that stays offline are marked out as soon as the maintenance
+// ends.
 func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }
 
-// mayLose reports whether a store may be given up without an operator: so many
-// stores stay that all slots have somewhere to go, no zone of several nodes is lost as a
-// whole, and no more nodes are silent than the scheme survives. Beyond that
-// it is more likely that the network is at fault.
+// mayMarkOut reports whether the drive lost may be marked out without an operator. All of these must hold:
+//
+//   - At least as many responsive drives remain as a group has slots.
+//   - Fewer other nodes are unresponsive than a group's scheme has parity shards.
+//   - The drive's zone has another responsive drive, or consists of a single node.
+//
+// Otherwise the data could not be rebuilt elsewhere, or a network failure is the more likely cause.
 func (c *Controller) mayLose(t metadata.Topology, lost metadata.Store) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {

@@ -26,7 +26,7 @@ func TestMaintenanceDelaysMarkingOutUntilItExpires(t *testing.T) {
 			if own, other := f.t.Duty(store(2)).State, f.t.Duty(store(5)).State; own != tc.during || other != metadata.DutyOut {
 				t.Errorf("%s: the drive is %s, want %s; a missing drive of another node is %s", name, own, tc.during, other)
 			}
-			f.run(t, 11*time.Minute) // another leader
+			f.run(t, 11*time.Minute) // a new leader
 			if got := f.t.Duty(store(2)).State; got != metadata.DutyOut {
 				t.Errorf("%s: the drive is %s a minute after the end", name, got)
 			}

@@ -9,8 +9,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// fleet is the stores of a topology, and those of them that may be given slots:
-// they are in, and their nodes answer.
+// This file chooses the next slot move, starting from Controller.move. It also assigns empty slots, which
+// exist in a cluster that started with one drive, and updates the recorded fault tolerance of groups.
+
+// fleet describes the drives of t for planning. Its Takers, the drives that may be given slots, are those that are
+// not draining, out or dead, whose node responds, and that are neither missing nor fenced.
 func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}, Departures: t.Departures()}
 	for _, s := range t.Stores {
@@ -20,20 +23,19 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 		f.Offline[s.ID] = node != nil && (!node.answers || slices.Contains(node.report.Missing, s.ID))
 		if _, departs := f.Departures[s.ID]; !departs && node != nil && node.answers && !node.lacks(s.ID) {
 			candidate.FreeBytes, candidate.Space = node.report.Free[s.ID], node.report.Spaces[s.ID]
-			_, candidate.Refuses = c.unwritable[s.ID] // at once: the node's last report may be seconds old
+			_, candidate.Refuses = c.unwritable[s.ID] // more current than the node's report, which may be seconds old
 			f.Takers = append(f.Takers, candidate)
 		}
 	}
 	return f
 }
 
-// roomInterval is how often it is looked again whether stores have room for slots that
-// nobody has.
+// fillRetryInterval is how often fill checks again whether a drive has gained enough free space for an empty slot.
 const roomInterval = time.Minute
 
-// fill is the next slot that nobody has and a store can have, if there is one.
+// fill returns a move that assigns an empty slot to a drive, or nil if there is none.
 func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now state) (*metadata.MoveSlot, *burst, error) {
-	if layout.IsSingleCopy(t.Groups) { // no second copy is wanted
+	if layout.IsSingleCopy(t.Groups) { // the operator has chosen to keep only one copy
 		return nil, nil, nil
 	}
 	if c.filled == now && c.since(c.looked) < roomInterval || !slices.ContainsFunc(t.Groups, layout.Group.HasEmpty) {
@@ -42,7 +44,7 @@ func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fl
 	fleet := *f
 	plan := fleet.Plan(t.Groups)
 	change, ok := plan.Fill()
-	if ok { // by places; to know what the slots hold takes a walk through all records
+	if ok { // repeat with slot sizes, which were left out at first because they can take a scan of all records
 		if err := c.measure(ctx, t, &fleet); err != nil {
 			return nil, nil, err
 		}
@@ -67,7 +69,8 @@ func moveOf(c layout.Change, reason string) *metadata.MoveSlot {
 	return &metadata.MoveSlot{Group: c.Group.ID, Slot: c.Slot, Epoch: c.Group.Epoch, To: c.To, Reason: reason}
 }
 
-// widened are the groups that survive more than they say, once nothing moves.
+// toleranceChanges returns a change for each group whose actual fault tolerance is higher than its recorded one
+// (Group.Survives). It returns nil while any slot is moving.
 func (c *Controller) widened(t metadata.Topology, version uint64) (changes []metadata.GroupChange) {
 	if c.measured == version || !c.cfg.Registry.Knows(metadata.Version3) {
 		return nil
@@ -90,8 +93,9 @@ func (c *Controller) widened(t metadata.Topology, version uint64) (changes []met
 	return changes
 }
 
-// move is the next slot to change hands, if there is one: one whose move is undone, one that nobody
-// has, or the next of the schedule. It comes with what is to be told before.
+// move returns the next slot move, or nil. In order of priority, it undoes an unfinished move, assigns an empty
+// slot, or takes the next step of the schedule. It may also return an announcement, an event that the caller must
+// record before the move.
 func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *burst, error) {
 	f := c.fleet(t)
 	now := state{topology: version}

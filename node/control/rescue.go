@@ -9,15 +9,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A store that is down keeps its slots for the grace period. If that leaves no group that
-// accepts uploads while other stores could take them, the controller reassigns slots of one
-// group at once. The store stays in, and gets its slots back when it returns.
+// A drive that is down keeps its slots for the grace period. If as a result no placement group accepts uploads,
+// although enough other drives are writable, the controller immediately reassigns slots of one group. The drive is
+// not marked out, and gets those slots back if it returns before they have finished moving. Slots are moved off
+// full drives in the same way.
 
-// unwritablePatience is how long a store on a node that answers must refuse chunks before the
-// controller believes it. One slow write moves nothing.
+// unwritableDelay is how long a drive on a responsive node must refuse chunks before the controller treats it as
+// down or full. The delay keeps a single slow write from causing a move.
 const unwritablePatience = 2 * time.Second
 
-// noteUnwritable records since when each store has refused chunks.
+// noteUnwritable records since when each drive has refused chunks.
 func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
 	if c.cfg.View == nil {
 		return
@@ -38,18 +39,18 @@ func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
 	}
 }
 
-// refusal is a store that this node sees as not writable.
+// refusal describes a drive that is not writable in this node's view.
 type refusal struct {
 	since time.Time
 	full  bool
 }
 
-// use says whether a store takes chunks, as far as this leader knows.
+// use returns whether a drive is writable, full or down, as far as this leader knows.
 func (c *Controller) use(s metadata.Store) layout.StoreUse {
 	node := c.seen[s.Node]
 	r, refuses := c.unwritable[s.ID]
 	switch {
-	case node == nil: // it has just joined, and has not been asked yet
+	case node == nil: // the node has just joined and has not been polled yet
 		return layout.UseWritable
 	case !node.answers || node.lacks(s.ID):
 		return layout.UseDown
@@ -61,7 +62,8 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 	return layout.UseDown
 }
 
-// rescue returns the next move on the way to a group that accepts uploads, if none does.
+// rescue returns the next move towards making a group accept uploads again, with the event to record first. It
+// returns nil if some group accepts uploads or no move would help.
 func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
 	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
 	for _, s := range t.Stores {
@@ -73,7 +75,7 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 	}
 	fleet.Bytes = layout.NewSlotBytes(t.Groups)
 	change, ok := fleet.Plan(t.Groups).Rescue(use)
-	if ok { // only then is a scan of all records worth its time
+	if ok { // repeat with the real slot sizes, which can take a scan of all records
 		if err := c.measure(ctx, t, &fleet); err != nil {
 			return nil, nil, err
 		}

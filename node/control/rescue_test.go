@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// One slot moves when the first of three nodes has a slot in every group and goes silent, and
-// nothing else is decided within the grace period.
+// The first of three nodes has a slot in every group, and goes offline. Exactly one slot moves, and nothing else
+// is decided within the grace period.
 func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
@@ -31,7 +31,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 	})
 }
 
-// A new drive takes the place of the only one, which is missing, and does not become its mirror.
+// If the only drive is missing, a new drive takes over its slots instead of the empty slots for second copies.
 func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// fill gives every store but one so much room beside what clients need, and none
-// to that.
+// fill gives each drive the given free space for moves, on top of the 5% that is reserved for uploads. The drive
+// with the number but gets no free space.
 func (f *fakeCluster) fill(but int, room int64) {
 	for i := range f.t.Stores {
 		s := &f.t.Stores[i]
@@ -23,7 +23,7 @@ func (f *fakeCluster) fill(but int, room int64) {
 	f.version++
 }
 
-// toldOf are the events of a kind about a store.
+// eventsAbout returns the events of a kind that are about a drive.
 func (f *fakeCluster) toldOf(id layout.StoreID, kind string) (events []metadata.Event) {
 	for _, e := range f.events {
 		if e.Store == id && e.Kind == kind {
@@ -33,8 +33,8 @@ func (f *fakeCluster) toldOf(id layout.StoreID, kind string) (events []metadata.
 	return events
 }
 
-// The slots of a lost store stay with it while nobody has room for them: it is told
-// once, and they go by themselves once there is room.
+// The slots of a lost drive stay assigned to it while no other drive has enough free space. One event reports
+// this, and the slots move automatically once there is space.
 func TestSlotsWaitForRoom(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -58,14 +58,14 @@ func TestSlotsWaitForRoom(t *testing.T) {
 	})
 }
 
-// Room for a few slots is used for the groups that lost most, and no store is given
-// more than it has room for.
+// If there is free space for only a few slots, it goes to the groups that lost the most slots. No drive is given
+// more than fits.
 func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
 		f.unsettled = true
-		f.fill(2, 100) // one slot each
+		f.fill(2, 100) // space for one slot on each drive
 		f.silent[node(2)], f.silent[node(4)] = true, true
 		lostBoth := 0
 		for _, g := range f.t.Groups {
@@ -89,8 +89,8 @@ func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
 	})
 }
 
-// While slots wait because only full stores may have them, slots go from those to
-// stores with room, which makes some.
+// Lost slots may have to wait because all eligible drives are full. Rebalancing continues meanwhile, and frees
+// space on those drives.
 func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
@@ -98,7 +98,7 @@ func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
 		f.add(10, f.t.Stores[0].Zone, "spacious")
 		f.fill(2, 0)
 		f.t.Stores[9].CapacityBytes, f.free[store(10)] = 4<<30, 4<<30
-		for i, g := range f.t.Groups { // it is in every group that the lost store is in
+		for i, g := range f.t.Groups { // put the new drive in every group of the lost drive, so it cannot take those slots
 			for slot, s := range g.Slots {
 				if slices.Contains(g.Slots, store(2)) && !slices.Contains(f.t.Groups[i].Slots, store(10)) && s != store(2) && f.t.Stores[s[0]-1].Zone == f.t.Stores[0].Zone {
 					f.t.Groups[i].Slots[slot] = store(10)
@@ -106,7 +106,7 @@ func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
 			}
 		}
 		had := f.held(2)
-		f.fenced[store(2)] = true // out at once, before anything is evened out
+		f.fenced[store(2)] = true // marked out immediately, before any rebalancing
 		f.run(t, time.Hour)
 		if f.held(2) != had || len(f.toldOf(store(2), metadata.EventSlotsWait)) != 1 {
 			t.Errorf("the lost store holds %d slots of %d, events %+v", f.held(2), had, f.events)

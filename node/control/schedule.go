@@ -10,22 +10,29 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// schedule is the moves that are left of a plan, and what that plan was based on.
+// This file keeps the list of planned slot moves, the schedule, and picks the next move from it.
+// layout.Plan.Schedule computes the list. Planning is expensive, so the controller reuses a schedule until
+// the cluster changes.
+
+// schedule holds the planned moves that have not started, and the inputs from which they were planned.
 type schedule struct {
 	layout.Schedule
-	fleet  layout.Fleet // as the nodes reported it
+	fleet  layout.Fleet // the drives as the nodes reported them, before measure adjusted their free space
 	groups int
 	scheme layout.Scheme
 
 	topology uint64
-	arrivals int // that its free space allowed for
-	// bytes is nil if no slot would move whatever the free space. room is the space that the steps leave.
+	arrivals int // len(Controller.arrivals) at the time of planning
+	// bytes is the size of each slot. It is nil if no slot needs to move, regardless of free space. available is
+	// the space that remains for further moves after all steps.
 	bytes layout.SlotBytes
 	room  int64
-	rest  time.Time // until then, a change of free space causes no new plan
+	rest  time.Time // before this time, a change in free space does not cause replanning
 }
 
-// outdated reports whether a new plan may be different, in a way that matters.
+// outdated reports whether the schedule must be planned again. That is always the case if the drives, the number
+// of groups or the scheme have changed. Other topology changes count only when no steps are left. A change in free
+// space counts only if no steps are left or slots are waiting for a drive.
 func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint64) bool {
 	s := c.planned
 	sameStore := func(a, b layout.Candidate) bool {
@@ -43,7 +50,8 @@ func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint6
 	return len(s.Steps) == 0 && s.topology != version || s.bytes != nil && spaceChanged && c.since(s.rest) >= 0
 }
 
-// plan makes a new schedule. It counts the sizes of the slots only if any would move.
+// plan computes a new schedule. It fetches the sizes of the slots, which can be expensive, only if some slot needs
+// to move.
 func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) error {
 	began := c.cfg.Now()
 	s := &schedule{Schedule: f.Plan(t.Groups).Schedule(c.cfg.Rebalance), fleet: f, groups: len(t.Groups), scheme: t.Scheme(), topology: version, arrivals: len(c.arrivals)}
@@ -60,9 +68,10 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 	return nil
 }
 
-// scheduled returns the first move of the schedule that may begin now. A move that lets uploads resume
-// comes right after those of lost slots, whose space it could take. Groups that are too coarse to even
-// out are split before they are balanced.
+// scheduled returns the first move of the schedule that may start now, or nil, and possibly an event to record
+// first. Two other actions can take priority. A move that unblocks uploads (see rescue) comes before all steps
+// except those that rebuild an out or dead drive, because it could use up the space that those need. If there are
+// too few groups to load the drives evenly, they are split before any step that only spreads or balances.
 func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
 	fresh := c.outdated(t, f, version)
 	if fresh {
@@ -88,7 +97,7 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 		if b := c.waiting(t, s); b != nil {
 			return nil, b, nil
 		}
-		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // first, so that balancing moves no more than it must
+		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // split first, so that balancing moves no more data than necessary
 			return nil, nil, c.split(ctx, t, len(f.Takers))
 		}
 	}
@@ -114,7 +123,8 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 	return moveOf(layout.Change{Group: t.Groups[step.Group], Slot: step.Slot, To: step.To}, reason), news, nil
 }
 
-// announce returns the reason for a step, and the event about all like it if none was recorded yet.
+// announce returns the reason to record for a step. It also returns an announcement of all steps with that reason,
+// or nil if they have already been announced.
 func (c *Controller) announce(t metadata.Topology, step layout.Step, all []layout.Step) (reason string, news *burst) {
 	switch step.Cause {
 	case layout.CauseSpread:

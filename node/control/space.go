@@ -9,13 +9,20 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// arrival is a slot whose data may be missing from its holder's last report of free space.
+// This file keeps the controller's figures for free space accurate between polls of the nodes. A slot that
+// moves to a drive is "unsettled" until the drive has all its chunks, and the planner reserves space for it
+// during that time. Once the slot has settled, the planner no longer does, but the node's last report may
+// predate the data. The controller corrects for that until the next report.
+
+// arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
+// free space.
 type arrival struct {
 	store   layout.StoreID
-	settled time.Time // when that was first seen; zero before
+	settled time.Time // when the controller first saw the slot settled; zero until then
 }
 
-// noteArrivals remembers the unsettled slots, until a report from after they have settled.
+// noteArrivals updates c.arrivals. It adds every unsettled slot, and removes a slot once its node has been polled
+// after the slot settled.
 func (c *Controller) noteArrivals(t metadata.Topology) {
 	for id, a := range c.arrivals {
 		store, _ := t.Store(a.store)
@@ -38,8 +45,9 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	}
 }
 
-// awaitsReport reports whether a slot has settled on a store since its node was asked. Its free space is
-// then too low by up to that slot's size, which is no reason to give up a plan.
+// awaitsReport reports whether a slot has settled on the drive since its node was last polled. measure may then
+// underestimate the drive's free space by up to that slot's size, so the caller should wait for the next report
+// instead of discarding its schedule.
 func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	for _, a := range c.arrivals {
 		if a.store == store && !a.settled.IsZero() {
@@ -49,14 +57,15 @@ func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	return false
 }
 
-// The sizes of the slots are counted again after restFactor times as long as that took, within these limits.
+// Slot sizes are cached for cacheFactor times as long as it took to count them, but for at least minCountAge and
+// at most maxCountAge.
 const (
 	minCountAge, maxCountAge = time.Second, 10 * time.Minute
 	restFactor               = 50
 )
 
-// measure gives a fleet the sizes of its slots, and corrects its free space for the slots that have
-// arrived since the nodes were asked.
+// measure sets f.Bytes to the sizes of the slots. It also subtracts from each drive's free space the slots that
+// have settled on it since its node was last polled.
 func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout.Fleet) error {
 	if began := c.cfg.Now(); len(c.bytes) != len(t.Groups) || !began.Before(c.recount) {
 		bytes, err := c.cfg.SlotBytes(ctx, t)

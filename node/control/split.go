@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// maySplit reports whether the settings and the cluster version allow splitting groups.
+// maySplit reports whether the settings and the cluster version allow splitting placement groups. A split replaces
+// each group with two, so that a cluster that has grown has enough slots to load its drives evenly.
 func (c *Controller) maySplit() bool {
 	return c.cfg.Split != nil && c.cfg.Rebalance && c.cfg.Registry.Knows(metadata.Version7)
 }

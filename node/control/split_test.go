@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// upgrading is a cluster that gets Version7 at a given time, without a change of its topology.
+// upgrading is a cluster that reaches Version7 at a given time, without a change of its topology.
 type upgrading struct {
 	*fakeCluster
 	at time.Time
@@ -22,7 +22,7 @@ func (u upgrading) Knows(v metadata.Version) bool {
 	return v < metadata.Version7 || !time.Now().Before(u.at)
 }
 
-// splitting returns a controller that may split the groups of a cluster whose nodes all answer.
+// splitting returns a controller that may split groups, for a cluster whose nodes all respond.
 func splitting(u upgrading, rebalance bool) *Controller {
 	return New(Config{
 		Registry: u, Leads: func() bool { return true },

@@ -7,20 +7,24 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// arrivingShare limits what a store receives at a time: it gets no further slot while 1/32 of its
-// capacity is on the way. A store settles all its arriving slots together, and only a settled slot
-// frees space on its former holder.
+// This file limits how many slots move at the same time, and decides which planned move may start next. A
+// moving slot is "unsettled" until its new drive has all its chunks, and is then "settled". A drive is "lost"
+// if it is marked out or dead.
+
+// arrivingShare limits how much data a drive receives at a time: it gets no further slot while more than 1/32 of
+// its capacity is on the way. The reason is that a drive settles all its arriving slots together, and a slot's
+// former drive frees the space only after that.
 const arrivingShare = 32
 
-// transit is the moves that have begun. It decides which others may begin.
+// transit summarizes the moves in progress, and decides which other moves may start.
 type transit struct {
 	groups []layout.Group
 	fleet  *layout.Fleet
 	plan   func() *layout.Plan
 
-	count, limit int                      // of slots that are coming from stores that still serve
-	arriving     map[layout.StoreID]int64 // bytes
-	undoable     bool                     // a store whose slots are being rebuilt may return
+	count, limit int                      // current and maximum number of slots moving off drives that are not lost
+	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
+	undoable     bool                     // slots are being rebuilt from a drive that is marked out, and so may still return
 }
 
 func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
@@ -37,7 +41,7 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 			if f.Bytes != nil {
 				m.arriving[holder] += f.Bytes[g.ID][slot]
 			}
-			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // it must not hold up the others
+			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // a move that cannot progress must not block the others
 				continue
 			}
 			if m.undoable = m.undoable || origin.MayReturn; !origin.Lost {
@@ -48,7 +52,7 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 	return m
 }
 
-// next returns the index of the first step that may begin, or -1.
+// next returns the index of the first step that may start, or -1. Steps of the same group start in order.
 func (m *transit) next(steps []layout.Step) int {
 	waits := map[layout.GroupID]bool{}
 	for i, s := range steps {
@@ -65,7 +69,7 @@ func (m *transit) mayBegin(s layout.Step) bool {
 	switch {
 	case s.Cause == layout.CauseLost:
 		return true
-	case s.Cause >= layout.CauseSpread && m.undoable: // the store's return would make it useless
+	case s.Cause >= layout.CauseSpread && m.undoable: // the move may become unnecessary if the drive returns
 		return false
 	case s.Cause >= layout.CauseSpread && m.fleet.Redirects(g, s.Slot, s.To):
 		return true

@@ -8,14 +8,18 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Until a slot is settled, its origin keeps all its chunks. Moving the slot back therefore costs only
-// what was written to it in the meantime. It is an ordinary move: the interim holder stays a former
-// holder until the origin has those chunks too.
+// This file reverses or redirects slot moves that have not finished. Such a slot is "unsettled": its new drive,
+// the holder, does not have all its chunks yet. The drive that it came from, the origin, keeps its chunks until
+// the slot is settled, so moving the slot back costs only the data that was written to it in the meantime. Moving
+// back is an ordinary move: the interim holder keeps its chunks until the origin has copied them.
 
-// stuckAfter is how long a store must have had no free space at all before its arriving slots leave it.
+// stuckAfter is how long a drive must have had no free space at all before the slots that are moving to it are
+// sent elsewhere.
 const stuckAfter = 10 * time.Second
 
-// undo returns the next unsettled slot that should not go to its holder after all.
+// undo returns a move that takes an unsettled slot away from its holder, or nil. A slot returns to its origin if
+// the reason for the move is gone, or if the holder is full, draining, out or dead. If the holder is full and the
+// origin cannot take the slot, it goes to a third drive.
 func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fleet) (*metadata.MoveSlot, *burst, error) {
 	var plan *layout.Plan
 	for _, g := range t.Groups {
@@ -49,7 +53,8 @@ func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fle
 	return nil, nil, nil
 }
 
-// isStuck reports whether a store cannot take the chunks of its arriving slots.
+// isStuck reports whether a drive has been completely full for stuckAfter, so that it cannot receive the chunks of
+// the slots that are moving to it.
 func (c *Controller) isStuck(s layout.Candidate) bool {
 	node := c.seen[s.Node]
 	if node == nil {
@@ -59,8 +64,8 @@ func (c *Controller) isStuck(s layout.Candidate) bool {
 	return full && node.at.Sub(since) >= stuckAfter
 }
 
-// isBack reports whether the reason for a slot's move is gone: its origin has been marked in since, or
-// was only down and is writable again.
+// isBack reports whether the reason for a slot's move is gone. Either the origin has been marked in since the
+// move, or rescue moved the slot because the origin was down and the origin is writable again.
 func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group, slot uint8) bool {
 	origin, move := g.Origin(slot), g.Move(slot)
 	if _, departs := f.Departures[origin]; departs || origin == g.Slots[slot] || move.Epoch == 0 {
@@ -73,7 +78,8 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 	return t.Duty(origin).Since > move.At
 }
 
-// undoing returns the move, and an event unless one has told of the same drive for the same reason.
+// undoing returns the move for a change, and an event to record first. The event is nil if one has already been
+// recorded for the same drive and reason.
 func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *burst, error) {
 	store, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
 	at := occasion{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
