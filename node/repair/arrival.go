@@ -12,21 +12,23 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A slot that changed hands is settled by a pass of its holder over all records:
-// what the pass heals anyway is what the slot lacks. The former holder lets go of
-// its chunks afterwards, in a pass of its own.
+// This file completes the move of a slot, a position in a placement group, to this drive. After the slot is
+// reassigned, it is "unsettled": its chunks may still be only on the drives that held it before, its former
+// holders. The new drive's Healer scans all part records and heals the missing chunks as usual, copying them from
+// a former holder where it can. It then records the slot as settled. The former holders delete their copies later;
+// see movedchunks.go.
 
-// slotID names a slot of a group.
+// slotID identifies a slot of a placement group.
 type slotID struct {
 	group layout.GroupID
 	slot  uint8
 }
 
-// arrivalCheck is how often a healer looks, at most, whether a slot waits for its store.
+// arrivalCheck is the minimum interval between two checks for slots that are moving to this drive.
 const arrivalCheck = 250 * time.Millisecond
 
-// await returns when the next pass is due: after wait, or, if a slot
-// waits for this store or there are new notes, as soon as the pause is over.
+// await blocks until the next pass is due, which is normally after wait. It returns earlier, but not before pause
+// has passed, if a slot is moving to this drive or new work has been added to h.notes.
 func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	due, done := context.WithTimeout(ctx, wait)
 	defer done()
@@ -45,8 +47,7 @@ func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	return ctx.Err()
 }
 
-// unsettled are the slots this store holds without being known to have all their
-// chunks, with the epoch at which it got them.
+// unsettled returns the slots that are moving to this drive, each with the group's epoch at which it was assigned.
 func (h *Healer) unsettled() map[slotID]uint32 {
 	var slots map[slotID]uint32
 	for _, g := range h.cfg.View().Groups {
@@ -62,22 +63,23 @@ func (h *Healer) unsettled() map[slotID]uint32 {
 	return slots
 }
 
-// arrivals is what one pass over the records does for slots that changed hands.
+// arrivals is the state that one healing pass keeps about moved slots: those that it may settle, and the chunks on
+// this drive that now belong on other drives (strays).
 type arrivals struct {
 	*Healer
-	waiting map[slotID]uint32 // had moved when the pass began, and lack nothing yet found
+	waiting map[slotID]uint32 // slots that were unsettled when the pass began, and may still be settled by it
 	strays  []stray
 	made    causes
 }
 
 func (h *Healer) arriving() *arrivals { return &arrivals{Healer: h, waiting: h.unsettled()} }
 
-// incomplete keeps a slot from being settled by this pass.
+// incomplete prevents this pass from settling a slot.
 func (a *arrivals) incomplete(id slotID) { delete(a.waiting, id) }
 
-// needsFormers reports whether a chunk that could not be healed may be with a former
-// holder of its slot. Where none has got it, nothing is gained by asking on: a
-// part that is lost would keep its slots unsettled for ever.
+// needsFormers reports whether a chunk that could not be healed must keep its slot unsettled. It returns false if
+// all former holders confirm that they lack the chunk, or if the only copy is on a dead drive. Waiting would not
+// help then, and a lost part would keep its slots unsettled forever.
 func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
 	if a.onlyCopyIsDead(ctx, s.part.Layout) {
 		return false
@@ -89,9 +91,8 @@ func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
 	})
 }
 
-// onlyCopyIsDead reports whether a part with one copy was on drives that are offline and that an
-// operator has marked dead. Nothing is left to wait for. If such a drive returns after all, its
-// healer reports the chunks that it finds.
+// onlyCopyIsDead reports whether a part's only copy was on drives that are offline and that an operator has marked
+// dead. If such a drive returns after all, its Healer reports the chunks that it finds to the registry.
 func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	view := a.cfg.View()
 	g, known := view.GroupOf(l)
@@ -99,7 +100,7 @@ func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 		return false
 	}
 	for slot := 1; slot < len(g.Slots); slot++ {
-		if !g.Slots[slot].IsZero() { // there is, or is to be, another copy
+		if !g.Slots[slot].IsZero() { // the group has, or is getting, a second copy
 			return false
 		}
 	}
@@ -109,21 +110,23 @@ func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	})
 }
 
-// settle records the slots that lack nothing. The pass has seen every record
-// there was when they moved; later ones name no chunk that was placed before.
+// settle records the slots in a.waiting as settled. This is safe because the pass has seen every record that
+// existed when they moved, and the registry accepts no later record that references a chunk written to a former
+// holder.
 func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 	for id, epoch := range a.waiting {
 		err := a.cfg.Records.SettleSlot(ctx, metadata.SettledSlot{Group: id.group, Slot: id.slot, Epoch: epoch})
 		switch {
 		case err == nil:
 			healed.Settled++
-		case !errors.Is(err, metadata.ErrSlotChanged): // else it is another store's by now, or anew
+		case !errors.Is(err, metadata.ErrSlotChanged): // ErrSlotChanged: the slot has been reassigned since the pass began
 			a.cfg.Logger.Log(ctx, levelOf(err), "cannot record that a slot has finished moving; will retry", "group", id.group, "slot", id.slot, "err", err)
 		}
 	}
 }
 
-// copy makes a chunk from the one of another store. It reads the chunk back, because that store will delete its own.
+// copy copies chunk i of a part from another drive to this one. It always reads the copy back, because the other
+// drive will delete the original.
 func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start starter) error {
 	r, err := h.open(func(first, count int64) (chunkstore.Reader, error) {
 		return from.Open(ctx, l.Chunk(i), first, count)
@@ -132,7 +135,7 @@ func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from
 		return err
 	}
 	defer r.Close()
-	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, whose read-ahead saves a seek for the label
+	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, whose read-ahead saves a seek for the chunk's label
 	if err != nil {
 		return err
 	}

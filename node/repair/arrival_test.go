@@ -34,7 +34,7 @@ func (b *healBench) UnsettleSlot(_ context.Context, s metadata.UnsettledSlot) er
 	return nil
 }
 
-// fact is what the registry says, which the healer's view may be behind.
+// registryGroups returns the groups as the registry has them. The healer's view may be older.
 func (b *healBench) fact() []layout.Group {
 	if b.actual != nil {
 		return b.actual
@@ -42,7 +42,7 @@ func (b *healBench) fact() []layout.Group {
 	return b.view.Groups
 }
 
-// move gives a slot a new store, and returns the former one.
+// move assigns a slot to a new, empty drive, and returns the former drive.
 func (b *healBench) move(slot uint8) *sickStore {
 	g := b.view.Groups[0]
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
@@ -55,12 +55,12 @@ func (b *healBench) move(slot uint8) *sickStore {
 	return former
 }
 
-// The new holder of a slot takes good chunks from the former one and makes the
-// others anew, and only then is the slot settled.
+// The new drive of a slot copies the intact chunks from the former drive and rebuilds the others. Only then is the
+// slot settled (recorded as completely moved).
 func TestSlotArrivesAtItsNewStore(t *testing.T) {
 	r := testrand.New(t)
 	for name, tc := range map[string]struct {
-		damaged int // chunks of the former holder
+		damaged int // number of damaged chunks on the former drive
 		away    bool
 		copied  int
 	}{
@@ -87,8 +87,8 @@ func TestSlotArrivesAtItsNewStore(t *testing.T) {
 	}
 }
 
-// The chunks of a slot that moved on before it was settled are with all who held it.
-// Too few others are left to make them anew.
+// If a slot moves again before it is settled, its chunks must be copied from all its former drives. Here too few
+// other chunks are reachable to rebuild them.
 func TestSlotArrivesFromAllThatHeldIt(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -108,7 +108,7 @@ func TestSlotArrivesFromAllThatHeldIt(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A slot that lacks a chunk is not settled; the next pass tries again.
+// A slot that lacks a chunk is not settled, and the next pass tries again.
 func TestSlotThatLacksAChunkStaysUnsettled(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -124,7 +124,7 @@ func TestSlotThatLacksAChunkStaysUnsettled(t *testing.T) {
 	}
 	b.stores[0].away.Store(false)
 	b.stores[1].away.Store(false)
-	b.crash = true // the chunks come, and their records cannot say so
+	b.crash = true // the chunks are written, but recording them fails
 	b.parts[0].Layout.Durable &^= 1 << slices.Index(b.parts[0].Layout.Slots, 2)
 	if healed := b.sweep(2); healed.Settled != 0 {
 		t.Fatalf("healed %+v", healed)
@@ -136,8 +136,8 @@ func TestSlotThatLacksAChunkStaysUnsettled(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// The former holder lets go after the grace period, and not if the registry has
-// given it the slot again.
+// The former drive of a slot deletes its chunks after the grace period, unless the registry has assigned the slot
+// to it again.
 func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -179,8 +179,7 @@ func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A part that is lost keeps no slot unsettled: its former holder has nothing that
-// could be waited for.
+// A lost part does not keep a slot unsettled, because the former drive has no chunk to wait for.
 func TestLostPartDoesNotKeepItsSlotUnsettled(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -196,8 +195,8 @@ func TestLostPartDoesNotKeepItsSlotUnsettled(t *testing.T) {
 	}
 }
 
-// A slot that comes while a pass goes on is settled by another right after it: its
-// parts lack a chunk.
+// A slot that is assigned during a pass is settled by another pass right afterwards, because its parts are
+// degraded until then.
 func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {

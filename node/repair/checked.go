@@ -7,15 +7,15 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Before garbage is freed, the registry checks that no record references it. With a complete index
-// that costs one seek per entry, and each page is checked just before it is freed. No answer is
-// remembered, because an audit may find later that the index was wrong.
+// Before the Collector frees an entry of the garbage queue, the registry checks that no record references its
+// chunks (safety rule 3: a referenced chunk is never deleted). If the registry's index is complete, the check
+// costs one seek per entry, and each page of entries is checked just before it is freed. Those results are not
+// cached, because an audit may find later that the index was wrong.
 //
-// Without the index, the check reads every object, whatever the number of entries. The collector
-// then checks as much of the queue as it can at once, including entries whose grace period is not
-// over, and remembers the result. An entry that nothing references stays that way: only a
-// referenced upload can get more references. The cost is one scan per grace period, or per
-// checkEntries entries if they come faster.
+// Without the index, the check reads every object, however few entries it covers. The collector then checks as
+// much of the queue as it can at once, including entries whose grace period is not over, and caches the result. An
+// unreferenced entry stays unreferenced, because only an upload that is still referenced can gain references. The
+// cost is one scan per grace period, or one per checkEntries entries if they arrive faster.
 
 // indexedQueue is a Queue that may have an index.
 type indexedQueue interface {
@@ -40,14 +40,15 @@ func (a entryID) after(b entryID) bool {
 	return a.since > b.since || a.since == b.since && a.sequence > b.sequence
 }
 
-// checked is the result of earlier checks. The zero value has checked nothing.
+// checked caches the results of earlier checks. The zero value is an empty cache.
 type checked struct {
-	through *entryID         // all entries up to this one were checked
-	named   map[entryID]bool // those of them that a record referenced
+	through *entryID         // all entries up to and including this ID have been checked
+	named   map[entryID]bool // the checked entries that a record still referenced
 }
 
-// stillNamed is Queue.StillNamed for the next page of due entries. It always asks the registry,
-// which may forbid freeing.
+// stillNamed reports, for each entry of a page that is due to be freed, whether a record still references it. It
+// calls Queue.StillNamed even if all results are cached, because that call fails while the registry forbids all
+// freeing.
 func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	if q, ok := q.(indexedQueue); ok {
 		if index, err := q.IndexStatus(); err != nil {
@@ -60,8 +61,8 @@ func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garba
 	return c.checkAhead(ctx, q, page)
 }
 
-// checkAhead is stillNamed without an index. It asks only about entries that have not passed the
-// check yet.
+// checkAhead implements stillNamed without an index. It asks the registry about the entries of the page that have
+// not passed the check yet. If the page reaches beyond the cache, it also asks about the entries that follow.
 func (c *checked) checkAhead(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	var ask []metadata.Garbage
 	for _, g := range page {

@@ -17,7 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Queue is the garbage queue of the registry.
+// Queue is the registry's garbage queue. An entry stands for one discarded part, or for the parts of a discarded
+// upload. StillNamed reports which entries a record still references.
 type Queue interface {
 	Now() layout.RegistryTime
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -26,92 +27,91 @@ type Queue interface {
 	FreeGarbage(ctx context.Context, freed []metadata.FreedGarbage) error
 }
 
-// Stores reaches the chunks of the whole cluster.
+// Stores gives access to the chunks on all drives of the cluster.
 type Stores interface {
-	// Holder says which store holds chunk i of a layout, if that is known here; zero if its
-	// slot has none yet.
+	// Holder returns the drive that holds chunk i of a layout, or false if this node does not know it. The ID is
+	// zero if the chunk's slot has no drive yet.
 	Holder(l layout.Layout, i int) (layout.StoreID, bool)
-	// Drop deletes chunks of one store and says of each whether it is gone for
-	// good. An error means that the store cannot be asked now.
+	// Drop deletes chunks on one drive, and reports for each whether it is permanently gone. An error means that
+	// the drive is unreachable.
 	Drop(ctx context.Context, store layout.StoreID, chunks []Chunk) (gone []bool, err error)
 }
 
-// Chunk is a chunk to be deleted, and its payload.
+// Chunk is a chunk to delete, with its payload size.
 type Chunk struct {
 	ID    layout.ChunkID
 	Bytes int64
 }
 
-// CollectorConfig says how to work off the garbage queue. Grace and Interval are
-// required.
+// CollectorConfig configures a Collector. Grace and Interval are required.
 type CollectorConfig struct {
 	Queue  Queue
 	Stores Stores
-	// Leads reports whether this node should do the work. It is a hint: two
-	// that do it at once do it twice.
+	// Leads reports whether this node should collect garbage. It is only a hint: if two nodes collect at once,
+	// they duplicate the work but do no harm.
 	Leads func() bool
-	// Grace is how long garbage waits, in registry time, so that readers that
-	// began before can end.
+	// Grace is how long garbage stays in the queue before it is deleted, measured in registry time. It lets reads
+	// that are in progress finish.
 	Grace time.Duration
-	// Interval is the time from the start of one sweep to that of the next. A sweep that
-	// takes longer is followed by the next at once.
+	// Interval is the time between the starts of two sweeps through the queue. If a sweep takes longer, the next
+	// starts immediately.
 	Interval time.Duration
-	// CommitsAtOnce is how many calls of FreeGarbage may run at a time while the collector is
-	// behind. Otherwise one does. 0: 1.
+	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind. At
+	// other times, or if it is 0, the limit is 1.
 	CommitsAtOnce int
-	// Tell is as of HealerConfig. Nil: nobody hears.
+	// Tell, if not nil, records an event for operators. It must not block.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
 }
 
-// Collector deletes the chunks of the garbage queue, and takes its entries away
-// when all their chunks are gone. It is safe for concurrent use.
+// Collector is the garbage collector. It deletes the chunks of the entries in the garbage queue, and removes an
+// entry from the queue once all its chunks are gone. It is safe for concurrent use.
 type Collector struct {
 	cfg  CollectorConfig
-	turn *semaphore.Weighted // one sweep at a time
+	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
 
-	// gone remembers what is deleted of parts that wait for another store, so
-	// that it is not deleted again with every sweep. Guarded by turn.
+	// gone has a bit mask of the deleted chunks of each part that is still in the queue. It keeps later sweeps
+	// from deleting them again while the part waits for an unreachable drive. Guarded by turn.
 	gone map[layout.AttemptID]uint32
 
-	cursor  *metadata.Garbage // the last entry that a sweep has worked on; nil: none. Guarded by turn
+	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by turn
 	checked checked           // guarded by turn
 	stuck   stuck             // guarded by turn
 
-	surveys  sync.Mutex // guards what follows
+	surveys  sync.Mutex // guards the fields below
 	survey   Survey
 	surveyed time.Time
 }
 
-// NewCollector returns a Collector that does nothing before Run or Sweep.
+// NewCollector returns a Collector. It does nothing until Run or Sweep is called.
 func NewCollector(cfg CollectorConfig) *Collector {
 	return &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
 }
 
-// Bounds of what a sweep holds in memory or does at once.
+// Limits on what a sweep holds in memory or does concurrently.
 const (
-	pageEntries   = 4096                     // entries of the queue read together
-	pieceParts    = 2048                     // parts whose chunks are deleted before it is recorded
-	commitParts   = metadata.MaxFreedEntries // recorded by one command
-	callChunks    = 512                      // deleted by one call
-	callsAtOnce   = 8                        // to different stores
+	pageEntries   = 4096                     // queue entries per read
+	pieceParts    = 2048                     // parts whose chunks are deleted before the registry is updated
+	commitParts   = metadata.MaxFreedEntries // parts per registry command
+	callChunks    = 512                      // chunks per call of Stores.Drop
+	callsAtOnce   = 8                        // concurrent calls of Stores.Drop, each to a different drive
 	maxRemembered = 100_000                  // parts in Collector.gone
 
-	// restFactor keeps background scans to a twentieth of one core: a pause is
-	// at least so many times as long as the work before it.
+	// restFactor limits background scans to 5% of one core: after each piece of work, a scan sleeps this many
+	// times as long as the work took.
 	restFactor = 19
 )
 
-// Swept is what one sweep did.
+// Swept is the result of one sweep.
 type Swept struct {
-	Parts   int   `json:"parts"`   // taken off the queue
-	Chunks  int   `json:"chunks"`  // deleted, or found gone
-	Bytes   int64 `json:"bytes"`   // in those
-	Waiting int   `json:"waiting"` // parts that are due and keep a chunk on a store that cannot be asked
-	Refused int   `json:"refused"` // entries that something still names; this must not happen
+	Parts   int   `json:"parts"`   // parts removed from the queue
+	Chunks  int   `json:"chunks"`  // chunks that were deleted or already gone
+	Bytes   int64 `json:"bytes"`   // payload bytes of those chunks
+	Waiting int   `json:"waiting"` // parts that are due, but have a chunk on an unreachable drive
+	Refused int   `json:"refused"` // entries that a record still references, which indicates a bug
 }
 
-// Run sweeps until ctx ends.
+// Run sweeps the queue periodically until ctx is done.
 func (c *Collector) Run(ctx context.Context) error {
 	for pause := c.cfg.Interval; tick.Sleep(ctx, pause) == nil; {
 		began := time.Now()
@@ -129,8 +129,9 @@ func (c *Collector) Run(ctx context.Context) error {
 	return nil
 }
 
-// step is one sweep of Run. It begins at the cursor while entries that earlier sweeps had to leave
-// wait for their next try, and at the head of the queue otherwise.
+// step performs one sweep for Run. Earlier sweeps may have left entries in the queue that they could not free.
+// While those are not due for a retry, the sweep skips them by starting at the cursor. Otherwise it starts at the
+// head of the queue.
 func (c *Collector) step(ctx context.Context) (Swept, error) {
 	if err := c.turn.Acquire(ctx, 1); err != nil {
 		return Swept{}, err
@@ -148,7 +149,7 @@ func (c *Collector) step(ctx context.Context) (Swept, error) {
 	return c.sweep(ctx, away)
 }
 
-// Sweep goes through the whole queue once and frees what is due.
+// Sweep goes through the whole queue once, and frees the entries whose grace period is over.
 func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 	if err := c.turn.Acquire(ctx, 1); err != nil {
 		return Swept{}, err
@@ -158,8 +159,8 @@ func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 	return c.sweep(ctx, map[layout.StoreID]bool{})
 }
 
-// sweep frees the entries behind the cursor that are due now, without asking the stores that are
-// away. The caller holds the turn.
+// sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in
+// unreachable. The caller must hold c.turn.
 func (c *Collector) sweep(ctx context.Context, away map[layout.StoreID]bool) (Swept, error) {
 	s := sweep{Collector: c, away: away}
 	refused, fromHead := c.stuck.refused, c.cursor == nil
@@ -173,7 +174,7 @@ func (c *Collector) sweep(ctx context.Context, away map[layout.StoreID]bool) (Sw
 
 // run moves the cursor through the queue a page at a time.
 func (s *sweep) run(ctx context.Context) error {
-	now := s.cfg.Queue.Now() // what falls due later is for the next sweep, so that this one ends
+	now := s.cfg.Queue.Now() // fixed at the start, so that the sweep ends even if entries keep becoming due
 	for {
 		page, err := s.cfg.Queue.Garbage(s.cursor, pageEntries)
 		if err != nil {
@@ -193,7 +194,7 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 }
 
-// due returns those at the head of a page whose grace period is over.
+// due returns the entries at the start of a page whose grace period is over.
 func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []metadata.Garbage {
 	grace := layout.RegistryTime(c.cfg.Grace.Milliseconds())
 	for i, g := range page {
@@ -204,22 +205,23 @@ func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []meta
 	return page
 }
 
-// sweep is one way through the queue.
+// sweep is the state of one pass through the queue.
 type sweep struct {
 	*Collector
 	Swept
 	piece []claim
-	away  map[layout.StoreID]bool // did not answer, and are not asked again this time
+	away  map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
 }
 
-// claim is a part whose chunks an entry of the queue gives up; an entry for an
-// upload without parts has one claim without a part.
+// garbagePart is a part to delete, together with its queue entry. An entry for an upload without parts is
+// represented by one garbagePart whose part is nil.
 type claim struct {
 	entry metadata.Garbage
 	part  *metadata.Part
 }
 
-// free works off entries that are due, a bounded number of parts at a time.
+// free deletes the chunks of the given entries in batches, and removes the entries from the queue. It first has
+// the registry confirm that no record references them (safety rule 3: a referenced chunk is never deleted).
 func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
 	named, err := s.checked.stillNamed(ctx, s.cfg.Queue, entries)
 	if err != nil {
@@ -269,9 +271,8 @@ func (s *sweep) claim(ctx context.Context, c claim) error {
 	return s.flush(ctx)
 }
 
-// flush deletes the chunks of the piece at hand and has the registry forget the
-// parts that have none left. A crash in between only means that the next sweep
-// finds them gone.
+// flush deletes the chunks of the current batch, and then removes the parts that have no chunks left from the
+// queue. A crash between the two steps is harmless: the next sweep finds that the chunks are already gone.
 func (s *sweep) flush(ctx context.Context) error {
 	piece := s.piece
 	s.piece = nil
@@ -312,12 +313,12 @@ func (s *sweep) flush(ctx context.Context) error {
 	return commits.Wait()
 }
 
-// behindIntervals is how many intervals an entry may be overdue before the collector counts as
-// behind. One that keeps up frees every entry within two.
+// behindIntervals is how many sweep intervals an entry may be overdue before the collector counts as behind. A
+// collector that keeps up frees every entry within two intervals.
 const behindIntervals = 3
 
-// commitsAtOnce is how many calls of FreeGarbage may run at a time for a piece. Clients' requests
-// wait while the registry applies them, so the collector takes a larger share only to catch up.
+// commitsAtOnce returns how many calls of FreeGarbage may run concurrently for a batch. Client requests wait while
+// the registry applies these commands, so the collector runs several only when it needs to catch up.
 func (c *Collector) commitsAtOnce(piece []claim) int {
 	allowed := layout.RegistryTime((c.cfg.Grace + behindIntervals*c.cfg.Interval).Milliseconds())
 	if len(piece) > 0 && piece[0].entry.Since+allowed < c.cfg.Queue.Now() {
@@ -326,7 +327,7 @@ func (c *Collector) commitsAtOnce(piece []claim) int {
 	return 1
 }
 
-// freedBy tells the registry of claims whose chunks are gone.
+// freedBy converts parts whose chunks are gone into the argument of Queue.FreeGarbage.
 func freedBy(claims []claim) (freed []metadata.FreedGarbage) {
 	for _, c := range claims {
 		if n := len(freed); n == 0 || freed[n-1].Since != c.entry.Since || freed[n-1].Sequence != c.entry.Sequence {

@@ -19,19 +19,19 @@ type timedQueue struct {
 	began        time.Time
 	scan, commit time.Duration
 
-	lock      sync.Mutex // guards the queue and what follows
+	lock      sync.Mutex // guards the queue and the fields below
 	scans     int        // checks that had to read all objects
 	partReads int
 	forbidden error // returned by every check
 
-	commits, mostCommits int // running at the same time
+	commits, mostCommits int // current and maximum number of concurrent FreeGarbage calls
 }
 
 func (q *timedQueue) Now() layout.RegistryTime {
 	return layout.RegistryTime(time.Since(q.began).Milliseconds())
 }
 
-// with runs do while the collector cannot reach the queue or the stores.
+// with calls do while the collector is locked out of the queue and the drives.
 func (q *timedQueue) with(do func()) {
 	q.lock.Lock()
 	defer q.lock.Unlock()
@@ -40,7 +40,7 @@ func (q *timedQueue) with(do func()) {
 	do()
 }
 
-// delete queues so many objects of one part.
+// delete adds the given number of single-part objects to the garbage queue.
 func (q *timedQueue) delete(objects int) {
 	q.with(func() {
 		q.now = q.Now()
@@ -134,8 +134,8 @@ func TestTheCollectorCommitsInParallelOnlyToCatchUp(t *testing.T) {
 	})
 }
 
-// One scan serves a whole grace period, and an idle collector makes none. A referenced entry that
-// was checked ahead of time stays.
+// One scan for references covers a whole grace period, and an idle collector does not scan. An entry that such an
+// early scan found to be referenced stays in the queue.
 func TestOneScanServesManySweeps(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		q := runCollector(t, time.Minute, 0, 0)
@@ -162,7 +162,7 @@ func TestOneScanServesManySweeps(t *testing.T) {
 	})
 }
 
-// An earlier check is no permission to free an entry while the registry forbids it.
+// An entry that passed an earlier check is still not freed while the registry forbids freeing.
 func TestCheckedGarbageStaysWhileFreeingIsForbidden(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		q := runCollector(t, time.Minute, 0, 0)
@@ -180,8 +180,8 @@ func TestCheckedGarbageStaysWhileFreeingIsForbidden(t *testing.T) {
 	})
 }
 
-// Entries that wait for an offline drive are not read by every sweep, new garbage is freed on the
-// other drives meanwhile, and all goes as soon as the drive is back.
+// Entries that wait for an offline drive are not read by every sweep. New garbage is freed on the other drives
+// meanwhile, and everything is freed as soon as the drive is back.
 func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 0)

@@ -21,19 +21,19 @@ var (
 	errCrashed = errors.New("crashed before it was recorded")
 )
 
-// fakeCluster is a queue and stores without a registry around them.
+// fakeCluster simulates the garbage queue and the drives, without a registry.
 type fakeCluster struct {
 	mu sync.Mutex // guards what Drop changes
 
 	now     layout.RegistryTime
-	queue   []metadata.Garbage // in order
+	queue   []metadata.Garbage // oldest first
 	parts   map[layout.UploadID]map[layout.PartNumber]metadata.Part
-	named   map[layout.UploadID]bool // by a record, whatever the queue says
+	named   map[layout.UploadID]bool // uploads that a record still references although they are queued
 	chunks  map[layout.StoreID]map[layout.ChunkID]bool
 	away    map[layout.StoreID]bool
 	calls   map[layout.StoreID]int
-	crashes int // FreeGarbage calls that are lost from now on
-	largest int // parts of one FreeGarbage
+	crashes int // how many of the next FreeGarbage calls fail
+	largest int // the most parts of one entry in a FreeGarbage call
 
 	attempts uint64
 }
@@ -69,7 +69,7 @@ func (f *fakeCluster) part(n layout.PartNumber, missing ...int) metadata.Part {
 	return metadata.Part{Number: n, Size: l.Size, Layout: l}
 }
 
-// discard queues an upload of n parts, or one part of it if n is 0.
+// discard queues an upload of n parts. If n is 0, it queues a single part instead.
 func (f *fakeCluster) discard(n int) metadata.Garbage {
 	id := layout.NewUploadID()
 	g := metadata.Garbage{Since: f.now, Sequence: uint64(len(f.queue)) + f.attempts<<20, Upload: id}
@@ -198,7 +198,7 @@ func TestGarbageWaitsOutItsGrace(t *testing.T) {
 	}
 }
 
-// What a record names after all is not touched, and does not keep the rest.
+// An entry that a record still references is not touched, and does not block the other entries.
 func TestGarbageThatIsNamedStays(t *testing.T) {
 	f := newFakeCluster()
 	g := f.discard(2)
@@ -209,8 +209,8 @@ func TestGarbageThatIsNamedStays(t *testing.T) {
 	}
 }
 
-// A store that is away keeps its share queued, is asked once per sweep, and what
-// the others gave up is not asked for again.
+// The parts with chunks on an offline drive stay queued. The drive is contacted once per sweep, and chunks that
+// the other drives have deleted are not deleted again.
 func TestStoreThatIsAwayKeepsItsShare(t *testing.T) {
 	f := newFakeCluster()
 	c := f.collector(0)
@@ -229,8 +229,7 @@ func TestStoreThatIsAwayKeepsItsShare(t *testing.T) {
 	}
 }
 
-// Ten thousand parts are worked off in bounded pieces whose progress survives
-// what happens in between.
+// An upload of 10,000 parts is freed in batches of limited size, and crashes in between do not prevent that.
 func TestLargeUploadIsFreedInPieces(t *testing.T) {
 	f := newFakeCluster()
 	f.discard(10_000)
@@ -246,8 +245,8 @@ func TestLargeUploadIsFreedInPieces(t *testing.T) {
 	}
 }
 
-// Whatever fails in whatever order, no entry goes before its chunks, and all go
-// in the end.
+// Under random failures, no entry leaves the queue before its chunks are deleted, and all entries are freed in the
+// end.
 func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 	r := testrand.New(t)
 	f := newFakeCluster()
@@ -283,7 +282,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r.IntN(10) == 0 {
-			c = f.collector(5 * time.Millisecond) // another leader
+			c = f.collector(5 * time.Millisecond) // a new leader
 		}
 		check()
 	}

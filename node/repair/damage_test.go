@@ -12,25 +12,25 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// driveBench is a healBench one of whose stores is on a drive, where chunks can
-// be damaged in every way a drive does it.
+// driveBench is a healBench in which one drive is a real chunkstore.Disk, on an in-memory file system. Tests
+// damage its files in the ways that real hardware does.
 type driveBench struct {
 	*healBench
 	fs   *vfs.Mem
 	disk *chunkstore.Disk
 }
 
-// onDrive is the store of a driveBench that is on a drive.
+// onDrive is the number of the drive that is a chunkstore.Disk.
 const onDrive = 3
 
 func newDriveBench(t *testing.T) *driveBench {
 	b := &driveBench{healBench: newHealBench(t), fs: vfs.NewMem()}
 	b.open()
-	t.Cleanup(func() { _ = b.disk.Close() }) // nothing is written any more
+	t.Cleanup(func() { _ = b.disk.Close() }) // no writes are pending
 	return b
 }
 
-// open opens the store on the drive, again if it was open before.
+// open opens the Disk, after closing it if it is already open.
 func (b *driveBench) open() {
 	b.t.Helper()
 	if b.disk != nil {
@@ -46,7 +46,7 @@ func (b *driveBench) open() {
 	b.stores[onDrive].Replacer = b.disk
 }
 
-// chunk is the chunk of a part on the drive, and its label as it lies there.
+// chunk returns the ID of a part's chunk on the Disk, and the chunk's label as it is stored in the file.
 func (b *driveBench) chunk(part int) (id layout.ChunkID, label []byte) {
 	b.t.Helper()
 	l := b.parts[part].Layout
@@ -58,7 +58,8 @@ func (b *driveBench) chunk(part int) (id layout.ChunkID, label []byte) {
 	return id, chunkstore.NewSeal(id).AppendChecksum(info.Label, chunkstore.LabelNumber, info.Label)
 }
 
-// spans are where a chunk of one record lies in a file.
+// spans holds the byte ranges in a file of a chunk's first block, its label, its header, and the whole record that
+// contains them.
 type spans struct{ block, label, header, record [2]int }
 
 func (b *driveBench) locate(file []byte, part int) spans {
@@ -82,15 +83,14 @@ func (b *driveBench) locate(file []byte, part int) spans {
 	return spans{block: [2]int{from, from + n}, label: [2]int{at, at + len(label)}, header: [2]int{end - 64, end}, record: [2]int{from, end}}
 }
 
-// spoil changes the only segment with chunks in place.
+// spoil modifies the Disk's only segment file in place.
 func (b *driveBench) spoil(change func(file []byte) []byte) {
 	b.t.Helper()
 	chunkstoretest.SetSegment(b.t, b.fs, "/store", change(chunkstoretest.Segment(b.t, b.fs, "/store")))
 }
 
-// Whatever is wrong with a chunk, one scrub and the healer's next pass find it
-// and mend it, and the next ones find nothing: neither in a store that was open
-// nor in one that was opened afterwards.
+// One scrub and the following healing pass find and repair every kind of damage, and a second round finds nothing.
+// This holds whether the drive was opened before or after the damage.
 func TestEveryKindOfDamageIsHealedOnce(t *testing.T) {
 	r := testrand.New(t)
 	flip := func(at func(spans) [2]int) func(b *driveBench, file []byte) []byte {

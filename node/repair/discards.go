@@ -5,9 +5,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Discards are the uploads whose chunks are garbage, and so not to be healed, but
-// for the parts that an object names. They only save work: a record that is gone
-// cannot be made to name anything.
+// Discards holds the uploads that are in the garbage queue, each with the set of parts that an object still
+// references. The other parts of these uploads are garbage and need no healing. Skipping them only saves work:
+// healing such a part could not bring its record back.
 type Discards map[layout.UploadID]metadata.PartSet
 
 // Has reports whether the chunks of a part are garbage.
@@ -16,8 +16,8 @@ func (d Discards) Has(p metadata.OwnedPart) bool {
 	return found && !kept.Has(p.Number)
 }
 
-// ReadDiscards reads them from the garbage queue, which list lists. Time and memory grow with the
-// queue: workers use a DiscardFilter.
+// ReadDiscards builds Discards by reading the whole garbage queue through list. Its time and memory grow with the
+// queue, so background workers use a DiscardFilter instead.
 func ReadDiscards(list func(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)) (Discards, error) {
 	uploads := Discards{}
 	for last := (*metadata.Garbage)(nil); ; {
@@ -51,14 +51,14 @@ var _ discardIndex = (*metadata.Raft)(nil)
 // reads the whole queue once instead. Use one filter per pass, from one goroutine at a time.
 type DiscardFilter struct {
 	records GarbageLister
-	queue   Discards // nil: not read
+	queue   Discards // nil until the queue has been read
 }
 
-// NewDiscardFilter returns a filter. Call it before you read the parts: without the index, a part
-// that is freed before the queue is read would count as live.
+// NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. Otherwise, without the
+// index, a part that is freed between the two reads would count as live.
 func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 	d := &DiscardFilter{records: records}
-	_, _ = d.Live(nil) // reads the queue if necessary; the next call repeats that if it fails
+	_, _ = d.Live(nil) // reads the queue if necessary; after an error, the next call tries again
 	return d
 }
 

@@ -6,11 +6,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Doubt has a scan of all records read a chunk in full, and heal it if it is damaged. It is for
-// one whose label does not say any more what part it is of: the records do.
+// Doubt reports a chunk whose label is damaged. The label is the metadata stored with a chunk that says which part
+// it belongs to, so without it only a scan of all part records can find the part. Doubt requests such a scan. When
+// the scan reaches the part, it reads the chunk in full and heals it.
 func (h *Healer) Doubt(id layout.ChunkID) { h.notes.wantSweep(h.doubt(id)) }
 
-// doubt has passes read a chunk in full when they meet its part. It reports whether that is new.
+// doubt marks a chunk as possibly damaged, so that healing passes read it in full when they reach its part. It
+// reports whether it added the mark.
 func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -18,7 +20,7 @@ func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 		_, found := h.cfg.Store.Size(id)
 		return !found
 	})
-	if h.doubted[id] || len(h.doubted) >= maxSick { // the next scrub finds the others
+	if h.doubted[id] || len(h.doubted) >= maxSick { // the next scrub finds the chunks that do not fit
 		return false
 	}
 	h.doubted[id] = true
@@ -31,7 +33,7 @@ func (h *Healer) doubts(id layout.ChunkID) bool {
 	return h.doubted[id]
 }
 
-// trust ends the doubt about a chunk that is whole.
+// trust removes the mark that doubt set, once the chunk is known to be intact.
 func (h *Healer) trust(id layout.ChunkID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -7,14 +7,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// doomed is a chunk of a claim.
+// This file is the part of the Collector that deletes the chunks of garbage parts from the drives.
+
+// garbageChunk is a chunk to delete, with the layout of its part.
 type doomed struct {
 	Chunk
 	of layout.Layout
 }
 
-// dropAll deletes the chunks of the claims on every store that can be asked, and
-// remembers which are gone.
+// dropAll deletes the chunks of a batch of parts on all reachable drives, and records in s.gone which chunks are
+// gone.
 func (s *sweep) dropAll(ctx context.Context, piece []claim) error {
 	byStore := map[layout.StoreID][]doomed{}
 	for _, c := range piece {
@@ -27,7 +29,7 @@ func (s *sweep) dropAll(ctx context.Context, piece []claim) error {
 			if !known || s.away[store] || s.gone[l.Attempt]&(1<<i) != 0 {
 				continue
 			}
-			if store.IsZero() { // nobody wrote it
+			if store.IsZero() { // the slot has no drive, so the chunk was never written
 				s.gone[l.Attempt] |= 1 << i
 				continue
 			}
@@ -49,7 +51,7 @@ func (s *sweep) dropAll(ctx context.Context, piece []claim) error {
 	return ctx.Err()
 }
 
-// dropOn deletes chunks of one store, until it cannot be asked any more.
+// dropOn deletes chunks on one drive. At the first error, it marks the drive as unreachable and stops.
 func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID, chunks []doomed) {
 	for len(chunks) > 0 {
 		call := chunks[:min(len(chunks), callChunks)]
@@ -77,7 +79,8 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 	}
 }
 
-// forgetSome keeps the memory of parts that wait for a store within its bound.
+// trimGone limits s.gone to maxRemembered parts, by forgetting parts of the batch that still have chunks. A later
+// sweep then only repeats some deletes.
 func (s *sweep) forgetSome(piece []claim) {
 	for _, c := range piece {
 		if len(s.gone) <= maxRemembered {

@@ -12,8 +12,11 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// Mend heals a chunk that somebody met. One that no record names, or not on this
-// store, is left alone. It waits while healing is paused.
+// This file heals a single chunk: it verifies the chunk, copies or rebuilds it if necessary, and records it
+// as durable. A chunk's "label" is the metadata stored with it, which describes its part.
+
+// Mend heals a chunk that a read or the scrub found missing or damaged. It does nothing if no record references
+// the chunk, or if the chunk belongs on another drive. It blocks while healing is paused.
 func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 	parts, err := h.cfg.Records.PartRows(x.Upload, int(x.Number)-1, 1)
 	if err != nil || len(parts) == 0 || parts[0].Number != x.Number {
@@ -43,9 +46,9 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 
 var errRecordChanged = errors.New("the part was replaced or deleted")
 
-// heal makes one chunk whole and has its record name it, in this order. A chunk
-// that is whole is only read; one that is damaged stays, with what is sound of
-// it, until its successor is durable.
+// heal makes sure that a chunk is intact and durable, and only then records it as durable (safety rule 1: a record
+// references only durable chunks). An intact chunk is only read. A damaged chunk stays in place, so that its
+// intact blocks remain readable, until its replacement is durable.
 func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err error) {
 	l := s.part.Layout
 	h.work.RLock()
@@ -58,11 +61,11 @@ func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err e
 		done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Create)
 	case errors.Is(err, chunkstore.ErrCorrupt):
 		if done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Replace); err != nil {
-			h.doubt(l.Chunk(s.index)) // so that passes try again, and health reports it
+			h.doubt(l.Chunk(s.index)) // so that later passes retry it, and health checks report it
 		}
 	}
 	if err != nil {
-		if l.IsDurable(s.index) { // else the index lists it
+		if l.IsDurable(s.index) { // the registry's index already lists chunks that are not durable
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
 		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) {
@@ -77,7 +80,8 @@ func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err e
 	return done, h.record(ctx, s)
 }
 
-// holdersRespond reports whether every drive of a part answers, so that waiting will not bring a chunk back.
+// holdersRespond reports whether every drive of a part responds. If so, waiting will not bring a missing chunk
+// back.
 func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 	for i := range l.Slots {
 		store, err := h.cfg.Holder(l, i)
@@ -91,20 +95,22 @@ func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 	return true
 }
 
-// outcome is how a chunk came to be whole.
+// outcome says what was needed to heal a chunk.
 type outcome int
 
 const (
 	foundWhole outcome = iota
 	rebuilt
-	copied // from a former holder of its slot
+	copied // from a drive that held its slot before
 )
 
-// starter starts a chunk, or the successor of one.
+// createFunc starts writing a chunk. It is the drive's Create method for a missing chunk, and its Replace method
+// for a damaged chunk.
 type starter func(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error)
 
-// restore makes a chunk that is not there or damaged: from a former holder of its slot if
-// one has it and it is good, else from the other chunks of the part.
+// restore writes a missing or damaged chunk. If the chunk's slot has moved, it first tries to copy the chunk from
+// the drives that held the slot before. Otherwise, or if that fails, it rebuilds the chunk from the other chunks
+// of the part.
 func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, start starter) (outcome, error) {
 	defer h.restoring.start()()
 	ctx, cancel := context.WithCancel(ctx)
@@ -119,7 +125,8 @@ func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, s
 	return rebuilt, h.rebuild(ctx, t, l, i, start)
 }
 
-// rebuild computes a chunk from the others.
+// rebuild computes chunk i from the other chunks of the part, and writes it. It reads the result back if it
+// replaces a damaged chunk, or if h.readBack selects it.
 func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start starter) error {
 	_, replaces := h.cfg.Store.Size(l.Chunk(i))
 	src := h.source(l)
@@ -138,15 +145,16 @@ func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, s
 	return h.readBack.note(h.verify(ctx, l, i))
 }
 
-// beginner begins the chunk that is to be filled, within the bandwidth.
+// beginFunc creates the chunk with the given label, and returns a writer that observes the healing speed limits.
 type beginner func(label []byte) (erasure.BlockWriter, error)
 
-// write makes a chunk durable, for each byte of which so many are moved.
+// write has fill produce chunk i, and makes it durable. moved is how many bytes count against the bandwidth limit
+// for each byte written.
 func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start starter, moved int64, fill func(beginner) error) error {
 	var w chunkstore.Writer
 	defer func() {
 		if w != nil {
-			w.Abort() // does nothing once it is committed
+			w.Abort() // has no effect after Commit
 		}
 	}()
 	err := fill(func(label []byte) (erasure.BlockWriter, error) {
@@ -182,7 +190,7 @@ func (h *Healer) source(l layout.Layout) erasure.Source {
 	return src
 }
 
-// label returns the label of the first of some chunks of a part that can be read.
+// label returns the first readable label among the given chunks of a part.
 func (h *Healer) label(ctx context.Context, l layout.Layout, chunks []int) (label []byte, err error) {
 	for _, j := range chunks {
 		store, otherErr := h.cfg.Holder(l, j)
@@ -197,8 +205,7 @@ func (h *Healer) label(ctx context.Context, l layout.Layout, chunks []int) (labe
 	return nil, err
 }
 
-// record has the part's record name the chunk, which is durable by now, unless it
-// does already.
+// record marks the chunk as durable in the part's record, unless it is marked already. The chunk must be durable.
 func (h *Healer) record(ctx context.Context, s sick) error {
 	if s.part.Layout.IsDurable(s.index) {
 		return nil

@@ -16,7 +16,9 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// PartRecords is what a Healer needs of the registry.
+// PartRecords is the part of the registry that a Healer uses. Widen and Reencode both switch a part's record to a
+// re-encoded copy: Widen for a part that was written with a reduced scheme, and Reencode for other reasons, such
+// as a scheme change. Knows reports whether the cluster version is at least v.
 type PartRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -30,110 +32,116 @@ type PartRecords interface {
 	RepairPolicy() (metadata.RepairPolicy, error)
 }
 
-// HealerConfig says how to heal the chunks of one store. All fields are required
-// unless their comment gives a default.
+// HealerConfig configures the Healer of one drive. All fields are required unless their comment says otherwise.
 type HealerConfig struct {
-	// KeepsChunks reports whether chunks that moved to another store must stay here too. Nil: never.
+	// KeepsChunks, if not nil, reports whether this drive must keep its copies of chunks that have moved to other
+	// drives.
 	KeepsChunks func() bool
-	// Lost is told about an upload, again and again, while a part of it has too few intact chunks. Optional.
+	// Lost, if not nil, is called with the upload of a part that has too few intact chunks although all its drives
+	// respond. It is called again on every attempt to heal the part.
 	Lost func(context.Context, layout.UploadID) error
-	// Unhealed gets each part whose other chunks did not suffice to rebuild one, for whatever reason. Optional.
+	// Unhealed, if not nil, is called for each part of which too few chunks could be read to rebuild another,
+	// whatever the cause.
 	Unhealed func(context.Context, metadata.OwnedPart)
 
-	// Prefer says which chunks of a part to read. Nil: the data chunks.
+	// Prefer says which chunks of a part to read for a rebuild. If it is nil, the data chunks are preferred.
 	Prefer func(layout.Layout) erasure.Preference
 
 	Records PartRecords
 	Engine  *erasure.Engine
 	Self    layout.StoreID
-	Store   chunkstore.Replacer // the node's own
-	// View is what the node believes of groups and stores.
+	Store   chunkstore.Replacer // the local drive, whose ID is Self
+	// View returns this node's current view of the groups and drives.
 	View func() *layout.View
-	// Changed is closed once View has another topology than this version of it.
+	// Changed returns a channel that is closed once the topology version of View differs from the given one.
 	Changed func(topology uint64) <-chan struct{}
 	holders.Stores
-	// Topology reads the registry's, as a fact.
+	// Topology returns the registry's topology from a linearizable read. Unlike View, it is never stale.
 	Topology func(ctx context.Context) (metadata.Topology, error)
-	// Attempt returns the ID of a fresh attempt of this node.
+	// Attempt returns a new attempt ID, under which a part is re-encoded.
 	Attempt func() (layout.AttemptID, error)
-	// Relabel makes the label of a part's chunks that of its chunks in another
-	// layout.
+	// Relabel converts the label (the stored description) of a part's chunks into the label for its chunks in
+	// layout l.
 	Relabel func(label []byte, l layout.Layout) ([]byte, error)
-	// Now is registry time, and Grace how long after a slot was settled readers
-	// may still ask its former holder.
+	// Now returns the registry time. Grace is how long after a slot has finished moving readers may still read
+	// from the slot's previous drive.
 	Now   func() layout.RegistryTime
 	Grace time.Duration
-	// Interval is the pause before each pass, if no slot waits for the store to settle it.
+	// Interval is the time between two passes, unless there is known work such as a slot that is moving to this
+	// drive.
 	Interval time.Duration
-	// Bandwidth is how many bytes are moved a second, as Moved counts them, unless the
-	// policy in the registry says otherwise. 0: no limit.
+	// Bandwidth limits healing, in bytes per second as the function Moved counts them. 0 means no limit. The
+	// repair policy in the registry can override it.
 	Bandwidth int64
-	// Pacer is shared by the healers that keep to one bandwidth together. Nil: no
-	// other does.
+	// Pacer is shared by all healers that are subject to the same limits, normally those of one node. If it is
+	// nil, the Healer gets its own.
 	Pacer *Pacer
-	// AtOnce is how many large chunks a pass heals at a time, if the window allows. One alone
-	// waits most of its time, for other nodes and for the drive. 0: 8.
+	// AtOnce is the maximum number of large chunks that a pass heals concurrently. A single chunk would spend most
+	// of its time waiting for other nodes and for the drive. 0 means 8.
 	AtOnce int
-	// Budget lends the buffers of all chunks but the first, up to MaxMemory bytes for
-	// all healers of the Pacer. Nil: only the window limits them.
+	// Budget provides the buffer memory for every concurrent chunk after the first, up to MaxMemory bytes for all
+	// healers that share the Pacer. If it is nil, memory is not limited.
 	Budget    chunkstore.Budget
 	MaxMemory int64
-	// Prefetch tells a store which chunks are about to be read. It may reorder them. Nil: stores are not told.
+	// Prefetch, if not nil, tells a drive which chunks are about to be read. It may reorder the slice.
 	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
-	// Clients describes the cluster's clients; see window.go. Its argument says whether the window
-	// is above its minimum. Nil: Load, Served and Quiet are used.
+	// Clients describes the recent client requests in the cluster, so that healing can slow down for them; see
+	// window.go. aboveMinimum says whether healing is running faster than its guaranteed minimum. If Clients is
+	// nil, Load is used instead.
 	Clients func(ctx context.Context, aboveMinimum bool) Clients
-	// Load is the client load of the cluster, from 0 to 1; see ClientsAt. Nil: Served and Quiet are used.
+	// Load returns the client load of the cluster, from 0 to 1; see ClientsAt. If it is nil, Served and Quiet are
+	// used instead.
 	Load func(context.Context) float64
-	// Served reports whether any node has clients, and Quiet whether this one has none. Clients
-	// then count as full load. Nil: there are none.
+	// Served reports whether any node has clients, and Quiet reports whether this node has none. Any client then
+	// counts as full load. If both are nil, the Healer assumes that there are no clients.
 	Served func(context.Context) bool
 	Quiet  func() bool
-	// Tell hears of changes an operator may want to know of: the kind of an
-	// event and a reason. It must not block.
+	// Tell records an event for operators, given its kind and a description. It must not block.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
 }
 
-// Healer makes the chunks whole that the records want on one store, and widens the
-// parts that have their first chunk there. Only the node of that store runs one, so
-// no two heal the same chunk. What it does can end at any point: the next pass finds
-// what is left to do in the records and on the drive. It is safe for concurrent use.
+// Healer restores the missing and damaged chunks that the part records place on one drive. It also re-encodes the
+// narrow parts, those written with a reduced scheme while drives were offline, whose first chunk is on that drive.
+//
+// Each drive has exactly one Healer, on its own node, so two healers never work on the same chunk. The work can be
+// interrupted at any point, because the next pass derives what is left from the records and the drive. A Healer is
+// safe for concurrent use.
 type Healer struct {
 	cfg  HealerConfig
-	turn sync.Mutex       // one pass at a time
-	work sync.RWMutex     // held for reading while chunks are healed, and alone while any are let go
-	same [1024]sync.Mutex // held while a chunk whose attempt ends in those ten bits is healed: no two heal one
+	turn sync.Mutex       // held during a pass, so that only one runs at a time
+	work sync.RWMutex     // read-locked while a chunk is healed; write-locked while moved chunks are deleted
+	same [1024]sync.Mutex // striped by attempt ID, so that a chunk is not healed twice at once
 
-	wide   rewriter // of narrow parts. Guarded by turn
-	walker *Walker  // nil: every pass is a Sweep
+	wide   rewriter // re-encodes narrow parts; guarded by turn
+	walker *Walker  // if nil, every pass is a Sweep
 	notes  notes
 
 	restoring stopwatch
-	written   atomic.Int64 // bytes of the chunks that were made
-	healing   atomic.Int32 // more than 0 while a pass heals chunks
+	written   atomic.Int64 // bytes of the chunks that were rebuilt or copied
+	healing   atomic.Int32 // positive while a pass is healing chunks
 	readBack  readBack
 
 	mu      sync.Mutex
 	last    Healed
-	sum     Healed                  // of all passes
+	sum     Healed                  // totals over all passes
 	doubted map[layout.ChunkID]bool // see Doubt
 }
 
-// Healed is what one pass over the records did.
+// Healed is the result of one healing pass.
 type Healed struct {
-	Chunks   int `json:"chunks"`   // of the store, by the records
-	Recorded int `json:"recorded"` // were there and whole, and the record did not say so
+	Chunks   int `json:"chunks"`   // chunks that the records place on the drive
+	Recorded int `json:"recorded"` // chunks that were intact, and at most had to be recorded as durable
 	Rebuilt  int `json:"rebuilt"`
-	Left     int `json:"left"`    // could not be healed now
-	Copied   int `json:"copied"`  // of Rebuilt, from the former holder of their slot
-	Settled  int `json:"settled"` // slots of which the store has all chunks since
-	LetGo    int `json:"let_go"`  // chunks deleted that are another store's by now
-	Narrow   int `json:"narrow"`  // parts with the first chunk on the store that are narrow still
-	Widened  int `json:"widened"` // those that are no more
+	Left     int `json:"left"`    // chunks that could not be healed
+	Copied   int `json:"copied"`  // chunks among Rebuilt that were copied from their slot's previous drive
+	Settled  int `json:"settled"` // slots that finished moving to the drive
+	LetGo    int `json:"let_go"`  // chunks that were deleted because they have moved to another drive
+	Narrow   int `json:"narrow"`  // narrow parts that still await re-encoding by this Healer
+	Widened  int `json:"widened"` // narrow parts that were re-encoded
 }
 
-// NewHealer returns a Healer that does nothing before Run or Sweep.
+// NewHealer returns a Healer. It does nothing until Run or Sweep is called.
 func NewHealer(cfg HealerConfig) *Healer {
 	if cfg.Pacer == nil {
 		cfg.Pacer = &Pacer{}
@@ -146,11 +154,11 @@ func NewHealer(cfg HealerConfig) *Healer {
 }
 
 const (
-	healPage = 256  // part rows looked at together
-	maxSick  = 4096 // chunks put into an order of urgency together
+	healPage = 256  // part records per read
+	maxSick  = 4096 // chunks that a pass collects and sorts by urgency before it heals them
 )
 
-// Last returns what the last complete pass did, and what all have done.
+// Last returns the result of the last complete pass, and the totals over all passes.
 func (h *Healer) Last() (last, sum Healed) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -160,9 +168,9 @@ func (h *Healer) Last() (last, sum Healed) {
 // Written returns the bytes of all chunks that were rebuilt or copied.
 func (h *Healer) Written() int64 { return h.written.Load() }
 
-// Run makes one pass after the other until ctx ends.
+// Run performs healing passes until ctx is done.
 func (h *Healer) Run(ctx context.Context) error {
-	pause := time.Duration(0) // after a pass for slots that wait, before the next
+	pause := time.Duration(0) // minimum time until the next pass, even if a slot is moving here
 	r := routine{Healer: h, held: h.heldSlots(h.cfg.View())}
 	wait, retry := h.cfg.Interval, time.Duration(0)
 	for {
@@ -184,9 +192,9 @@ func (h *Healer) Run(ctx context.Context) error {
 	}
 }
 
-// pause is how long slots that wait go on waiting after a pass that took so long: not
-// at all if it got further, and ever longer, up to a minute, if what they lack cannot
-// be had.
+// pause returns the minimum time until the next pass, given the previous pause and how long this pass took. It is
+// 0 if the pass made progress. Otherwise it doubles up to a minute, and is at least took, so that a moving slot
+// whose chunks are unavailable does not cause constant scanning.
 func (h Healed) pause(last, took time.Duration) time.Duration {
 	if h.Settled+h.Rebuilt > 0 {
 		return 0
@@ -194,9 +202,8 @@ func (h Healed) pause(last, took time.Duration) time.Duration {
 	return max(took, min(2*last, time.Minute))
 }
 
-// Sweep makes one pass over all records. It rests between pages, so that it takes little of the
-// node, or half a core if there is known work, such as slots that wait for the store. What it did
-// before an error stays done.
+// Sweep performs one pass over all part records. It sleeps between pages to use about 5% of a core, or half a core
+// if there is known work, such as a slot that is moving to the drive. Work done before an error is not undone.
 func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 	h.turn.Lock()
 	defer h.turn.Unlock()
@@ -219,7 +226,7 @@ func (h *Healer) Sweep(ctx context.Context) (Healed, error) {
 	return p.healed, nil
 }
 
-// finished tells of a complete pass and counts it.
+// finished records the events for a complete pass, and adds it to the totals.
 func (h *Healer) finished(healed Healed, made causes) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -229,7 +236,7 @@ func (h *Healer) finished(healed Healed, made causes) {
 	h.sum.Copied, h.sum.Settled, h.sum.LetGo = h.sum.Copied+healed.Copied, h.sum.Settled+healed.Settled, h.sum.LetGo+healed.LetGo
 }
 
-// tell tells what a complete pass changed since the last one.
+// tell records events for what a pass did, and for healing becoming blocked or unblocked since the last pass.
 func (h *Healer) tell(last, now Healed, made causes) {
 	if now.Rebuilt > 0 {
 		h.cfg.Tell(metadata.EventRebuilt, made.String())

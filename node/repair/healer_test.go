@@ -22,20 +22,20 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// sickStore is a store in memory some of whose chunks fail their checksums.
+// faultyStore is an in-memory drive that can be offline, slow, or have corrupt chunks.
 type sickStore struct {
 	chunkstore.Replacer
 	t       *testing.T
 	corrupt map[layout.ChunkID]bool
-	away    atomic.Bool // a read that was given up may still look
-	letGo   bool        // chunks may be deleted
+	away    atomic.Bool // atomic, because an abandoned read may still check it
+	letGo   bool        // deleting chunks is allowed
 	fuse    atomic.Pointer[fuse]
 
-	mu       sync.Mutex // of corrupt, and what follows
+	mu       sync.Mutex // guards corrupt and the fields below
 	replaced int
-	made     []layout.ChunkID // in order
-	meet     *sync.WaitGroup  // who makes a chunk waits for others
-	takes    time.Duration    // to begin a chunk
+	made     []layout.ChunkID // the chunks created, in order
+	meet     *sync.WaitGroup  // if set, each Create waits for the others
+	takes    time.Duration    // the duration of Create
 }
 
 func (s *sickStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
@@ -74,7 +74,7 @@ func (s *sickStore) Create(ctx context.Context, id layout.ChunkID, label []byte)
 	return fusedWriter{w, s.fuse.Load()}, err
 }
 
-// Delete is not for a healer: what it cannot replace, it leaves.
+// Delete fails the test unless deleting is allowed. A healer must keep a chunk that it cannot replace.
 func (s *sickStore) Delete(ctx context.Context, id layout.ChunkID) error {
 	if !s.letGo {
 		s.t.Errorf("chunk %s is deleted", id)
@@ -90,8 +90,8 @@ func (s *sickStore) Replace(ctx context.Context, id layout.ChunkID, label []byte
 	return cure{w, s, id}, err
 }
 
-// fuse counts the calls of a process that is then killed: whatever it does later does not
-// happen. A nil one lasts for ever.
+// crashCountdown simulates a process that is killed after a number of calls: all later calls fail. A nil
+// crashCountdown never expires.
 type fuse struct{ left atomic.Int64 }
 
 func (f *fuse) burn() error {
@@ -114,7 +114,7 @@ func (w fusedWriter) Commit() error {
 	return w.Writer.Commit()
 }
 
-// cure is a successor of a chunk: with its commit the damage is gone.
+// replacementWriter writes the replacement of a corrupt chunk. Its Commit clears the simulated corruption.
 type cure struct {
 	chunkstore.Writer
 	s  *sickStore
@@ -132,37 +132,38 @@ func (c cure) Commit() error {
 	return err
 }
 
-// healBench is a group of stores and the part records on them.
+// healBench is a test fixture with one placement group of drives. It also acts as the registry that holds their
+// part records.
 type healBench struct {
 	t       *testing.T
 	engine  *erasure.Engine
 	scheme  layout.Scheme
-	mu      sync.Mutex // of what PartRecords and Tell use
+	mu      sync.Mutex // guards the fields that the PartRecords methods and tell use
 	view    *layout.View
 	stores  []*sickStore
 	parts   []metadata.OwnedPart
-	listed  int // parts, by AllParts
+	listed  int // number of parts that AllParts has returned
 	bodies  map[layout.AttemptID][]byte
 	garbage []metadata.Garbage
-	gone    bool // all records are others by now
-	crash   bool // nothing can be recorded
+	gone    bool // RecordDurable behaves as if all parts had been replaced
+	crash   bool // RecordDurable fails
 	formers map[uint8][]chunkstore.Store
 	settled []metadata.SettledSlot
-	lost    map[layout.AttemptID]bool // parts of which no chunk is anywhere
+	lost    map[layout.AttemptID]bool // parts that have lost all their chunks
 
 	unsettled []metadata.UnsettledSlot
 	duties    []metadata.Duty
 
 	widens widenings
-	old    bool                 // some members do not know what is new
-	fuse   atomic.Pointer[fuse] // of the process that works, in the registry; each store has it, too
+	old    bool                 // the cluster version is too low for any feature
+	fuse   atomic.Pointer[fuse] // counts registry calls; the drives share the same countdown
 	now    layout.RegistryTime
-	actual []layout.Group // what the registry says, if the view is behind
+	actual []layout.Group // the registry's groups, if they differ from the view
 
 	policy    metadata.RepairPolicy
-	questions int      // about the policy
-	asked     func()   // with each
-	told      []string // kinds of events
+	questions int      // number of RepairPolicy calls
+	asked     func()   // called by each RepairPolicy call
+	told      []string // the kinds of the recorded events
 }
 
 func newHealBench(t *testing.T) *healBench {
@@ -171,7 +172,7 @@ func newHealBench(t *testing.T) *healBench {
 		view: &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}, bodies: map[layout.AttemptID][]byte{},
 		formers: map[uint8][]chunkstore.Store{},
 	}
-	t.Cleanup(func() { _ = b.engine.Close() }) // waits, and never fails
+	t.Cleanup(func() { _ = b.engine.Close() }) // only waits for running work, and never fails
 	group := layout.Group{Epoch: 7, Purpose: layout.Purpose{Scheme: b.scheme}}
 	for i := range b.scheme.Total() {
 		b.stores = append(b.stores, &sickStore{Replacer: chunkstore.NewMemory(), t: t, corrupt: map[layout.ChunkID]bool{}})
@@ -240,7 +241,7 @@ func (b *healBench) RecordDurable(ctx context.Context, chunks []metadata.Durable
 			recorded = append(recorded, false)
 			continue
 		}
-		// Rule 1: by the time it is proposed, the chunk is durable and whole.
+		// Safety rule 1: a chunk must be durable and intact before a record references it.
 		if err := b.check(ctx, b.parts[i].Layout, int(d.Index)); err != nil {
 			b.t.Errorf("chunk %d is recorded: %v", d.Index, err)
 		}
@@ -253,12 +254,12 @@ func (b *healBench) RecordDurable(ctx context.Context, chunks []metadata.Durable
 func (b *healBench) check(ctx context.Context, l layout.Layout, i int) error {
 	store := chunkstore.Store(b.stores[l.Slots[i]])
 	if b.fuse.Load() != nil {
-		store = b.stores[l.Slots[i]].Replacer // it is not the process that asks
+		store = b.stores[l.Slots[i]].Replacer // bypass the countdown, because this call comes from the test
 	}
 	return Verify(ctx, store, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
 }
 
-// healer heals one of the stores.
+// healer returns a Healer for drive i.
 func (b *healBench) healer(i int) *Healer {
 	return b.healerOf(i, b.view.Groups[0].Slots[i], b.stores[i])
 }
@@ -283,7 +284,7 @@ func (b *healBench) healerOf(i int, self layout.StoreID, store *sickStore) *Heal
 	})
 }
 
-// others is where the healer of a slot finds the chunks of the other slots.
+// others gives the Healer of one slot access to the drives of the other slots.
 type others struct {
 	*healBench
 	than int
@@ -307,7 +308,7 @@ func (b *healBench) sweep(i int) Healed {
 	return healed
 }
 
-// put stores a part with chunks in rotated slots.
+// put stores a part of random bytes. The slot of the first chunk rotates from part to part.
 func (b *healBench) put(r *rand.Rand, size int) *metadata.OwnedPart {
 	b.t.Helper()
 	return b.putUnder(r, b.scheme, size)
@@ -341,7 +342,7 @@ func (b *healBench) putUnder(r *rand.Rand, scheme layout.Scheme, size int) *meta
 	return &b.parts[n]
 }
 
-// lose takes the chunk of a part on a store away, or damages it.
+// lose deletes the chunk of a part on a drive, or marks it as corrupt if damage is true.
 func (b *healBench) lose(p *metadata.OwnedPart, store int, damage bool) {
 	b.t.Helper()
 	id := p.Layout.Chunk(slices.Index(p.Layout.Slots, uint8(store)))
@@ -352,7 +353,7 @@ func (b *healBench) lose(p *metadata.OwnedPart, store int, damage bool) {
 	}
 }
 
-// A pass over chunks that are there asks the drive nothing.
+// A pass does no I/O on the drive if all chunks are present.
 func TestWholeChunksAreNotLookedAt(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -365,8 +366,8 @@ func TestWholeChunksAreNotLookedAt(t *testing.T) {
 	}
 }
 
-// checkWhole makes sure that every chunk of every part is there, recorded, and
-// one of its bytes: the payload comes back from any k of them.
+// checkWhole checks that every chunk of every part is intact and recorded as durable, and that each part reads
+// back correctly with up to two random chunks missing.
 func (b *healBench) checkWhole(r *rand.Rand) {
 	b.t.Helper()
 	for _, p := range b.parts {
@@ -416,8 +417,8 @@ func TestMissingAndDamagedChunksAreRebuilt(t *testing.T) {
 	}
 	rebuilt := 0
 	for i := range b.stores {
-		// Damage does not show in a listing: scrub and readers find it. Here
-		// the records do not say that these chunks are there.
+		// A pass does not notice damage by itself; normally the scrub or a reader reports it. Mark the chunks as
+		// not durable, so that the pass reads them.
 		for j := range b.parts {
 			b.parts[j].Layout.Durable &^= 1 << slices.Index(b.parts[j].Layout.Slots, uint8(i))
 		}
@@ -437,7 +438,7 @@ func TestMissingAndDamagedChunksAreRebuilt(t *testing.T) {
 	}
 }
 
-// A chunk that is there and whole is only recorded; not a byte is written.
+// An intact chunk that is not recorded as durable is only recorded, and not written again.
 func TestStragglerIsOnlyRecorded(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -449,8 +450,7 @@ func TestStragglerIsOnlyRecorded(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A damaged chunk stays as it is while it cannot be replaced: a reader may find
-// what it needs in it.
+// A damaged chunk is kept while it cannot be replaced, because readers may still need its intact blocks.
 func TestDamagedChunkStaysUntilItCanBeReplaced(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -471,7 +471,7 @@ func TestDamagedChunkStaysUntilItCanBeReplaced(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// Those come first whose parts have the fewest other chunks.
+// Chunks whose parts have the fewest other chunks left are healed first.
 func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -480,7 +480,7 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 	}
 	for i := range b.parts {
 		b.lose(&b.parts[i], 5, false)
-		for n := range i % 2 { // of every second part, one more is missing
+		for n := range i % 2 { // every second part lacks one more chunk
 			b.parts[i].Layout.Durable &^= 1 << slices.Index(b.parts[i].Layout.Slots, uint8(n))
 		}
 	}
@@ -498,7 +498,7 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 	}
 }
 
-// A drive heals several chunks at a time, and more of the small ones.
+// A drive heals several chunks at a time, and more if they are small.
 func TestChunksAreHealedAtOnce(t *testing.T) {
 	r := testrand.New(t)
 	const atOnce = 1
@@ -518,7 +518,7 @@ func TestChunksAreHealedAtOnce(t *testing.T) {
 	}
 }
 
-// However many find that a chunk is missing, one of them makes it.
+// If several callers report the same missing chunk, it is rebuilt only once.
 func TestNoTwoHealOneChunk(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -541,8 +541,8 @@ func TestNoTwoHealOneChunk(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// What nobody will ask for again is not healed, and a crash before the record
-// leaves only that to be done.
+// Parts that are garbage are not healed. If a crash prevents recording a rebuilt chunk, a later pass only records
+// it.
 func TestWhatIsDoneIsFoundAgain(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -567,11 +567,11 @@ func TestWhatIsDoneIsFoundAgain(t *testing.T) {
 	}
 	n := b.parts[0].Number
 	b.garbage[0].Kept = make(metadata.PartSet, n/8+2)
-	b.garbage[0].Kept[n/8+1] = 1 << (n % 8) // an object names another part
+	b.garbage[0].Kept[n/8+1] = 1 << (n % 8) // an object references another part of the upload
 	if healed := b.sweep(2); healed != (Healed{Chunks: 1}) {
 		t.Fatalf("%+v", healed)
 	}
-	b.garbage[0].Kept[n/8] = 1 << (n % 8) // and this one
+	b.garbage[0].Kept[n/8] = 1 << (n % 8) // now it references this part too
 	if healed := b.sweep(2); healed != (Healed{Chunks: 2, Rebuilt: 1}) {
 		t.Fatalf("%+v", healed)
 	}

@@ -2,7 +2,7 @@ package repair
 
 import "time"
 
-// Limit is what keeps a node from healing faster.
+// Limit is the reason why a node does not heal faster.
 type Limit uint8
 
 // The values of Limit. If several apply, the first one is reported.
@@ -11,7 +11,7 @@ const (
 	LimitPaused                   // an operator has paused healing
 	LimitBandwidth                // the configured bandwidth, or the operator's throttle
 	LimitConcurrency              // the operator's limit on chunks at a time
-	LimitClients                  // healing has backed off
+	LimitClients                  // healing has slowed down in favour of client requests
 	LimitMemory                   // buffers for more chunks are not available
 	LimitHardware                 // drives, links or processors
 )
@@ -20,10 +20,11 @@ func (l Limit) String() string {
 	return [...]string{"", "paused", "bandwidth", "concurrency", "clients", "memory", "hardware"}[l]
 }
 
-// limitLifetime is how long a wait is reported. Waiting work notes its reason more often.
+// limitLifetime is how long a Limit is reported after it was last recorded. Waiting work records its reason more
+// often than that.
 const limitLifetime = 2 * policyPoll
 
-// limited notes that work waits for a reason, until a time. The caller holds p.mu.
+// limited records that work is waiting because of l at the given time. The caller must hold p.mu.
 func (p *Pacer) limited(l Limit, until time.Time) { p.waited[l] = until }
 
 // Limit returns what limits the node's healing, moves and re-encoding now.

@@ -8,11 +8,12 @@ import (
 
 const (
 	chunksPerWord = 4       // 2 bytes per chunk: about 0.5% false positives
-	minMarkWords  = 1 << 13 // so that small drives have almost none
+	minMarkWords  = 1 << 13 // a minimum size, so that small drives have almost no false positives
 )
 
-// marks is a Bloom filter of chunks, with all bits of a chunk in one word. A false positive hides
-// an unreferenced chunk from one walk only, because each filter has its own seed.
+// marks is a Bloom filter of chunk IDs, with all bits of a chunk in one word. The Walker adds the chunks that part
+// records reference, and then looks for chunks on the drive that are not in the filter. A false positive hides an
+// unreferenced chunk from one scan only, because each filter has its own seed.
 type marks struct {
 	seed  maphash.Seed
 	words []uint64

@@ -7,10 +7,14 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// maxNotes bounds the parts that a healer remembers. For more, it scans all records.
+// This file holds a Healer's in-memory list of work, its notes. Most of them come from a walk, the Walker's
+// scan of all part records. A routine healing pass reads only the noted parts and those that the registry's
+// index lists. A Sweep is a pass that reads all records.
+
+// maxNotes is the maximum number of parts in a Healer's notes. If there are more, the Healer performs a Sweep.
 const maxNotes = 4096
 
-// partID names a part record.
+// partID identifies a part record.
 type partID struct {
 	upload layout.UploadID
 	number layout.PartNumber
@@ -19,15 +23,15 @@ type partID struct {
 // findings is what a walk found for the healer of one drive. A list that is longer than maxNotes
 // is incomplete.
 type findings struct {
-	returns  uint64           // of the drive, when the walk began
-	chunks   int              // that the records place on the drive
-	lost     []partID         // with a chunk that is recorded as durable, but missing
-	pending  []partID         // with work that the index should list
-	unmarked []layout.ChunkID // on the drive, though no record places them there
+	returns  uint64           // how often the drive had come back when the walk began; see checkState
+	chunks   int              // number of chunks that the records place on the drive
+	lost     []partID         // parts with a chunk that is recorded as durable, but missing
+	pending  []partID         // parts with work that the index should also list
+	unmarked []layout.ChunkID // chunks on the drive that no record places there
 }
 
-// notes is work for a healer that the index does not list. They are hints, kept in memory: a pass
-// reads each record again, and the next walk finds whatever is forgotten.
+// notes holds the work for a Healer that the registry's index does not list. The notes are only hints: a pass
+// reads each record again, and the next walk finds any work that was forgotten.
 type notes struct {
 	wake chan struct{}
 
@@ -40,11 +44,11 @@ type notes struct {
 type noted struct {
 	parts    map[partID]bool
 	unmarked []layout.ChunkID
-	sweep    bool // only a scan of all records finds the work
-	fresh    bool // there is something that no pass has seen
-	unlisted int  // chunks that the last Sweep could not heal, and that did not fit in parts
+	sweep    bool // some work can only be found by a Sweep
+	fresh    bool // some notes have not been seen by any pass
+	unlisted int  // chunks that could not be healed, and whose parts did not fit in parts
 
-	serial uint64 // of the check, when a pass took the notes
+	serial uint64 // the value of checkState.serial when a pass took the notes
 }
 
 func (n *noted) add(id partID, limit int) bool {
@@ -58,7 +62,7 @@ func (n *noted) add(id partID, limit int) bool {
 	return true
 }
 
-// receive takes the findings of a walk, and starts a pass if they need one.
+// receive adds the findings of a walk to the notes. It starts a pass if chunks are missing or unmarked.
 func (h *Healer) receive(f findings) {
 	h.mu.Lock()
 	h.last.Chunks = f.chunks
@@ -74,7 +78,7 @@ func (h *Healer) receive(f findings) {
 		n.sweep = !n.add(id, maxNotes) || n.sweep
 	}
 	for _, id := range f.pending {
-		n.add(id, maxNotes/2) // the index lists the others
+		n.add(id, maxNotes/2) // the index lists those that do not fit
 	}
 	n.unmarked, n.sweep = f.unmarked, n.sweep || len(f.unmarked) > maxNotes
 	if len(f.lost)+len(f.unmarked) > 0 {
@@ -83,7 +87,8 @@ func (h *Healer) receive(f findings) {
 	}
 }
 
-// retry has the next pass look at a part again. If it lacks a chunk and does not fit, it is counted.
+// retry adds a part to the notes for the next pass. If the notes are full and the part lacks a chunk, retry counts
+// it in n.unlisted instead.
 func (n *notes) retry(id partID, lacks bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -92,7 +97,7 @@ func (n *notes) retry(id partID, lacks bool) {
 	}
 }
 
-// wantSweep has the next pass scan all records, and start at once if so asked.
+// wantSweep makes the next pass a Sweep. If now is true, it also starts that pass immediately.
 func (n *notes) wantSweep(now bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -103,14 +108,15 @@ func (n *notes) wantSweep(now bool) {
 	}
 }
 
-// state reports whether a Sweep is wanted, and whether there is anything new.
+// state reports whether a Sweep is needed, and whether there are notes that no pass has seen.
 func (n *notes) state() (sweep, fresh bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.sweep, n.fresh
 }
 
-// take removes the notes that a pass deals with: all of them, if it is a Sweep.
+// take removes and returns the notes for a pass. A Sweep passes true for all. Otherwise the request for a Sweep
+// and the count of unlisted chunks stay in place.
 func (n *notes) take(all bool) noted {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -128,7 +134,7 @@ func (n *notes) take(all bool) noted {
 	return taken
 }
 
-// putBack returns the notes of a pass that failed.
+// putBack restores the notes that a failed pass had taken.
 func (n *notes) putBack(taken noted) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -15,53 +15,56 @@ import (
 	"github.com/partstore/partstore/node/internal/schedule"
 )
 
-// Records says what the records of the registry name.
+// Records is the part of the registry that Orphans uses. NamedHere reports which attempts the local copy of the
+// part records references. Collectable returns the attempts that no record references or ever can, based on a
+// linearizable read.
 type Records interface {
 	NamedHere(refs []metadata.PartRef) ([]bool, error)
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
 }
 
-// OrphansConfig says how to look for orphans. All fields but Schedule are required.
+// OrphansConfig configures Orphans. All fields except Schedule are required.
 type OrphansConfig struct {
 	Cluster layout.ClusterID
 	Records Records
-	Store   chunkstore.Store // this node's own
-	// Owner reads the label of a chunk: the part that names it, if any does.
+	Store   chunkstore.Store // the local drive
+	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
-	// Needs reports whether a chunk must stay that no record names and none ever will.
+	// Needs reports whether an orphan must be kept although no record will ever reference it; see Salvage.
 	Needs func(context.Context, chunkstore.Info) (bool, error)
-	// Freed hears of each chunk that was deleted.
+	// Freed is called with the size of each deleted chunk.
 	Freed func(bytes int64)
-	// Interval is the pause before a pass over the store, and how long a chunk
-	// that may be an orphan waits in a pass at most until the registry is asked.
+	// Interval is the time between two passes over the drive. It is also the longest time for which a pass
+	// collects possible orphans before it asks the registry about them.
 	Interval time.Duration
-	// Schedule carries that pause across restarts.
+	// Schedule remembers across restarts when the next pass is due.
 	Schedule schedule.Task
-	// Save keeps the state for the next start of the node.
+	// Save persists the progress, so that a pass can resume after a restart.
 	Save   func(OrphansState) error
 	Logger *slog.Logger
 }
 
-// OrphansState is how far a pass has come.
+// OrphansState is the progress of a pass.
 type OrphansState struct {
 	Cluster layout.ClusterID `json:"cluster"`
-	After   string           `json:"after"` // a chunk, as text; "" at the start of a pass
-	Pass    Pass             `json:"pass"`  // up to there
+	After   string           `json:"after"` // ID of the last chunk checked; "" at the start of a pass
+	Pass    Pass             `json:"pass"`  // the counts so far
 }
 
-// Orphans frees the chunks of one store that no record names and none ever will:
-// what was left when an attempt failed between its chunks and its record, but not what a
-// part needs that was stored anew since the registry's backup. A Walker finds them. Without
-// one, it reads every label, and goes on where it was when the node starts anew. It is
-// safe for concurrent use.
+// Orphans deletes the orphans on one drive: the chunks that no part record references or ever can (safety rule 4).
+// Most are left by upload attempts that failed after writing chunks but before committing a record. It keeps
+// orphans that are needed to recover a part after a registry restore.
+//
+// Normally a Walker finds the orphans. Without a Walker, Orphans reads the label of every chunk, and resumes its
+// pass after a restart. It is safe for concurrent use.
 type Orphans struct {
 	cfg  OrphansConfig
 	wake chan struct{}
 
-	walker *Walker // nil: see sweepLabels
+	walker *Walker // if nil, passes use sweepLabels
 	drive  *drive
 
-	turn  sync.Mutex // one pass at a time
+	turn  sync.Mutex // held during a pass, so that only one runs at a time
 	now   OrphansState
 	saved OrphansState
 
@@ -70,16 +73,16 @@ type Orphans struct {
 	passes int
 }
 
-// Pass is what one pass over a store found.
+// Pass is the result of one orphan scan of a drive.
 type Pass struct {
-	Chunks  int `json:"chunks"`  // looked at
-	Unnamed int `json:"unnamed"` // of those, that no record names
-	Freed   int `json:"freed"`   // of those, whose fence had passed and that nobody needs
-	Needed  int `json:"needed"`  // of those, whose fence had passed and that some part needs
+	Chunks  int `json:"chunks"`  // chunks checked
+	Unnamed int `json:"unnamed"` // chunks that no record references
+	Freed   int `json:"freed"`   // unreferenced chunks that were deleted
+	Needed  int `json:"needed"`  // orphans that were kept because OrphansConfig.Needs returned true
 }
 
-// NewOrphans returns an Orphans that does nothing before Run or Sweep, and then goes
-// on from a saved state, unless that is of another cluster.
+// NewOrphans returns an Orphans that resumes from a saved state, unless the state belongs to another cluster. It
+// does nothing until Run or Sweep is called.
 func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 	if from.Cluster != cfg.Cluster {
 		from = OrphansState{}
@@ -87,28 +90,29 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 	return &Orphans{cfg: cfg, now: from, saved: from, wake: make(chan struct{}, 1)}
 }
 
-// Wake makes Run start its next pass without a pause.
+// Wake makes Run start its next pass immediately.
 func (o *Orphans) Wake() { tick.Wake(o.wake) }
 
-// soonest is the pause after a pass that has to be repeated. It doubles each time.
+// firstRetry is the first delay before a pass that has to be repeated. The delay doubles each time.
 const soonest = time.Second
 
 const (
 	listPage    = 256
-	maxSuspects = 10_000 // chunks judged together
+	maxSuspects = 10_000 // possible orphans per call of Records.Collectable
 )
 
-// Last returns what the last complete pass found, and how many there were.
+// Last returns the result of the last complete pass, and the number of complete passes.
 func (o *Orphans) Last() (last Pass, passes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.last, o.passes
 }
 
-// Run makes one pass after the other until ctx ends. In a cluster that is new to the store
-// the first begins at once, and others follow ever later: its registry may be made of a
-// backup, and parts wait to be stored anew from what only such a pass finds, once all nodes
-// have followed. A store that is empty has nothing to offer.
+// Run performs passes until ctx is done.
+//
+// If the drive finds itself in a new cluster, the first pass starts immediately and more follow at growing
+// intervals. The cluster may have been restored from a backup, and some parts may then be recoverable only from
+// orphans. Recovering them needs the other nodes, which may join later. An empty drive skips the extra passes.
 func (o *Orphans) Run(ctx context.Context) error {
 	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
 	soon, isNew := soonest, o.now.Cluster != o.cfg.Cluster
@@ -144,11 +148,11 @@ func (o *Orphans) Run(ctx context.Context) error {
 	}
 }
 
-// Sweep makes one pass, or what is left of it. It rests between pages, so that it
-// takes little of the node. What it did before an error stays done.
+// Sweep performs one pass, or finishes an interrupted one. It sleeps between pages to limit the load on the node.
+// Work done before an error is not undone.
 func (o *Orphans) Sweep(ctx context.Context) (Pass, error) { return o.sweep(ctx, true) }
 
-// sweep is Sweep. Unless it is urgent, it waits until the Walker's pace allows a walk.
+// sweep implements Sweep. If urgent is false, it waits for the Walker's next regularly paced scan.
 func (o *Orphans) sweep(ctx context.Context, urgent bool) (pass Pass, err error) {
 	o.turn.Lock()
 	defer o.turn.Unlock()
@@ -168,14 +172,15 @@ func (o *Orphans) sweep(ctx context.Context, urgent bool) (pass Pass, err error)
 	return pass, nil
 }
 
-// sweepUnmarked frees the orphans that a walk finds. It reads only their labels.
+// sweepUnmarked deletes the orphans that the Walker finds. It reads the labels of those chunks only.
 func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) {
 	pass, free, err := o.walker.orphansOf(ctx, o.drive, urgent, o.wake)
 	if err != nil {
 		return pass, err
 	}
 	for page := range slices.Chunk(free, listPage) {
-		// The verdicts stay true, but the registry may have forbidden all freeing since.
+		// An orphan stays an orphan, but the registry may have forbidden all freeing since the scan. The call
+		// fails in that case.
 		if _, err := o.cfg.Records.Collectable(ctx, nil); err != nil {
 			return pass, err
 		}
@@ -188,7 +193,7 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 			case errors.Is(err, chunkstore.ErrNotFound):
 				continue
 			case errors.Is(err, chunkstore.ErrCorrupt):
-				info = chunkstore.Info{ID: id, Size: -1} // as List has it
+				info = chunkstore.Info{ID: id, Size: -1} // the same as Store.List returns for a corrupt chunk
 			case err != nil:
 				return pass, err
 			}
@@ -205,10 +210,10 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 	return pass, nil
 }
 
-// sweepLabels looks up every chunk of the store by its label.
+// sweepLabels finds orphans without a Walker, by looking up the record for the label of every chunk on the drive.
 func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	pass := o.now.Pass
-	after, _ := layout.ParseChunkID(o.now.After) // else zero: from the first chunk
+	after, _ := layout.ParseChunkID(o.now.After) // on error, the zero ID starts at the first chunk
 	var suspects []chunkstore.Info
 	for judged := time.Now(); ; {
 		began := time.Now()
@@ -232,7 +237,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 			return pass, nil
 		}
 		after = page[len(page)-1].ID
-		if len(suspects) == 0 { // else they would be passed over after a restart
+		if len(suspects) == 0 { // saving with unresolved suspects would skip them after a restart
 			o.reach(OrphansState{After: after.String(), Pass: pass})
 		}
 		if tick.Sleep(ctx, restFactor*time.Since(began)) != nil {
@@ -241,7 +246,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	}
 }
 
-// reach notes how far the pass has come.
+// saveProgress records and persists the progress of the pass.
 func (o *Orphans) reach(s OrphansState) {
 	s.Cluster = o.cfg.Cluster
 	if o.now = s; s == o.saved {
@@ -254,8 +259,8 @@ func (o *Orphans) reach(s OrphansState) {
 	o.saved = s
 }
 
-// unnamed returns the chunks whose own part does not name them. That alone says
-// little: this node's records may be old, and the label may not be readable.
+// unreferenced returns the chunks that the record of their part does not reference, and those whose label is
+// unreadable. They are only possible orphans, because this node's copy of the records may be stale.
 func (o *Orphans) unnamed(page []chunkstore.Info) ([]chunkstore.Info, error) {
 	var refs []metadata.PartRef
 	var labelled, suspects []chunkstore.Info
@@ -280,7 +285,7 @@ func (o *Orphans) unnamed(page []chunkstore.Info) ([]chunkstore.Info, error) {
 	return suspects, nil
 }
 
-// judge deletes those of the suspects of which the registry says that it may.
+// freeCollectable deletes those suspects that the registry confirms to be orphans.
 func (o *Orphans) judge(ctx context.Context, suspects []chunkstore.Info, pass *Pass) error {
 	if len(suspects) == 0 {
 		return nil
@@ -307,7 +312,7 @@ func (o *Orphans) judge(ctx context.Context, suspects []chunkstore.Info, pass *P
 	return nil
 }
 
-// free deletes a chunk that the registry allows to delete, unless it is needed.
+// free deletes a confirmed orphan, unless OrphansConfig.Needs returns true for it.
 func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) error {
 	if needed, err := o.cfg.Needs(ctx, chunk); err != nil {
 		return err
@@ -316,7 +321,7 @@ func (o *Orphans) free(ctx context.Context, chunk chunkstore.Info, pass *Pass) e
 		return nil
 	}
 	switch err := o.cfg.Store.Delete(ctx, chunk.ID); {
-	case errors.Is(err, chunkstore.ErrNotFound): // the garbage queue was faster
+	case errors.Is(err, chunkstore.ErrNotFound): // the Collector has already deleted it
 	case err != nil:
 		return err
 	default:

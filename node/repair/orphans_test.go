@@ -17,13 +17,14 @@ import (
 
 var errNoLabel = errors.New("no label")
 
-// fakeRecords says what is named and what is past its fence.
+// fakeRecords simulates the registry. It knows which attempts are referenced by a record, and which are fenced,
+// that is, can no longer be committed.
 type fakeRecords struct {
-	parts  map[metadata.PartRef]bool // as this node knows them
-	late   map[layout.AttemptID]bool // named, and this node does not know it yet
+	parts  map[metadata.PartRef]bool // the records in this node's copy of the registry
+	late   map[layout.AttemptID]bool // attempts with a record that this node's copy lacks
 	fenced map[layout.AttemptID]bool
 	silent bool
-	asked  int // attempts
+	asked  int // number of attempts passed to Collectable
 	judged map[layout.AttemptID]bool
 }
 
@@ -58,7 +59,7 @@ func (f *fakeRecords) Collectable(_ context.Context, attempts []layout.AttemptID
 	return free, nil
 }
 
-// watchedStore fails the test if a chunk is deleted that must not be.
+// watchedStore fails the test if a chunk is deleted that Collectable has not approved.
 type watchedStore struct {
 	chunkstore.Store
 	t       *testing.T
@@ -78,7 +79,7 @@ type orphanBench struct {
 	t     *testing.T
 	store chunkstore.Store
 	freed int64
-	read  int // labels
+	read  int // number of labels read
 	saved OrphansState
 }
 
@@ -88,7 +89,7 @@ func newOrphanBench(t *testing.T) *orphanBench {
 	return b
 }
 
-// restart has the look for orphans go on as after a restart of the node.
+// restart creates a new Orphans from the saved state, as a restart of the node does.
 func (b *orphanBench) restart() {
 	b.Orphans = NewOrphans(OrphansConfig{
 		Records: b, Store: watchedStore{b.store, b.t, b.fakeRecords},
@@ -106,7 +107,7 @@ func (b *orphanBench) restart() {
 	}, b.saved)
 }
 
-// put stores chunk 0 of an attempt, of part n if that is not negative.
+// put stores chunk 0 of an attempt with a label for part n, or without a label if n is negative.
 func (b *orphanBench) put(a layout.AttemptID, n int) {
 	b.t.Helper()
 	var label []byte
@@ -162,8 +163,8 @@ func TestOrphansAreFreedPastTheirFence(t *testing.T) {
 	}
 }
 
-// Over many pages and verdicts, with registries that fall silent and chunks that
-// come and go meanwhile, all orphans go and nothing else.
+// Passes over many pages delete all orphans and nothing else, while the registry is sometimes unavailable and more
+// attempts become fenced.
 func TestAllOrphansGoAndNothingElse(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -187,7 +188,7 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 		}
 	}
 	b.silent = false
-	for range 2 { // the first may be what was left of a pass
+	for range 2 { // the first call may only finish an interrupted pass
 		if _, err := b.Sweep(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -200,7 +201,8 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 	}
 }
 
-// A restart costs no label that was read, and no orphan that was waiting for a verdict.
+// After a restart, a pass does not read the labels of finished pages again, and does not skip a possible orphan
+// that the registry had not confirmed yet.
 func TestALookForOrphansGoesOnAfterARestart(t *testing.T) {
 	const chunks, orphan = 3 * listPage, 2*listPage + 7
 	b := newOrphanBench(t)
@@ -226,7 +228,7 @@ func TestALookForOrphansGoesOnAfterARestart(t *testing.T) {
 	}
 }
 
-// Only a store that brings chunks into a cluster is looked at again soon.
+// A drive that joins a cluster is scanned again soon only if it already has chunks.
 func TestANewStoreWaitsForTheInterval(t *testing.T) {
 	for _, brings := range []bool{false, true} {
 		testbubble.Run(t, func(t *testing.T) {

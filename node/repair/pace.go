@@ -12,13 +12,18 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// Moved is how many bytes it takes to make a chunk of a part: it is written, and
-// read from the former holder of its slot, or k others are.
+// This file enforces the bandwidth limit and the operator's pause for healing. The "window", the number of
+// chunks that a node may work on at a time, is computed in window.go. A "turn" is the permission to work on
+// one chunk; see turn.go.
+
+// Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. Either
+// it is copied from another drive, or k other chunks are read to rebuild it.
 func Moved(l layout.Layout, copied bool) int64 {
 	return movedPerByte(l.Scheme, copied) * l.Scheme.ChunkSize(l.Size)
 }
 
-// movedAnew is how many bytes it takes to read a part and store it under a scheme.
+// movedByReencoding returns how many bytes are read and written to re-encode a part of the given size with scheme
+// s.
 func movedAnew(size int64, s layout.Scheme) int64 { return size + int64(s.Total())*s.ChunkSize(size) }
 
 func movedPerByte(s layout.Scheme, copied bool) int64 {
@@ -28,16 +33,16 @@ func movedPerByte(s layout.Scheme, copied bool) int64 {
 	return int64(s.Data) + 1
 }
 
-// pacedWriter takes the blocks of a chunk no faster than the bandwidth and the window allow.
+// pacedWriter writes the blocks of a chunk no faster than the bandwidth limit and the window allow.
 type pacedWriter struct {
 	chunkstore.Writer
 	turn  *turn
-	ctx   context.Context // of the chunk
-	moved int64           // bytes, for each that is written
-	began time.Time       // the work for the next block
+	ctx   context.Context // the context of the work on this chunk
+	moved int64           // bytes that count against the limit for each byte written
+	began time.Time       // when work on the next block began
 }
 
-// paced is a writer for a chunk for each byte of which so many are moved.
+// paced wraps w in a pacedWriter that counts moved bytes for each byte written.
 func (t *turn) paced(ctx context.Context, w chunkstore.Writer, moved int64) *pacedWriter {
 	return &pacedWriter{Writer: w, turn: t, ctx: ctx, moved: moved, began: time.Now()}
 }
@@ -51,12 +56,13 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, w.moved*int64(len(block)), t.h.bandwidth); err != nil {
 		return err
 	}
-	t.since = t.since.Add(time.Since(written)) // waiting for the bandwidth is no work
+	t.since = t.since.Add(time.Since(written)) // time spent waiting for bandwidth does not count as work
 	return t.yield(w.ctx)
 }
 
-// pay waits until the bandwidth allows for a whole part that began to move at a time. It takes
-// a second's worth at a time: chunks are healed in between, and a new bandwidth counts at once.
+// waitForBandwidth waits until the bandwidth limit allows for a whole part of moved bytes, whose transfer started
+// at began. It reserves one second's worth at a time, so that chunks can be healed in between and a new limit
+// takes effect immediately.
 func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
@@ -68,8 +74,7 @@ func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 	return nil
 }
 
-// takes is how long it should take to move so many bytes, so as to keep to the
-// bandwidth.
+// transferTime returns how long moving the bytes takes at the given bandwidth, or 0 if there is no limit.
 func takes(moved, bandwidth int64) time.Duration {
 	if bandwidth == 0 {
 		return 0
@@ -77,7 +82,7 @@ func takes(moved, bandwidth int64) time.Duration {
 	return time.Duration(float64(moved) / float64(bandwidth) * float64(time.Second))
 }
 
-// bandwidth is how many bytes the node may move in a second; 0 if there is no limit.
+// bandwidth returns how many bytes per second the node may move, or 0 if there is no limit.
 func (h *Healer) bandwidth() int64 {
 	p, err := h.cfg.Records.RepairPolicy()
 	if err != nil {
@@ -90,7 +95,7 @@ func (h *Healer) bandwidth() int64 {
 	return p.BandwidthOr(h.cfg.Bandwidth, nodes)
 }
 
-// atOnce is how many chunks the node may make at a time; 0 if there is no bound.
+// atOnce returns the operator's limit on how many chunks the node heals at a time, or 0 if there is none.
 func (h *Healer) atOnce() (int, error) {
 	p, err := h.cfg.Records.RepairPolicy()
 	if err != nil || p.AtOnce == 0 {
@@ -99,34 +104,34 @@ func (h *Healer) atOnce() (int, error) {
 	return p.AtOnceOf(h.cfg.Pacer.sharers(h.cfg.View())), nil
 }
 
-// Pacer keeps the healers of a node's stores to one bandwidth and one window together.
+// Pacer makes the healers of a node's drives share one bandwidth limit and one window.
 type Pacer struct {
-	passes atomic.Int32 // that are healing chunks
+	passes atomic.Int32 // number of passes that are healing chunks
 
 	mu        sync.Mutex
-	busy      time.Time // until when the bandwidth is used up
-	bandwidth int64     // for which busy was computed
+	busy      time.Time // the time until which the bandwidth is reserved
+	bandwidth int64     // the limit with which busy was computed
 
 	window   float64   // see window.go
-	adjusted time.Time // when it was last updated
-	peak     int       // the most turns since then
+	adjusted time.Time // when the window was last updated
+	peak     int       // the most concurrent turns since that update
 
-	demand   [critical + 1]int // turns that are waiting or in progress
-	first    chan struct{}     // holds a token while a turn is the first of those that wait
-	changed  chan struct{}     // wakes that turn
+	demand   [critical + 1]int // turns that are waiting or in progress, by urgency
+	first    chan struct{}     // a lock held by the turn at the head of the queue
+	changed  chan struct{}     // wakes the turn at the head of the queue
 	making   int               // turns in progress
-	memory   int64             // of those
-	ended    time.Time         // the last turn
-	unrested time.Duration     // how long it had worked since its last rest
+	memory   int64             // buffer memory of the turns in progress
+	ended    time.Time         // when the last turn ended
+	unrested time.Duration     // how long that turn had worked since its last rest
 
 	waited [LimitHardware]time.Time // when work last waited for each reason
 
-	view    *layout.View // that holding was counted in
+	view    *layout.View // the view for which holding was computed
 	holding int
 }
 
-// sharers are the nodes that share a total, counted once for each view: that is a
-// look at all groups, and asked for with every block.
+// sharers returns how many nodes share a cluster-wide limit: those that hold slots. It caches the result for each
+// view, because counting visits all groups and the number is needed for every block.
 func (p *Pacer) sharers(v *layout.View) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,15 +141,15 @@ func (p *Pacer) sharers(v *layout.View) int {
 	return p.holding
 }
 
-// Making is how many chunks are made now; a part that is widened counts as one.
+// Making returns how many chunks are being healed now. A part that is being re-encoded counts as one.
 func (p *Pacer) Making() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.making
 }
 
-// rest waits until the bandwidth allows for bytes that began to move at a time, after those that others
-// had begun. If the bandwidth changes meanwhile, the wait starts over with the new one.
+// rest waits until the bandwidth limit allows for moved bytes whose transfer started at began, after all earlier
+// reservations. If the limit changes meanwhile, the wait starts over with the new limit.
 func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
 	limit := bandwidth()
 	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {
@@ -161,7 +166,7 @@ func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidt
 	return ctx.Err()
 }
 
-// reserve returns when a bandwidth allows for the bytes.
+// reserve reserves bandwidth for moved bytes, and returns the time at which the reservation ends.
 func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,10 +177,10 @@ func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
 	return p.busy
 }
 
-// policyPoll is how soon those notice another policy that wait because of it.
+// policyPoll is how often waiting work checks whether the operator's repair policy has changed.
 const policyPoll = time.Second
 
-// whilePaused waits until the operator allows healing.
+// whilePaused blocks while the operator has paused healing.
 func (h *Healer) whilePaused(ctx context.Context) error {
 	for {
 		p, err := h.cfg.Records.RepairPolicy()
@@ -191,15 +196,15 @@ func (h *Healer) whilePaused(ctx context.Context) error {
 	}
 }
 
-// stopwatch counts the time in which something goes on, however often at once.
+// stopwatch measures the total time during which at least one activity is running.
 type stopwatch struct {
 	mu      sync.Mutex
 	running int
-	since   time.Time // any runs
+	since   time.Time // when running last became positive
 	sum     time.Duration
 }
 
-// start returns what to call at the end.
+// start begins an activity, and returns the function that ends it.
 func (s *stopwatch) start() (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -221,6 +226,6 @@ func (s *stopwatch) elapsed() time.Duration {
 	return s.sum
 }
 
-// Spent returns for how long chunks were being rebuilt, the pauses that keep to the
-// bandwidth included.
+// Spent returns the total time during which chunks were being rebuilt or copied, including waits for the bandwidth
+// limit.
 func (h *Healer) Spent() time.Duration { return h.restoring.elapsed() }

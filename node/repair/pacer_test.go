@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// However many stores are healed at the same time, together they keep to the
-// bandwidth; one that comes later pays for nothing that is over.
+// Drives that are healed at the same time share the bandwidth limit. A later transfer does not wait for
+// reservations that have already ended.
 func TestPacerIsForAllStoresTogether(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		p, began, bandwidth := &Pacer{}, time.Now(), func() int64 { return 1000 }
@@ -69,8 +69,7 @@ func TestAHigherBandwidthAppliesToThoseThatWait(t *testing.T) {
 	}
 }
 
-// A large chunk is moved at the bandwidth all the way, not at full speed with a
-// pause after it.
+// A large chunk is written at a steady rate, not at full speed with a pause afterwards.
 func TestEachBlockIsPaced(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		b := &healBench{}
@@ -98,7 +97,7 @@ func TestEachBlockIsPaced(t *testing.T) {
 	})
 }
 
-// The bandwidth bounds chunks that are copied as it does those that are rebuilt.
+// The bandwidth limit applies to copied chunks as well as rebuilt chunks.
 func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 	r := testrand.New(t)
 	for how, former := range map[outcome]bool{copied: true, rebuilt: false} {
@@ -122,19 +121,19 @@ func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 	}
 }
 
-// A node makes no more chunks at a time than its share of the bound, on all of its
-// stores together, and as many as that; another bound holds for those that wait.
+// The drives of a node together heal exactly as many chunks at a time as the node's share of the cluster-wide
+// limit. A changed limit applies to chunks that are already waiting.
 func TestNoMoreIsMadeAtOnceThanMayBe(t *testing.T) {
 	r := testrand.New(t)
 	for _, tc := range []struct {
 		bound, later uint64
-		want         time.Duration // for twelve chunks that take 2 s each, the first of which begin by the first bound
+		want         time.Duration // time for twelve chunks of 2 s each; the limit changes to later after 0.5 s
 	}{
 		{0, 0, 2 * time.Second},    // all at once
-		{13, 13, 12 * time.Second}, // six nodes, so two of this one
+		{13, 13, 12 * time.Second}, // two for each of the six nodes
 		{6, 6, 24 * time.Second},
-		{1, 1, 24 * time.Second}, // one at least
-		{6, 0, 3 * time.Second},  // noticed after a second
+		{1, 1, 24 * time.Second}, // each node gets at least one
+		{6, 0, 3 * time.Second},  // the change is noticed after a second
 	} {
 		testbubble.Run(t, func(t *testing.T) {
 			b := newHealBench(t)

@@ -9,26 +9,28 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// pass is one pass of a healer over part records: all of them, or those with known work.
+// pass is one pass of a Healer over part records: either all of them, or those with known work. It finds three
+// kinds of work: chunks to heal, chunks that have moved to other drives and can be deleted here (strays), and
+// parts that were written with a reduced scheme and must be re-encoded (narrow parts).
 type pass struct {
 	*Healer
 	arrivals *arrivals
 	widening *widening
 	discards *DiscardFilter
-	factor   time.Duration // it rests so many times as long as it reads
+	factor   time.Duration // the pass sleeps this many times as long as it reads
 
 	sick   []sick
 	healed Healed
 	rows   int
-	worked time.Duration // on reading
+	worked time.Duration // time spent reading and examining records
 }
 
 func (h *Healer) newPass(a *arrivals) *pass {
 	return &pass{Healer: h, arrivals: a, widening: &widening{Healer: h}, discards: NewDiscardFilter(h.cfg.Records), factor: restFactor}
 }
 
-// read deals with the parts that list returns, until it returns none. list continues after a part,
-// or starts if that is nil. Parts that are not wanted are skipped.
+// read examines the parts that list returns, until list returns none. Each call of list gets the last part of the
+// previous page, or nil at the start. If wanted is not nil, parts for which it returns false are skipped.
 func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error), wanted func(metadata.OwnedPart) bool) error {
 	for last := (*metadata.OwnedPart)(nil); ; {
 		if err := p.whilePaused(ctx); err != nil {
@@ -52,7 +54,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		p.rows, p.worked = p.rows+len(page), p.worked+took
 		if max(len(p.sick), len(p.arrivals.strays)) >= maxSick {
 			err = p.work(ctx)
-		} else if len(page) == healPage { // new parts sort last: with a rest at the end, there would always be more
+		} else if len(page) == healPage { // new parts sort last, so sleeping after the last page would let more arrive forever
 			err = tick.Sleep(ctx, p.factor*took)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -61,8 +63,8 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 	}
 }
 
-// examinePart notes the work that a part needs, unless it is garbage. Only parts that need work
-// are looked up in the garbage queue.
+// examinePart collects the work that a part needs, unless the part is garbage. To save time, it looks in the
+// garbage queue only for parts that need work, and then takes the work back if necessary.
 func (p *pass) examinePart(part metadata.OwnedPart) error {
 	a, w := p.arrivals, p.widening
 	healed, sick, strays, narrow := p.healed, len(p.sick), len(a.strays), len(w.narrow)
@@ -79,7 +81,7 @@ func (p *pass) examinePart(part metadata.OwnedPart) error {
 	return err
 }
 
-// work heals the chunks and frees the strays that were found so far.
+// work heals the chunks and deletes the strays that have been collected so far.
 func (p *pass) work(ctx context.Context) error {
 	list := p.sick
 	p.sick = nil
@@ -89,14 +91,15 @@ func (p *pass) work(ctx context.Context) error {
 	return p.arrivals.letGo(ctx, &p.healed)
 }
 
-// finish does the work that is left once all parts are read.
+// finish does the remaining work after all parts have been read. It also records the slots that have finished
+// moving to this drive as settled.
 func (p *pass) finish(ctx context.Context) error {
 	if err := p.work(ctx); err != nil {
 		return err
 	}
-	if len(p.arrivals.waiting) > 0 { // a slot can settle without chunks that no former holder has
+	if len(p.arrivals.waiting) > 0 { // report unhealed chunks first, because a slot can settle although some chunks are lost
 		p.notes.lacks(p.healed.Left)
 	}
 	p.arrivals.settle(ctx, &p.healed)
-	return p.widening.widenAll(ctx, &p.healed) // last: nothing is missing of a narrow part
+	return p.widening.widenAll(ctx, &p.healed) // last, because a narrow part has all its chunks
 }

@@ -10,30 +10,32 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Chunks that are healed at the same time reach their source drives in no particular order, which
-// costs a spinning drive a seek for each. So the healer names the next batch in advance, and each
-// drive reads its chunks into the page cache in the order of their positions.
+// Chunks that are healed concurrently are requested from their source drives in no particular order, which costs a
+// spinning drive one seek for each. So the Healer announces the next batch of chunks in advance, and each source
+// drive reads its chunks into the page cache in on-disk order.
 
 const (
 	// MaxPrefetchChunks is the most chunks in a batch.
 	MaxPrefetchChunks = 512
-	// prefetchBytes is the size of the chunks in a batch. The drives of a node that are being healed share it.
+	// prefetchBytes is the total size of a batch. If several drives of a node are being healed, it is divided
+	// among them.
 	prefetchBytes = 32 << 20
-	// maxPrefetchSize is the size from which a chunk takes much longer to read than to find.
+	// maxPrefetchSize is the size from which a chunk is not prefetched, because reading it takes much longer than
+	// the seek.
 	maxPrefetchSize = 8 << 20
 	prefetchTimeout = time.Second
 )
 
-// prefetcher stays one batch ahead of the healing of a list of chunks.
+// prefetcher requests prefetching for a list of chunks to heal, and stays one batch ahead of the healing.
 type prefetcher struct {
 	*Healer
 	list    []sick
 	due     int           // the position in list at which the next batch is requested
-	end     int           // of the batches so far
+	end     int           // the position in list at which the last requested batch ends
 	pending chan struct{} // closed when the last request has ended; nil before the first
 }
 
-// reach is called before the chunk at a position in the list is healed.
+// reach requests the next batch if it is due. Call it before healing the chunk at the given position in the list.
 func (p *prefetcher) reach(ctx context.Context, position int) {
 	if p.cfg.Prefetch == nil || len(p.list) < 2 || !p.unthrottled() {
 		return
@@ -46,7 +48,7 @@ func (p *prefetcher) reach(ctx context.Context, position int) {
 	}
 }
 
-// unthrottled reports whether the drives may be kept busy for a whole batch.
+// unthrottled reports whether healing runs at full speed, so that it may keep the drives busy for a whole batch.
 func (p *prefetcher) unthrottled() bool {
 	bandwidth, pacer := p.bandwidth(), p.cfg.Pacer
 	pacer.mu.Lock()
@@ -54,7 +56,7 @@ func (p *prefetcher) unthrottled() bool {
 	return pacer.window == maxWindow && (bandwidth == 0 || bandwidth >= 4*prefetchBytes)
 }
 
-// wait waits for the last request.
+// wait blocks until the last request has ended.
 func (p *prefetcher) wait() {
 	if p.pending != nil {
 		<-p.pending

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// openedStore tells of each chunk that is opened.
+// openedStore calls a function whenever an existing chunk is opened.
 type openedStore struct {
 	chunkstore.Replacer
 	opened func(layout.ChunkID) error
@@ -57,13 +57,13 @@ func TestExactlyTheChunksThatAreReadArePrefetched(t *testing.T) {
 				if len(ids) > MaxPrefetchChunks {
 					t.Errorf("a batch of %d chunks", len(ids))
 				}
-				return chunkstore.ErrUnavailable // healing goes on without
+				return chunkstore.ErrUnavailable // healing must continue although prefetching fails
 			}
 			if healed, err := h.Sweep(t.Context()); err != nil || healed.Rebuilt != parts {
 				t.Fatalf("%+v, %v", healed, err)
 			}
 			if clients == slowedClients {
-				clear(read) // a batch would keep the drives from them
+				clear(read) // expect no prefetching, which would slow the clients further
 			}
 			if !maps.Equal(read, named) {
 				t.Errorf("clients %+v: %d chunks prefetched, want %d", clients, len(named), len(read))

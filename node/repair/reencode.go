@@ -19,44 +19,43 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// When a class gets another scheme, new parts go to groups of that, and the others are old.
-// Parts in old groups are stored anew, each by the first writable store that has a chunk of it.
-// Narrow ones do not wait for that: the healer's next pass takes them.
+// When the cluster changes its erasure coding scheme, new parts go to placement groups with the new scheme, and
+// the other groups become "old". The Reencoder moves the parts out of old groups by re-encoding them. Each part is
+// handled by the first writable drive that has one of its chunks (see layout.View.Rewriter). Parts that were
+// written with reduced redundancy do not wait for this, because the Healer's next pass re-encodes them.
 
-// ReencoderConfig says how to store parts anew. All fields are required.
+// ReencoderConfig configures a Reencoder. All fields are required.
 type ReencoderConfig struct {
-	Healer *Healer // of the same store
-	// Paused reports whether the parts of a class stay where they are for now.
+	Healer *Healer // the Healer of the same drive
+	// Paused reports whether the operator has paused re-encoding for a storage class.
 	Paused func(class string) bool
-	// Roomy reports whether there is more room than clients may need meanwhile.
+	// Roomy reports whether there is enough free space to re-encode without taking space that uploads may need.
 	Roomy func() bool
-	// Save keeps the state for the next start of the node.
+	// Save persists the progress, so that a pass can resume after a restart.
 	Save   func(ReencoderState) error
 	Logger *slog.Logger
 }
 
-// ReencoderState is how far a pass over the records has come.
+// ReencoderState is the progress of a pass over the part records.
 type ReencoderState struct {
-	Upload layout.UploadID   `json:"upload"` // of the last part that was looked at; zero at the start of a pass
+	Upload layout.UploadID   `json:"upload"` // with Number, the last part examined; zero at the start of a pass
 	Number layout.PartNumber `json:"number"`
-	Moved  int64             `json:"moved"` // bytes that were read and written, in all passes
-	Parts  int64             `json:"parts"` // stored anew, in all passes
+	Moved  int64             `json:"moved"` // bytes read and written, over all passes
+	Parts  int64             `json:"parts"` // parts re-encoded, over all passes
 }
 
-// Reencoder stores the parts of old groups anew that one store is responsible for.
-// What it does can end at any point: the next pass finds what is left in the records. It is
-// safe for concurrent use.
+// Reencoder re-encodes those parts of old groups that one drive is responsible for. The work can be interrupted at
+// any point, because the next pass derives what is left from the records. It is safe for concurrent use.
 type Reencoder struct {
 	cfg   ReencoderConfig
-	turn  sync.Mutex // one pass at a time
+	turn  sync.Mutex // held during a pass, so that only one runs at a time
 	hands chan *rewriter
 
 	mu  sync.Mutex
 	now ReencoderState
 }
 
-// NewReencoder returns a Reencoder that does nothing before Run or Sweep, and then goes on
-// from a saved state.
+// NewReencoder returns a Reencoder that resumes from a saved state. It does nothing until Run or Sweep is called.
 func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	h := cfg.Healer
 	r := &Reencoder{cfg: cfg, now: from, hands: make(chan *rewriter, h.cfg.AtOnce*wholeWeight)}
@@ -66,16 +65,16 @@ func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	return r
 }
 
-// State returns how far it is.
+// State returns the current progress.
 func (r *Reencoder) State() ReencoderState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.now
 }
 
-// Run makes passes while there are old groups, until ctx ends. A pass begins soon when
-// other groups are old. Parts may have been under way to them, so more passes follow, at
-// ever longer pauses.
+// Run performs passes while there are old groups, until ctx is done. A pass starts soon after the set of old
+// groups changes. Uploads that were in progress may still add parts to those groups, so more passes follow at
+// growing intervals.
 func (r *Reencoder) Run(ctx context.Context) error {
 	var last []layout.GroupID
 	var due time.Time
@@ -87,7 +86,7 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		if len(last) == 0 || time.Now().Before(due) {
 			continue
 		}
-		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass reads the primary rows in any case
+		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass always reads the records, without trusting the index
 			due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 			continue
 		}
@@ -100,7 +99,7 @@ func (r *Reencoder) Run(ctx context.Context) error {
 	return nil
 }
 
-// talliedRecords are PartRecords that can count parts by their index.
+// talliedRecords is implemented by PartRecords that can count parts using the registry's index.
 type talliedRecords interface {
 	IndexStatus() (metadata.IndexStatus, error)
 	PartTallies(context.Context) ([]layout.Tally, error)
@@ -108,8 +107,9 @@ type talliedRecords interface {
 
 var _ talliedRecords = (*metadata.Raft)(nil)
 
-// areEmpty reports whether the registry's index has no part in some groups, which are in ascending
-// order. That only saves a pass: the leader reads the primary rows before it ends a group.
+// areEmpty reports whether the registry's index shows no parts in the given groups, which must be in ascending
+// order. A wrong result can only skip a pass, because the leader reads the part records themselves before it ends
+// a group.
 func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool {
 	records, ok := r.cfg.Healer.cfg.Records.(talliedRecords)
 	if !ok {
@@ -129,11 +129,12 @@ func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool 
 	return empty
 }
 
-// balancePolls bounds awaitBalance.
+// balancePolls limits how many times awaitBalance polls.
 const balancePolls = 10
 
-// awaitBalance waits a little for slots to stop moving. Groups that are current again are
-// evened out first, and what is stored in them meanwhile is refused, or moved once more.
+// awaitBalance waits briefly until the topology stops changing. When a scheme change is reverted, the groups that
+// accept new parts again are rebalanced first. A part re-encoded into them meanwhile would be refused, or would
+// have to move again.
 func (r *Reencoder) awaitBalance(ctx context.Context) {
 	for range balancePolls {
 		before := r.cfg.Healer.cfg.View().Topology
@@ -143,8 +144,8 @@ func (r *Reencoder) awaitBalance(ctx context.Context) {
 	}
 }
 
-// Sweep makes one pass over the records, or what is left of it, and returns how many parts
-// it could not store anew.
+// Sweep performs one pass over the records, or finishes an interrupted one. It returns how many parts it could not
+// re-encode.
 func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
@@ -181,7 +182,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 	}
 }
 
-// oldGroups are the groups whose parts are to be moved.
+// oldGroups returns the groups whose parts are to be re-encoded now.
 func (r *Reencoder) oldGroups() (old []layout.GroupID) {
 	h := r.cfg.Healer
 	for _, g := range h.cfg.View().Groups {
@@ -192,7 +193,7 @@ func (r *Reencoder) oldGroups() (old []layout.GroupID) {
 	return old
 }
 
-// isOld reports whether a part is in an old group, and this store is the one to re-encode it.
+// isOld reports whether a part is in an old group, and this drive should re-encode it now.
 func (r *Reencoder) isOld(p metadata.OwnedPart) bool {
 	if len(p.Layout.Slots) == 0 {
 		return false
@@ -202,7 +203,7 @@ func (r *Reencoder) isOld(p metadata.OwnedPart) bool {
 	return known && group.Old && view.Rewriter(group, p.Layout) == r.cfg.Healer.cfg.Self && !r.cfg.Paused(group.Class)
 }
 
-// reach notes how far the pass has come.
+// saveProgress records and persists the last part that the pass has examined.
 func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -212,9 +213,8 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 	}
 }
 
-// storeAll stores parts anew: as many at a time as the window allows, and none before the
-// bandwidth allows for the last. It ends early with an error after which the next part would
-// fare no better.
+// storeAll re-encodes parts concurrently, within the node's limits on concurrency and bandwidth, and returns how
+// many failed. It stops early after an error that would also affect the remaining parts.
 func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (int, error) {
 	h := r.cfg.Healer
 	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
@@ -232,7 +232,7 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (i
 		if err != nil {
 			break
 		}
-		if !r.isOld(p) { // its group is current again
+		if !r.isOld(p) { // the scheme change may have been reverted during the wait
 			t.end()
 			room.Release(weight)
 			continue
@@ -259,8 +259,8 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (i
 	return int(left.Load()), errors.Join(err, ctx.Err())
 }
 
-// mayGoOn waits until nothing is to be healed here, operators want parts to move, and there
-// is room.
+// waitUntilAllowed blocks while this drive is healing chunks, free space is short, or the operator has paused
+// re-encoding or healing.
 func (r *Reencoder) mayGoOn(ctx context.Context, p metadata.OwnedPart) error {
 	for r.cfg.Healer.healing.Load() > 0 || !r.cfg.Roomy() || r.isPaused(p) {
 		if err := tick.Sleep(ctx, policyPoll); err != nil {
@@ -275,7 +275,7 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 	return known && r.cfg.Paused(group.Class)
 }
 
-// store stores one part anew, unless its record is another by now.
+// store re-encodes one part. It is not an error if the part has been replaced or deleted meanwhile.
 func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart) error {
 	hand := <-r.hands
 	defer func() { r.hands <- hand }()

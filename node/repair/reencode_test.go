@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// newSchemeBench has parts of 2+1 in a group that is old, and a group of 4+2 on the same
-// stores.
+// newSchemeBench returns a bench in the middle of a scheme change. It has 2+1 parts in an old group, and a new 4+2
+// group on the same drives.
 func newSchemeBench(t *testing.T, r *rand.Rand, parts int) *restoredBench {
 	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	current := b.view.Groups[0]
@@ -40,7 +40,7 @@ func (b *restoredBench) reencoder(i int, from ReencoderState, save func(Reencode
 
 func unsaved(ReencoderState) error { return nil }
 
-// reencodeAll has every store look for old parts once.
+// reencodeAll runs one re-encoding pass on every drive.
 func (b *restoredBench) reencodeAll() (sum ReencoderState) {
 	b.t.Helper()
 	for i := range b.stores {
@@ -54,7 +54,7 @@ func (b *restoredBench) reencodeAll() (sum ReencoderState) {
 	return sum
 }
 
-// free deletes the chunks that the garbage queue would have.
+// free deletes the replaced chunks, as garbage collection would.
 func (b *restoredBench) free() {
 	b.t.Helper()
 	for _, l := range b.widens.old {
@@ -63,8 +63,8 @@ func (b *restoredBench) free() {
 	b.widens.old = nil
 }
 
-// Every old part is stored anew once, whoever holds its first chunk, and no more bytes are
-// moved than that takes.
+// Every part of the old group is re-encoded exactly once, whichever drive has its first chunk, and no more bytes
+// are moved than necessary.
 func TestOldPartsAreStoredAnew(t *testing.T) {
 	r := testrand.New(t)
 	b := newSchemeBench(t, r, 20)
@@ -87,8 +87,7 @@ func TestOldPartsAreStoredAnew(t *testing.T) {
 	}
 }
 
-// A node may be killed after any call: later passes find what is left to do, and nothing
-// is left over.
+// A node may be killed after any call. Later passes finish the work and leave no unreferenced chunks.
 func TestReencodingEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
@@ -109,15 +108,15 @@ func TestReencodingEndsAnywhere(t *testing.T) {
 	}
 }
 
-// A restart costs no part being looked at twice, and who goes back to the old scheme in
-// between has the others brought back.
+// After a restart, a pass does not examine parts again. If the scheme change is reverted, the parts that were
+// already re-encoded return to the original group.
 func TestReencodingGoesOnAfterARestart(t *testing.T) {
 	r := testrand.New(t)
 	b := newSchemeBench(t, r, healPage+10)
 	var saved ReencoderState
 	first := b.reencoder(0, saved, func(s ReencoderState) error {
 		if saved.Upload == (layout.UploadID{}) {
-			saved = s // and then the node is killed
+			saved = s // keep only the first save, as if the node were killed after it
 		}
 		return nil
 	})
@@ -157,7 +156,8 @@ func TestAReencodingPassEndsUnderSteadyUploads(t *testing.T) {
 	}
 }
 
-// A change of scheme begins at once, however long the pauses after the one before have become.
+// Re-encoding starts promptly after a scheme change, however long the pauses between passes have become since the
+// previous change.
 func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {
@@ -179,7 +179,7 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 	})
 }
 
-// A store that is much slower than the others has no part stored twice.
+// Re-encoding waits for a drive that is much slower than the others, so that no part has to be written twice.
 func TestReencodingWaitsForASlowStore(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {
@@ -191,8 +191,8 @@ func TestReencodingWaitsForASlowStore(t *testing.T) {
 	})
 }
 
-// A node without clients stores many parts at a time, but not more than its bandwidth allows. What a
-// part is yet to pay holds up neither healing nor a greater bandwidth.
+// Re-encoding observes the bandwidth limit. While it waits for bandwidth, it does not delay healing, and a raised
+// limit takes effect promptly.
 func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {

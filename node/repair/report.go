@@ -11,10 +11,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// causes counts the chunks that a pass wrote by why the store lacked them. Only lost ones point to
-// a fault of the drive.
+// causes counts the chunks that a healing pass wrote, by the reason why the drive lacked them. Only lost chunks
+// indicate a fault of the drive.
 type causes struct {
-	moved     int // the slot was assigned to this store
+	moved     int // the chunk's slot was reassigned to this drive
 	unwritten int // the upload was acknowledged without the chunk
 	lost      int
 }
@@ -30,7 +30,7 @@ func (c *causes) count(s sick, how outcome) {
 	}
 }
 
-// String returns the text of the event.
+// String describes the counts for the event that reports the pass.
 func (c causes) String() string {
 	var texts []string
 	add := func(n int, format string) {

@@ -18,28 +18,28 @@ var (
 	errOtherBytes   = errors.New("the data does not match the part's metadata")
 )
 
-// rewriter stores parts anew, under the scheme that new parts get, and has their records
-// name what was stored. It is for one goroutine at a time.
+// rewriter re-encodes parts. It reads a part, writes it as a new upload attempt with the scheme that new parts
+// get, and switches the part's record to the new chunks. It is not safe for concurrent use.
 type rewriter struct {
 	*Healer
-	// swap has a record name a layout whose chunks are durable.
+	// swap proposes the registry command that switches a record to a new layout, whose chunks must be durable.
 	swap       func(context.Context, metadata.WidenedPart) error
-	unrecorded *metadata.WidenedPart // proposed, and the outcome is not known
+	unrecorded *metadata.WidenedPart // a proposed switch whose outcome is unknown, or nil
 }
 
-// original is where the payload of a part is read.
+// partSource is where the payload of a part is read from.
 type original struct {
 	erasure.Source
-	label func(context.Context) ([]byte, error) // of its chunks
+	label func(context.Context) ([]byte, error) // returns the metadata stored with the source chunks
 }
 
-// recorded is the payload in the chunks that the record names.
+// recorded returns a partSource for the chunks that the part's record references.
 func (h *Healer) recorded(l layout.Layout) original {
 	src := h.source(l)
 	return original{src, func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, src.Others(-1)) }}
 }
 
-// schemeNow is the scheme under which a part would be stored anew.
+// schemeNow returns the scheme that a part would get if it were re-encoded now.
 func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 	view := h.cfg.View()
 	for _, g := range view.Groups {
@@ -50,8 +50,8 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 	return l.Scheme
 }
 
-// store stores a part anew and has its record name what was stored. An earlier
-// attempt of which it is not known whether it was recorded comes first.
+// store re-encodes a part and switches its record to the result. It returns the number of bytes read and written.
+// If the outcome of an earlier switch is still unknown, store proposes that switch again first.
 func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from original) (moved int64, err error) {
 	if x := w.unrecorded; x != nil {
 		if err := w.commit(ctx, *x); unknown(err) || x.Attempt == p.Layout.Attempt {
@@ -62,14 +62,14 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 	if err != nil {
 		return 0, err
 	}
-	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // after the attempt began: a slot that moves later refuses it
+	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // after creating the ID, so that the registry can detect a slot that moves later
 	if !ok {
 		return 0, errNoWholeGroup
 	}
 	wide := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
 	moved = movedAnew(wide.Size, wide.Scheme)
 	if wide.Durable, err = w.encode(ctx, p, from, wide); err != nil {
-		w.drop(ctx, wide) // nobody has proposed it
+		w.drop(ctx, wide) // safe, because the layout was never proposed
 		return moved, err
 	}
 	return moved, w.commit(ctx, metadata.WidenedPart{
@@ -77,12 +77,12 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 	})
 }
 
-// encode makes all chunks of the new layout durable. A part does not trade a chunk for
-// another layout, so fewer are an error.
+// encode writes all chunks of the new layout, and makes them durable. Unlike an upload, it fails if any chunk is
+// missing, because re-encoding must not leave a part degraded.
 func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from original, wide layout.Layout) (durable uint32, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var source struct{ io.Reader } // opened once its memory is reserved
+	var source struct{ io.Reader } // the reader is set after the memory has been reserved
 	body := w.cfg.Engine.NewEncoder(&source)
 	defer body.Close()
 	release, err := body.Reserve(ctx, wide.Scheme, wide.Size, erasure.Copy(from.Scheme, from.Size))
@@ -101,20 +101,21 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from origin
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = r.Close() }() // what was read is verified; nothing else can be lost
+	defer func() { _ = r.Close() }() // all data read has been verified, so the error is irrelevant
 	source.Reader = r
 	chunks, err := body.Write(ctx, w.sink(wide, label))
 	if err != nil {
 		return 0, err
 	}
-	defer chunks.Abort() // does nothing once they are committed
+	defer chunks.Abort() // has no effect after Commit
 	if chunks.Size != p.Layout.Size || !p.Sealed() && metadata.ETag(chunks.MD5) != p.ETag {
 		return 0, fmt.Errorf("%w: %d bytes, MD5 %x", errOtherBytes, chunks.Size, chunks.MD5)
 	}
 	return chunks.Commit()
 }
 
-// sink needs every chunk, so it waits for a slow store where a client's write would go on without.
+// sink returns the destination for the chunks of layout l. It requires every chunk, so it waits for a slow drive
+// that a client's upload would drop.
 func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	return erasure.Sink{
 		Scheme: l.Scheme, Quorum: len(l.Slots),
@@ -128,8 +129,8 @@ func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 	}
 }
 
-// commit proposes a layout whose chunks are durable. While the outcome is not known it
-// stays in mind, to be proposed again before anything else is stored anew.
+// commit proposes the switch to a layout whose chunks are durable. If the outcome is unknown, it keeps the
+// proposal in w.unrecorded, so that store repeats it before re-encoding anything else.
 func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 	w.unrecorded = &x
 	err := w.swap(ctx, x)
@@ -138,23 +139,22 @@ func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 	}
 	w.unrecorded = nil
 	if errors.Is(err, metadata.ErrPartChanged) || errors.Is(err, metadata.ErrSlotsMoved) {
-		w.drop(ctx, x.Layout) // it is not recorded and never will be
+		w.drop(ctx, x.Layout) // the layout is not recorded and never will be
 	}
 	return err
 }
 
-// unknown reports whether a proposal that failed may have been, or may yet be,
-// taken.
+// outcomeUnknown reports whether a proposal that failed with err may have been applied, or may still be.
 func unknown(err error) bool {
 	return err != nil && !errors.Is(err, metadata.ErrPartChanged) && !errors.Is(err, metadata.ErrSlotsMoved) &&
 		!errors.Is(err, metadata.ErrAttemptFenced) && !errors.Is(err, metadata.ErrInvalid)
 }
 
-// dropTime bounds the clean-up after an attempt. What it leaves are orphans.
+// dropTime is the timeout for drop. Any chunks that remain are later deleted as orphans.
 const dropTime = 10 * time.Second
 
-// drop deletes the chunks of an attempt that no record can name, but for those
-// that are yet to come.
+// drop deletes the chunks of an attempt that no record can reference. It misses chunks that a drive is still
+// writing, and those are later deleted as orphans.
 func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 	ctx, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
@@ -169,9 +169,9 @@ func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 	}
 }
 
-// Reinforce re-encodes one part at once, for a client that waits: the part gets the scheme
-// of new parts, with every chunk durable. It ignores the repair bandwidth and a pause, as
-// client writes do. Of cfg it needs Records, Engine, View, Stores, Attempt, Relabel and Logger.
+// Reinforce re-encodes one part immediately, on behalf of a waiting client. The part gets the scheme of new parts,
+// with every chunk durable. Like a client's write, Reinforce ignores the repair bandwidth limit and a pause of
+// healing. It uses only these fields of cfg: Records, Engine, View, Stores, Attempt, Relabel and Logger.
 func Reinforce(ctx context.Context, cfg HealerConfig, p metadata.OwnedPart) error {
 	w := rewriter{Healer: NewHealer(cfg), swap: cfg.Records.Reencode}
 	_, err := w.store(ctx, p, w.recorded(p.Layout))

@@ -12,23 +12,24 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A healer that has a Walker does not scan all records periodically. Its routine pass reads the
-// parts that the registry's index lists for its slots, and those in its notes. Such a pass never
-// settles a slot: only a Sweep, which reads the primary rows, can tell that nothing is missing.
+// A Healer that has a Walker does not scan all part records periodically. Its routine pass reads only the parts
+// that the registry's index lists as needing work in its slots, and those in its in-memory notes (see notes.go).
+// Such a pass never declares a moved slot complete (settled). Only a Sweep, which reads all records, can prove
+// that no chunk is missing. See "Finding work on the drives" in DESIGN.md.
 
 var errNoIndex = errors.New("the registry's index is incomplete")
 
-// routine decides which pass a healer makes next. It belongs to the healer's Run.
+// routine decides which kind of pass a Healer performs next. Only Healer.Run uses it.
 type routine struct {
 	*Healer
-	held     map[slotID]bool       // slots that the store has, or had before a move that is not settled
-	released []layout.RegistryTime // when the chunks of slots that it gave up may be freed
+	held     map[slotID]bool       // slots that the drive holds, or that are still moving off it
+	released []layout.RegistryTime // for each slot that has moved away: when its chunks may be deleted
 
-	blockedUntil time.Time    // the back-off after a pass that got nowhere
-	blockedIn    *layout.View // of that pass
+	blockedUntil time.Time    // end of the back-off after a pass that made no progress
+	blockedIn    *layout.View // the view during that pass
 }
 
-// next makes the pass that is due, if any.
+// next performs the pass that is due, if any.
 func (r *routine) next(ctx context.Context) (Healed, error) {
 	if r.walker == nil {
 		return r.Sweep(ctx)
@@ -56,13 +57,14 @@ func (r *routine) next(ctx context.Context) (Healed, error) {
 	return p.healed, err
 }
 
-// backsOff reports whether it is too early to repeat a pass that got nowhere. Any change of the
-// drives or groups ends the back-off.
+// backsOff reports whether it is too early to repeat a pass that made no progress. Any change of the drives or
+// groups ends the back-off.
 func (r *routine) backsOff(view *layout.View) bool {
 	return time.Now().Before(r.blockedUntil) && view.Topology == r.blockedIn.Topology && maps.Equal(view.Stores, r.blockedIn.Stores)
 }
 
-// mayFreeSlots reports, once, that the grace period has passed for a slot that left this store.
+// mayFreeSlots reports whether the grace period has passed for a slot that moved off this drive, so that its
+// chunks can be deleted here. It reports each such slot only once.
 func (r *routine) mayFreeSlots(view *layout.View) bool {
 	now, grace := r.cfg.Now(), layout.RegistryTime(r.cfg.Grace.Milliseconds())
 	held := r.heldSlots(view)
@@ -99,7 +101,7 @@ func (h *Healer) heldSlots(view *layout.View) map[slotID]bool {
 	return held
 }
 
-// healKnown makes a routine pass.
+// healKnown performs a routine pass.
 func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err error) {
 	h.turn.Lock()
 	defer h.turn.Unlock()
@@ -124,21 +126,22 @@ func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err
 	if err := p.finish(ctx); err != nil {
 		return p, err
 	}
-	// The noted parts stand for those that did not fit. Once they can be healed, try the others.
+	// Some unhealed chunks did not fit in the notes. Treat the noted parts as a sample: once they can be healed,
+	// request a Sweep to find the others.
 	if taken.unlisted > 0 && (p.healed.Rebuilt > 0 || p.healed.Left == 0) {
 		h.notes.wantSweep(true)
 	}
 	last, _ := h.Last()
 	p.healed.Chunks, p.healed.Left = max(last.Chunks, p.healed.Chunks), p.healed.Left+taken.unlisted
 	h.finished(p.healed, p.arrivals.made)
-	if !taken.sweep { // else only a Sweep finds all that is missing
+	if !taken.sweep { // if a Sweep is pending, only that Sweep can count all missing chunks
 		h.notes.healed(taken, p.healed.Left)
 	}
 	return p, nil
 }
 
-// notedParts returns the parts of the notes, including those in the labels of unmarked chunks,
-// which may be strays.
+// notedParts returns the parts in the notes. For each chunk that the Walker found no record for on this drive, it
+// adds the part that the chunk's label refers to, because the chunk may have moved to another drive.
 func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, error) {
 	parts := map[partID]bool{}
 	maps.Copy(parts, n.parts)
@@ -147,7 +150,7 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 		for _, id := range chunks {
 			info, err := h.cfg.Store.Stat(ctx, id)
 			if err != nil {
-				continue // deleted meanwhile, or damaged, which the scrub finds
+				continue // the chunk was deleted, or is damaged and left to the scrub
 			}
 			if upload, number, err := h.walker.cfg.Owner(info.Label); err == nil {
 				parts[partID{upload, number}] = true
@@ -160,8 +163,8 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 	return parts, nil
 }
 
-// recordedSlots returns the slots under which the index lists this store's work. Records keep the
-// group that they were written with, so these include the groups that its own were split from.
+// recordedSlots returns the slots under which the index lists this drive's work. Records keep the group that they
+// were written with, so the result includes slots of groups that were later split into this drive's groups.
 func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	for _, recorded := range view.Groups {
 		from := len(slots)
@@ -176,8 +179,8 @@ func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	return slots
 }
 
-// readPending reads the parts that the index lists for a slot, except noted ones and those in
-// another store's half of a split group.
+// readPending examines the parts that the index lists for a slot. It skips noted parts, which readNoted examines,
+// and parts that a group split has assigned to another drive.
 func (p *pass) readPending(ctx context.Context, view *layout.View, id slotID, noted map[partID]bool) error {
 	return p.read(ctx, func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error) {
 		parts, indexed, err := p.walker.cfg.Records.PendingParts(id.group, id.slot, after, healPage)
@@ -191,7 +194,7 @@ func (p *pass) readPending(ctx context.Context, view *layout.View, id slotID, no
 	})
 }
 
-// readNoted reads the parts that still exist.
+// readNoted examines those of the given parts that still exist.
 func (p *pass) readNoted(ctx context.Context, ids []partID) error {
 	return p.read(ctx, func(*metadata.OwnedPart) (page []metadata.OwnedPart, _ error) {
 		for ; len(ids) > 0 && len(page) < healPage; ids = ids[1:] {

@@ -14,48 +14,50 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// A registry that was made of a backup names chunks that are gone, if the part was stored
-// anew since. Those that took their place have no record there; only their labels say what
-// they are. So a chunk that no record names stays as long as the part of its label cannot
-// do without, and a part that cannot be read is stored anew from such chunks.
+// This file recovers parts after the registry was restored from a backup. If a part was re-encoded after the
+// backup was taken, its restored record references chunks that no longer exist. The chunks that replaced them are
+// orphans: no record references them, and only their labels (the metadata stored with each chunk) say which part
+// they belong to. An orphan is therefore kept while that part has too few of its recorded chunks. If the part is
+// unreadable, it is re-encoded from the orphans.
 
-// SalvageConfig says where to look for chunks that no record names. All fields are
-// required.
+// SalvageConfig configures a Salvage. All fields are required.
 type SalvageConfig struct {
-	Healer *Healer // of the same store
-	// PartOf reads the label of a chunk: a part, and an attempt at it, but for its size.
+	Healer *Healer // the Healer of the same drive
+	// PartOf parses a chunk's label. It returns the part and the layout that the chunk was written for, without
+	// the part's size.
 	PartOf func(chunkstore.Info) (metadata.OwnedPart, error)
-	// Reach returns any store of the cluster.
+	// Reach returns a client for any drive of the cluster.
 	Reach func(layout.StoreID) (chunkstore.Store, error)
 }
 
-// Salvage decides which chunks of a store are needed though no record names them. It is
-// for one goroutine at a time.
+// Salvage decides which orphans on a drive are still needed, and recovers parts from them. It is not safe for
+// concurrent use.
 type Salvage struct {
 	rewriter
 	SalvageConfig
 
 	discards *DiscardFilter
-	read     time.Time // when discards was made; the zero time: never
+	read     time.Time // when discards was created; zero if it has not been
 
 	mu    sync.Mutex
-	homes map[slotID]layout.StoreID // where a chunk of a slot was last
+	homes map[slotID]layout.StoreID // for each slot, the drive on which find last found a chunk
 }
 
-// NewSalvage returns a Salvage that has not looked at anything.
+// NewSalvage returns a Salvage for one drive.
 func NewSalvage(cfg SalvageConfig) *Salvage {
 	h := cfg.Healer
 	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, homes: map[slotID]layout.StoreID{}}
 }
 
-// Needs reports whether a chunk must stay that no record names and none ever will,
-// because the registry has the part of its label, and too few chunks of what it names
-// there. If the part cannot be read, it is stored anew from this chunk and the others of
-// its attempt, by the store with the first of them.
+// Needs reports whether an orphan must be kept. It must if the registry has the part that its label refers to, and
+// fewer than a write quorum of that part's recorded chunks exist.
+//
+// If the part is unreadable, Needs also recovers it from this orphan and the others of the same upload attempt.
+// Only the drive with the lowest-numbered of those chunks does so.
 func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error) {
 	orphan, err := s.PartOf(info)
 	if err != nil {
-		return false, nil //nolint:nilerr // nobody can say what it is
+		return false, nil //nolint:nilerr // without a readable label, the chunk is useless
 	}
 	p, found, err := s.part(orphan)
 	if !found || err != nil {
@@ -67,24 +69,25 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	case here >= quorum:
 		return false, nil
 	case here >= int(p.Layout.Scheme.Data):
-		return true, nil // until the others are healed
+		return true, nil // readable; keep the orphan until the recorded chunks are healed
 	}
 	l := orphan.Layout
 	l.Size = p.Layout.Size
 	if info.Size != l.Scheme.ChunkSize(l.Size) || orphan.Salt != p.Salt {
-		return false, nil // other bytes
+		return false, nil // the orphan holds different data
 	}
 	switch first, here, away := s.survey(ctx, l); {
 	case here+away < int(l.Scheme.Data):
-		return false, nil // nobody can read it
+		return false, nil // too few orphans exist to read the part
 	case here < int(l.Scheme.Data), first != int(info.ID.Index):
 		return true, nil
 	}
 	return s.rescue(ctx, p, l, info.Label)
 }
 
-// rescue stores a part anew from chunks that no record names. They are needed until a
-// later look finds that it was, unless their bytes are others.
+// rescue re-encodes part p from the orphans with layout from. It reports that they are still needed even if it
+// succeeds, and leaves it to a later call of Needs to see that the part is intact. It returns false only if their
+// data does not match the record.
 func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.Layout, label []byte) (needed bool, err error) {
 	policy, err := s.cfg.Records.RepairPolicy()
 	if err != nil || policy.Paused || !s.cfg.Records.Knows(metadata.Version3) {
@@ -117,12 +120,12 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	return true, s.pay(ctx, began, moved)
 }
 
-// discardsAge is how old what is known of discarded uploads may be. To rescue one of
-// their parts costs work, and nothing else.
+// discardsAge is how long the list of discarded uploads is cached. A stale list can cause a discarded part to be
+// recovered, which only wastes work.
 const discardsAge = time.Minute
 
-// part returns the part that an orphan's label names, if the registry has it and names
-// another attempt there.
+// part returns the part that an orphan's label refers to. found is false if the registry lacks that part, has
+// discarded it, or records the orphan's own attempt for it.
 func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found bool, err error) {
 	rows, err := s.cfg.Records.PartRows(orphan.Upload, int(orphan.Number)-1, 1)
 	if err != nil || len(rows) == 0 || rows[0].Number != orphan.Number || rows[0].Layout.Attempt == orphan.Layout.Attempt {
@@ -136,8 +139,8 @@ func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found b
 	return p, err == nil && !discarded, err
 }
 
-// count is how many chunks of a layout readers would find, up to enough, and as long as
-// it may be possible to read it.
+// count returns how many chunks of a layout readers would find. It stops counting at enough, or as soon as the
+// part is certain to be unreadable.
 func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here int) {
 	for i := range l.Slots {
 		if here == enough || here+len(l.Slots)-i < int(l.Scheme.Data) {
@@ -157,8 +160,8 @@ func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here 
 	return here
 }
 
-// survey looks for the chunks of an attempt that no record names: which is the first, how
-// many there are, and how many may be on stores that cannot be asked.
+// survey searches for the chunks of an unrecorded layout. It returns the lowest index found, the number of chunks
+// found, and the number that may be on unreachable drives.
 func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, away int) {
 	first = -1
 	for i := range l.Slots {
@@ -174,8 +177,8 @@ func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, awa
 	return first, here, away
 }
 
-// find returns a store that has a chunk, wherever that is: the registry may not know the
-// group of its label, nor who holds the slot now. ErrNotFound means that none has it.
+// find returns a drive that has chunk i of layout l. It searches all drives, because the restored registry may not
+// know the layout's group or where its slots have moved. ErrNotFound means that no drive has the chunk.
 func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.Store, error) {
 	view := s.cfg.View()
 	slot := slotID{layout.Resolve(view.Groups, l), l.Slots[i]}

@@ -16,18 +16,18 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// restoredBench is a healBench whose registry was made of a backup: parts were stored
-// anew since, and the chunks that it names are gone.
+// restoredBench is a healBench whose registry was restored from a backup. Parts were re-encoded after the backup,
+// so the chunks that the records reference are gone.
 type restoredBench struct {
 	*healBench
-	attempts map[layout.AttemptID]metadata.OwnedPart // what the labels say
-	orphans  []*Orphans                              // by store
-	fence    layout.AttemptID                        // later attempts may still be recorded
-	paused   bool                                    // old parts stay where they are
+	attempts map[layout.AttemptID]metadata.OwnedPart // the part that each attempt's chunk labels describe
+	orphans  []*Orphans                              // one per drive
+	fence    layout.AttemptID                        // the last attempt that can no longer be committed
+	paused   bool                                    // re-encoding is paused
 }
 
-// newRestoredBench has parts with all chunks of their later attempts, and so many of those
-// that the registry names.
+// newRestoredBench returns a bench with the given number of parts. Each has all chunks of its re-encoded attempt,
+// but only left of the chunks that the registry references.
 func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBench {
 	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	for range parts {
@@ -49,7 +49,7 @@ func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBenc
 	return b
 }
 
-// drop deletes the chunks of a layout from one on.
+// drop deletes the chunks of a layout whose index is at least from.
 func (b *healBench) drop(l layout.Layout, from int) {
 	b.t.Helper()
 	for i := from; i < len(l.Slots); i++ {
@@ -59,8 +59,7 @@ func (b *healBench) drop(l layout.Layout, from int) {
 	}
 }
 
-// restart has every store look for orphans with a memory of nothing. Whatever was under
-// way is fenced.
+// restart gives every drive a new Orphans without saved state. All attempts so far can no longer be committed.
 func (b *restoredBench) restart() {
 	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.widens.attempts))
 	for i, store := range b.stores {
@@ -79,7 +78,7 @@ func (b *restoredBench) restart() {
 
 func (b *restoredBench) partOf(info chunkstore.Info) (metadata.OwnedPart, error) {
 	p, known := b.attempts[info.ID.Attempt]
-	if !known { // stored anew here: its label is that of what it was read from
+	if !known { // re-encoded by this test, so look it up in the proposals
 		for _, x := range b.widens.proposed {
 			if x.Layout.Attempt == info.ID.Attempt {
 				return metadata.OwnedPart{Upload: x.Upload, Part: metadata.Part{Number: x.Number, Layout: x.Layout}}, nil
@@ -116,7 +115,7 @@ func (b *restoredBench) Collectable(_ context.Context, attempts []layout.Attempt
 	return free, nil
 }
 
-// pass has one store look for orphans.
+// pass runs one orphan scan on drive i.
 func (b *restoredBench) pass(i int) Pass {
 	b.t.Helper()
 	pass, err := b.orphans[i].Sweep(b.t.Context())
@@ -126,7 +125,7 @@ func (b *restoredBench) pass(i int) Pass {
 	return pass
 }
 
-// settle has every store look for orphans and heal until nothing changes.
+// settle runs orphan scans and healing passes on all drives until nothing changes.
 func (b *restoredBench) settle() {
 	b.t.Helper()
 	for changed := true; changed; {
@@ -141,7 +140,7 @@ func (b *restoredBench) settle() {
 	}
 }
 
-// left is how many chunks there are that no record names.
+// left returns the number of orphans: chunks that no record references or ever can.
 func (b *restoredBench) left() (n int) {
 	b.t.Helper()
 	for _, s := range b.stores {
@@ -154,9 +153,8 @@ func (b *restoredBench) left() (n int) {
 	return n
 }
 
-// Whatever is left of the chunks that a restored registry names, and with all stores
-// looking for orphans at once: no part is lost that was stored anew since the backup, and
-// nothing stays that nobody needs.
+// No part that was re-encoded after the backup is lost, and no unneeded chunk remains. This holds however many of
+// the recorded chunks are left, and with all drives scanning for orphans at once.
 func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
 	for left := range 5 {
 		t.Run(fmt.Sprint(left, " of 4 chunks are left"), func(t *testing.T) {
@@ -180,9 +178,8 @@ func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
 	}
 }
 
-// Orphans whose bytes are not those of the part, or that are of a part that is garbage, go
-// as others do. A cluster with older members keeps what it needs, and so does one in which
-// healing is paused.
+// Orphans are deleted as usual if their data does not match the part, or if the part is garbage. Needed orphans
+// are kept while they cannot be used yet, for example because the cluster version is too low or healing is paused.
 func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 	for _, tc := range []struct {
 		name       string
@@ -203,7 +200,7 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 			b := newRestoredBench(t, testrand.New(t), 1, 0)
 			before := len(b.widens.proposed)
 			tc.change(b)
-			for range 8 { // each may free one chunk of an attempt
+			for range 8 { // a round may free only one chunk of an attempt
 				b.restart()
 				for i := range b.stores {
 					b.pass(i)
@@ -216,7 +213,7 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 	}
 }
 
-// loseOrphans takes the first chunks of the attempt away that no record names.
+// loseOrphans deletes the first n chunks of the unreferenced attempt.
 func (b *restoredBench) loseOrphans(n int) {
 	b.t.Helper()
 	l := b.widens.proposed[0].Layout
@@ -227,7 +224,7 @@ func (b *restoredBench) loseOrphans(n int) {
 	}
 }
 
-// A node may be killed after any call: what is left to do is found by later passes.
+// A node may be killed after any call, and later passes finish the work.
 func TestARescueEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {

@@ -16,75 +16,76 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Scrub reads every chunk of one store in full once per period, and has damage healed. After a
-// restart it continues where it was, and catches up with its schedule.
+// Scrub reads every chunk of one drive in full once per period, and has the Healer repair any damage. After a
+// restart it resumes where it stopped, and catches up with its schedule.
 type Scrub struct {
 	cfg ScrubConfig
 
-	told     int           // of Damaged; only Run touches it
-	saved    ScrubState    // likewise
-	worked   time.Duration // since the last rest; likewise
-	verified atomic.Int64  // bytes
+	told     int           // the value of now.Damaged at the last event; used only by Run
+	saved    ScrubState    // the last state saved; used only by Run
+	worked   time.Duration // reading time since the last rest; used only by Run
+	verified atomic.Int64  // bytes found intact
 
 	mu        sync.Mutex
 	now       ScrubState
-	hurry     bool   // the next pass begins anew, and hurries
-	interrupt func() // ends the pass under way
+	hurry     bool   // Hurry has requested a new pass
+	interrupt func() // cancels the current pass
 }
 
-// ScrubConfig says how to scrub a store. All fields but Period or Capacity, Now, Sort, Load and Finished are required.
+// ScrubConfig configures the Scrub of one drive. Now, Sort, Load and Finished are optional. Either Period or
+// Capacity must be set. All other fields are required.
 type ScrubConfig struct {
-	Store chunkstore.Replacer // the node's own
-	// Owner reads the label of a chunk: the part that names it, if any does.
+	Store chunkstore.Replacer // the local drive
+	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner  func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	Healer *Healer
-	// Period is the time between the starts of two passes, including downtime. Zero: DefaultScrubPeriod.
+	// Period is the time between the starts of two passes, including downtime. If it is zero, DefaultScrubPeriod
+	// is used.
 	Period time.Duration
 	// Capacity returns the size of the drive, for the default period.
 	Capacity func() int64
-	// Now is the wall clock. Nil: time.Now.
+	// Now returns the wall-clock time. If it is nil, time.Now is used.
 	Now func() time.Time
-	// Sort puts chunks in the order of the disk. Nil: they are read in the order of their IDs.
+	// Sort sorts chunks by their position on the disk. If it is nil, chunks are read in the order of their IDs.
 	Sort func([]layout.ChunkID)
-	// Load is the client load, from 0 to 1. Nil: the scrub does not yield.
+	// Load returns the client load, from 0 to 1. If it is nil, the scrub does not slow down for clients.
 	Load func(context.Context) float64
-	// Pick returns a random number below n: the chunk that a pass begins with, so
-	// that the stores of a cluster do not read the same parts at the same time.
+	// Pick returns a random number below n. It chooses the chunk at which a pass starts, so that the drives of a
+	// cluster do not read the same parts at the same time.
 	Pick func(n int) int
-	// Save keeps the state for the next start of the node. What is lost of it
-	// is scrubbed twice.
+	// Save persists the progress, so that a pass can resume after a restart. If progress is lost, some chunks are
+	// only scrubbed twice.
 	Save func(ScrubState) error
 	// Finished is called after each complete pass.
 	Finished func()
-	// Tell is as of HealerConfig.
+	// Tell records an event for operators. It must not block.
 	Tell   func(kind, reason string)
 	Logger *slog.Logger
 }
 
-// ScrubState is how far a scrub has come. Its times are of the wall clock.
+// ScrubState is the progress of a scrub. Its times are wall-clock times.
 type ScrubState struct {
 	Position layout.ChunkID `json:"-"`
 	After    string         `json:"after"` // Position as text; "" at the start of a pass
-	// From is the position a pass began at. When it has come to the last chunk it
-	// goes on with the first, and ends at From.
+	// From is the position at which the pass started. After the last chunk, the pass sets Wrapped, continues with
+	// the first chunk, and ends at From.
 	From    string    `json:"from,omitempty"`
 	Wrapped bool      `json:"wrapped,omitempty"`
-	Hurried bool      `json:"hurried,omitempty"` // the pass does not take the period: see Hurry
-	Began   time.Time `json:"began"`             // of the pass under way
-	// Read is how many chunks the last pass has read, and Total about how many
-	// there are.
+	Hurried bool      `json:"hurried,omitempty"` // the pass is not spread over the period; see Scrub.Hurry
+	Began   time.Time `json:"began"`             // when the current or last pass began
+	// Read is how many chunks the current or last pass has read, and Total is the approximate number of chunks.
 	Read  int `json:"read,omitempty"`
 	Total int `json:"total,omitempty"`
-	// Verified is when the last complete pass began: everything older has been
-	// read since then. Zero: there was none.
+	// Verified is when the last complete pass began, or zero if none has completed. Every older chunk has been
+	// read since then.
 	Verified time.Time `json:"verified"`
-	Damaged  int       `json:"damaged"` // found since the store's first scrub
+	Damaged  int       `json:"damaged"` // damaged chunks found since the drive's first scrub
 	// BatchRead is how many chunks of the batch after Position were read, and BatchSum the checksum of their IDs.
 	BatchRead int    `json:"batch_read,omitempty"`
 	BatchSum  uint64 `json:"batch_sum,omitempty,string"`
 }
 
-// NewScrub returns a Scrub that goes on from a saved state.
+// NewScrub returns a Scrub that resumes from a saved state.
 func NewScrub(cfg ScrubConfig, from ScrubState) *Scrub {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -97,18 +98,18 @@ func NewScrub(cfg ScrubConfig, from ScrubState) *Scrub {
 	return s
 }
 
-// State returns how far the scrub has come.
+// State returns the current progress.
 func (s *Scrub) State() ScrubState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.now
 }
 
-// Verified returns the bytes of all chunks that were found whole since NewScrub.
+// Verified returns the total size of the chunks that were found intact since NewScrub.
 func (s *Scrub) Verified() int64 { return s.verified.Load() }
 
-// Hurry has all of the store read now: it ends the pass under way and begins one that
-// does not wait between its steps. One that hurries already goes on.
+// Hurry scrubs the whole drive now. It abandons the current pass and starts one that is not spread over the
+// period. It does nothing if such a pass is already running.
 func (s *Scrub) Hurry() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +119,7 @@ func (s *Scrub) Hurry() {
 	}
 }
 
-// Run scrubs until ctx ends, one pass after the other.
+// Run performs passes until ctx is done.
 func (s *Scrub) Run(ctx context.Context) error {
 	defer s.save()
 	for first := true; ctx.Err() == nil; first = false {
@@ -129,14 +130,15 @@ func (s *Scrub) Run(ctx context.Context) error {
 		}
 		if err := s.pass(pass); err != nil && pass.Err() == nil {
 			s.cfg.Logger.Log(ctx, levelOf(err), "scrub was interrupted; will retry", "err", err)
-			_ = tick.Sleep(pass, min(time.Minute, max(time.Second, s.Period()/100))) // or until Hurry
+			_ = tick.Sleep(pass, min(time.Minute, max(time.Second, s.Period()/100))) // Hurry ends the sleep early
 		}
 		end()
 	}
 	return nil
 }
 
-// enter goes on with the pass under way, or begins anew if somebody is in a hurry.
+// enter registers the function that interrupts the coming pass. If Hurry was called, it also resets the progress
+// to the start of a hurried pass.
 func (s *Scrub) enter(interrupt func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,7 +148,7 @@ func (s *Scrub) enter(interrupt func()) {
 	}
 }
 
-// pass reads what is left of a pass, or waits for the next one and reads that.
+// pass finishes the current pass. If none is in progress, it waits until the next is due and performs it.
 func (s *Scrub) pass(ctx context.Context) error {
 	if err := s.await(ctx); err != nil {
 		return err
@@ -178,7 +180,7 @@ func (s *Scrub) pass(ctx context.Context) error {
 	}
 }
 
-// begin begins a pass of so many chunks behind a random one of them, or with the first.
+// begin starts a pass at a random position among the total chunks of the drive.
 func (s *Scrub) begin(total int) {
 	at, _ := s.skip(s.cfg.Pick(total + 1))
 	s.advance(func(n *ScrubState) {
@@ -189,8 +191,8 @@ func (s *Scrub) begin(total int) {
 	})
 }
 
-// skip passes over the first n chunks of the store, or all there are, and returns the
-// last of them and how many they were.
+// skip steps over the first n chunks of the drive, or all of them if there are fewer. It returns the last of those
+// chunks and their number.
 func (s *Scrub) skip(n int) (at layout.ChunkID, skipped int) {
 	for skipped < n {
 		page := s.cfg.Store.Index(at, min(n-skipped, listPage))
@@ -202,13 +204,13 @@ func (s *Scrub) skip(n int) (at layout.ChunkID, skipped int) {
 	return at, skipped
 }
 
-// from is where the pass under way began.
+// from returns the position at which the current pass started.
 func from(s ScrubState) layout.ChunkID {
-	id, _ := layout.ParseChunkID(s.From) // else zero: from the first chunk
+	id, _ := layout.ParseChunkID(s.From) // on error, the zero ID means the first chunk
 	return id
 }
 
-// tell tells what the passes found since the last time.
+// tell records an event if damaged chunks have been found since the last call.
 func (s *Scrub) tell() {
 	found := s.State().Damaged
 	if found > s.told {
@@ -234,8 +236,8 @@ func (s *Scrub) save() {
 	}
 }
 
-// scrub reads one chunk and has it healed if it is damaged. A chunk that is gone
-// by now, or that cannot be healed now, is left to the Healer and the next pass.
+// scrub verifies one chunk and has it healed if it is damaged. A chunk that has disappeared, or cannot be healed
+// now, is left to the Healer and the next pass.
 func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	err := Verify(ctx, s.cfg.Store, info.ID, info.Size)
 	if ctx.Err() != nil {

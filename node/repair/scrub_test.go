@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// scrub scrubs store i of the bench, from a state on.
+// scrub returns a Scrub for drive i that resumes from the given state.
 func (b *healBench) scrub(i int, from ScrubState, saved func(ScrubState)) *Scrub {
 	return NewScrub(ScrubConfig{
 		Store: b.stores[i], Healer: b.healer(i), Period: time.Nanosecond, Pick: func(int) int { return 0 }, Tell: b.tell, Logger: slog.New(slog.DiscardHandler),
@@ -28,8 +28,7 @@ func (b *healBench) scrub(i int, from ScrubState, saved func(ScrubState)) *Scrub
 	}, from)
 }
 
-// A scrub finds every damaged chunk of its store and has it healed; the next one
-// finds none.
+// A scrub finds every damaged chunk of its drive and has it healed. The next pass finds none.
 func TestScrubFindsAllDamageAndHealsIt(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -53,7 +52,7 @@ func TestScrubFindsAllDamageAndHealsIt(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A scrub that ends half-way goes on where it was, with what it saved.
+// An interrupted scrub resumes from its saved state.
 func TestScrubGoesOnWhereItWas(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -68,8 +67,8 @@ func TestScrubGoesOnWhereItWas(t *testing.T) {
 	if kept.Read != listPage || !kept.Verified.IsZero() || kept.Began.IsZero() {
 		t.Fatalf("kept %+v", kept)
 	}
-	b.lose(&b.parts[0], 0, true)              // before the position: not looked at again
-	b.lose(&b.parts[len(b.parts)-1], 0, true) // behind it
+	b.lose(&b.parts[0], 0, true)              // before the saved position, so it is not read again
+	b.lose(&b.parts[len(b.parts)-1], 0, true) // after the saved position
 	s := b.scrub(0, kept, func(ScrubState) {})
 	if err := s.pass(t.Context()); err != nil {
 		t.Fatal(err)
@@ -90,8 +89,7 @@ func (s countedStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 	return s.Replacer.Open(ctx, id, first, count)
 }
 
-// Wherever a pass begins, and however often it ends on the way and goes on, it reads
-// every chunk of the store once.
+// A pass reads every chunk of the drive once, wherever it starts and however often it is interrupted.
 func TestScrubBeginsAnywhereAndReadsAll(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -171,14 +169,14 @@ func TestScrubInAHurry(t *testing.T) {
 		t.Errorf("%d chunks were read for a page of %d", n, listPage)
 	}
 
-	b.lose(&b.parts[1], 0, true) // it was looked at, and is not again
+	b.lose(&b.parts[1], 0, true) // already read, so the resumed pass does not find it
 	ctx, stop = context.WithCancel(t.Context())
 	s, opened = run(kept, func(s ScrubState) {
 		if kept = s; !s.Hurried {
 			stop()
 		}
 	})
-	s.Hurry() // changes nothing: it does
+	s.Hurry() // has no effect, because the pass is already hurried
 	if err := s.Run(ctx); err != nil || kept.Hurried || kept.Read != chunks || kept.Damaged != 0 {
 		t.Fatalf("in full: %v, %+v", err, kept)
 	}

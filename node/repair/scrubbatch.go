@@ -10,14 +10,15 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// A pass takes batches of chunks in the order of their IDs, and reads each batch in the order of the
-// disk. At most one batch is read again after a restart.
+// A scrub pass takes batches of chunks in the order of their IDs, and reads each batch in on-disk order to avoid
+// seeks. At most one batch is read again after a restart.
 const (
 	batchChunks = 16_384
 	batchBytes  = 8 << 30
 )
 
-// nextBatch returns the chunks after the position, or none at the end of the store or of the pass.
+// nextBatch returns the chunks that follow the current position. It returns none after the drive's last chunk, or
+// at the end of the pass.
 func (s *Scrub) nextBatch() []chunkstore.Info {
 	state := s.State()
 	batch, end := s.cfg.Store.Index(state.Position, batchChunks), from(state)
@@ -64,7 +65,7 @@ func (s *Scrub) readBatch(ctx context.Context, batch []chunkstore.Info) error {
 // scrubBurst is how long the scrub reads without a rest. Each rest may cost it a seek.
 const scrubBurst = 100 * time.Millisecond
 
-// rest yields to clients in proportion to their load.
+// rest pauses the scrub in proportion to the client load, once it has read for scrubBurst.
 func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
 	if s.worked += worked; s.worked < scrubBurst || s.cfg.Load == nil {
 		return ctx.Err()
@@ -74,8 +75,9 @@ func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
 	return tick.Sleep(ctx, min(pause, maxYield))
 }
 
-// unread skips the start of a batch if exactly those chunks were read before. Otherwise chunks were
-// moved or deleted meanwhile, and the batch starts over.
+// unread returns the chunks of a batch that the pass has not read yet. It skips the first BatchRead chunks if
+// their IDs match the saved checksum. Otherwise chunks have been moved or deleted since, and the batch starts
+// over.
 func (s *Scrub) unread(ids []layout.ChunkID) []layout.ChunkID {
 	state := s.State()
 	if n := state.BatchRead; n >= 0 && n <= len(ids) && sumIDs(0, ids[:n]...) == state.BatchSum {

@@ -12,23 +12,27 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// A pass has one step a day, and at least minScrubSteps. The disk can sleep between them.
+	// A scrub pass is spread over its period in steps: one step a day, but at least minScrubSteps in total. The
+	// disk can spin down between steps.
 	minScrubSteps = 7
-	// overduePeriods is the age at which the last complete pass is too old. On schedule, it stays below two periods.
+	// overduePeriods is the age, in periods, at which the last complete pass counts as overdue. On schedule, its
+	// age stays below two periods.
 	overduePeriods = 3
-	// scrubStartDelay gives the registry time to catch up, which healing needs.
+	// scrubStartDelay delays the scrub after a start, because healing what it finds needs an up-to-date registry.
 	scrubStartDelay = 10 * time.Second
-	// clockPoll bounds each sleep, because timers notice neither a suspend nor a change of the clock.
+	// clockPoll limits the length of each sleep, because timers notice neither a suspend nor a change of the
+	// clock.
 	clockPoll = time.Minute
-	// clockGrace is how long a clock may be behind the saved state. It often is just after a boot.
+	// clockGrace is how long the scrub waits for a clock that is behind the saved state before it starts over. A
+	// clock is often behind just after a boot.
 	clockGrace = 10 * time.Minute
 )
 
 var errClockSetBack = errors.New("the saved progress is dated in the future, so the scrub starts over")
 
-// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, from 7
-// to 60 days. The scrub then reads at most 250 TB a year from a drive of up to 40 TB. Such drives are
-// rated for 550. Larger volumes are arrays, whose reads are spread over many drives.
+// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, from 7 to 60 days.
+// The scrub then reads at most 250 TB a year from a drive of up to 40 TB. Such drives are rated for a workload of
+// 550 TB a year. Larger volumes are arrays, whose reads are spread over many drives.
 func DefaultScrubPeriod(capacity int64) time.Duration {
 	return day * time.Duration(min(max(math.Ceil(1.5*float64(capacity/1e11)/10), 7), 60))
 }
@@ -44,8 +48,8 @@ func (s *Scrub) Period() time.Duration {
 // underWay reports whether a pass has begun and not ended.
 func (s ScrubState) underWay() bool { return s.After != "" || s.Wrapped || s.BatchRead > 0 }
 
-// due returns when the next chunk is to be read. Steps count from when the pass was due, so a late
-// pass catches up.
+// due returns when the next chunk should be read. The steps are timed from when the pass was due to start, so a
+// late pass catches up.
 func (s ScrubState) due(period time.Duration) time.Time {
 	start := s.Verified.Add(period)
 	if !s.underWay() {
@@ -70,7 +74,7 @@ func (s *Scrub) Overdue() bool {
 	return !since.IsZero() && age/overduePeriods > s.Period() && age > time.Hour
 }
 
-// await returns when the next chunk is due. It saves the progress before it sleeps.
+// await blocks until the next chunk is due. It saves the progress before it sleeps.
 func (s *Scrub) await(ctx context.Context) error {
 	state := s.State()
 	for behind := time.Duration(0); !state.Hurried; {

@@ -15,7 +15,8 @@ import (
 
 const homeChunks = 70
 
-// homeServer scrubs one drive with the default period, and keeps only the saved state between its runs.
+// homeServer simulates a machine that is often switched off. It scrubs one drive with the default period, and
+// keeps only the saved state between runs.
 type homeServer struct {
 	chunkstore.Replacer
 	bench *healBench
@@ -23,9 +24,9 @@ type homeServer struct {
 	saves int
 	read  []layout.ChunkID
 	ahead time.Duration
-	takes time.Duration // to read a chunk
+	takes time.Duration // the time to read a chunk
 	sort  func([]layout.ChunkID)
-	size  int64 // of the drive
+	size  int64 // the capacity of the drive
 }
 
 func onHomeServer(t *testing.T, test func(*testing.T, *homeServer)) {

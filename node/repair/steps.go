@@ -6,8 +6,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// A spinning drive reads up to 8 MiB ahead for each reader, and a client's request waits behind all of
-// that. While the window is below steppedWindow, healing therefore requests stepBlocks at a time.
+// A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait behind all of that.
+// When healing has slowed down for clients, so that fewer than steppedWindow chunks may be healed at a time (see
+// window.go), it therefore requests only stepBlocks blocks at a time.
 const (
 	steppedWindow = 8
 	stepBlocks    = 8
@@ -16,11 +17,12 @@ const (
 // openRange opens count blocks of a chunk, or all that follow if count is negative.
 type openRange func(first, count int64) (chunkstore.Reader, error)
 
-// open opens a range at once, or in steps while clients need the drives.
+// open opens a range of a chunk with the given function: in a single request, or in steps while healing has slowed
+// down for clients.
 func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, error) {
 	p := h.cfg.Pacer
 	p.mu.Lock()
-	stepped := p.making > 0 && p.currentWindow() < steppedWindow // Reinforce takes no turn
+	stepped := p.making > 0 && p.currentWindow() < steppedWindow // making can be 0 for Reinforce, which is not throttled
 	p.mu.Unlock()
 	if !stepped || count >= 0 && count <= stepBlocks {
 		return open(first, count)
@@ -32,12 +34,12 @@ func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, er
 	return r, nil
 }
 
-// steppedReader reads a range as several short ones.
+// steppedReader reads a range of blocks as a series of short ranges, the steps.
 type steppedReader struct {
-	chunkstore.Reader // of the current step
+	chunkstore.Reader // reads the current step
 	open              openRange
-	next, stepEnd     int64 // block numbers
-	left              int64 // blocks; negative: all that follow
+	next, stepEnd     int64 // numbers of the next block and of the first block after the current step
+	left              int64 // blocks left to read; negative means up to the end of the chunk
 }
 
 // step opens the next step. If that fails, the previous one stays open.
@@ -51,7 +53,7 @@ func (r *steppedReader) step() error {
 		return err
 	}
 	if r.Reader != nil {
-		_ = r.Reader.Close() // all its blocks are verified
+		_ = r.Reader.Close() // all its blocks have been verified, so the error is irrelevant
 	}
 	r.Reader, r.stepEnd = next, r.next+count
 	return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// rangeStore notes whether more than a step was requested at once.
+// rangeStore records whether a single read requested more than stepBlocks blocks.
 type rangeStore struct {
 	chunkstore.Replacer
 	long *atomic.Bool

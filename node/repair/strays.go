@@ -14,10 +14,15 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A store that held a slot before has its chunks until the new holder has them, too. And
-// it may have chunks of which the registry knows nothing, if that was made of a backup.
+// This file deletes strays: chunks on this drive that the records place on another drive. A stray is normally left
+// when a slot of a placement group moves to a new drive, its "holder". The move is "settled" once the holder has
+// all the chunks. The old copy is deleted only after that, after a grace period, and after the holder has
+// confirmed that it has the chunk.
+//
+// A registry that was restored from a backup does not know about later moves, so a stray can be the only copy. In
+// that case this drive reports it, and the holder fetches it.
 
-// stray is a chunk of this store that belongs on another.
+// stray is a chunk on this drive that belongs on another.
 type stray struct {
 	part   metadata.OwnedPart
 	index  int
@@ -28,8 +33,8 @@ type stray struct {
 func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
 func (s stray) slot() slotID       { return slotID{s.in, s.part.Layout.Slots[s.index]} }
 
-// group returns the group of a stray, if it was not split since and its slot is still that of the
-// same store.
+// group returns the stray's group in topology t. same is false if the group has ended or was split, or if the slot
+// has a different holder than when the stray was found.
 func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 	id := s.slot()
 	if int64(id.group) >= int64(len(t.Groups)) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != s.holder {
@@ -38,8 +43,8 @@ func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 	return t.Groups[id.group], true
 }
 
-// examine notes the chunks of a part that are on this store and belong on another,
-// unless that is to come for them.
+// examine collects the strays of a part. It skips chunks whose slot is still moving off this drive, because the
+// holder has yet to copy them.
 func (a *arrivals) examine(p metadata.OwnedPart) {
 	group, known := a.cfg.View().GroupOf(p.Layout)
 	for i, slot := range p.Layout.Slots {
@@ -52,9 +57,9 @@ func (a *arrivals) examine(p metadata.OwnedPart) {
 	}
 }
 
-// letGo deletes the strays whose holders have had them for long enough. This store may be
-// given a slot again at any time, and would then count on what it has: so it asks the
-// registry, not its copy, and heals nothing meanwhile.
+// deleteStrays deletes the collected strays that their holders have had for long enough. A slot can move back to
+// this drive at any time, and the Healer would then rely on the chunks that it finds here. So deleteStrays reads
+// the topology with a linearizable read, and blocks healing until it has finished.
 func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
 	doubles := a.askHolders(ctx)
 	if len(doubles) == 0 {
@@ -80,24 +85,24 @@ func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
 	return nil
 }
 
-// mayGo reports whether the slot of a stray is still that of the store that was
-// asked, and settled for so long that no reader comes here any more.
+// mayDelete reports whether a stray's slot still has the holder that confirmed the chunk, and has been settled for
+// the grace period, so that readers no longer come to this drive.
 func (a *arrivals) mayGo(t metadata.Topology, s stray) bool {
 	group, same := s.group(t)
 	slot := s.slot().slot
 	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
 }
 
-// askHolders returns the strays that their holders have, too, and forgets all. What the
-// registry says of a slot is not enough to delete a chunk: one that was made of a backup
-// does not know of later moves, and takes a store for settled that let go long ago.
+// askHolders empties a.strays, and returns those strays that their holders confirm to have. A settled slot is not
+// proof enough: a restored registry can name a holder that has long since passed the slot on and deleted its
+// chunks.
 func (a *arrivals) askHolders(ctx context.Context) (doubles []stray) {
 	slots := map[slotID][]stray{}
 	for _, s := range a.strays {
 		slots[s.slot()] = append(slots[s.slot()], s)
 	}
 	a.strays = nil
-	var mu sync.Mutex // of doubles
+	var mu sync.Mutex // guards confirmed
 	var workers errgroup.Group
 	workers.SetLimit(a.cfg.AtOnce)
 	for _, strays := range slots {
@@ -109,18 +114,18 @@ func (a *arrivals) askHolders(ctx context.Context) (doubles []stray) {
 			return nil
 		})
 	}
-	_ = workers.Wait() // none fails
+	_ = workers.Wait() // the workers return no errors
 	return doubles
 }
 
-// askHolder is askHolders for the strays of one slot. If the holder lacks one, or
-// cannot be asked, the others stay for a later pass.
+// askHolder implements askHolders for the strays of one slot. If the holder lacks a chunk or is unreachable, the
+// remaining strays are left for a later pass.
 func (a *arrivals) askHolder(ctx context.Context, strays []stray) (doubles []stray) {
 	for _, s := range strays {
 		err := a.holderHas(ctx, s)
 		if errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt) {
 			if !s.part.Layout.IsDurable(s.index) {
-				continue // nobody said that the holder has it: it was placed here while the slot moved
+				continue // written here while the slot was moving and never recorded, so the holder need not have it
 			}
 			err = errors.Join(err, a.offer(ctx, s))
 		}
@@ -134,10 +139,9 @@ func (a *arrivals) askHolder(ctx context.Context, strays []stray) (doubles []str
 	return doubles
 }
 
-// holderHas returns nil if the holder of a stray has the chunk, by its header and label.
-// Its blocks are not read: the holder did so when it made the chunk, its scrub does
-// again, and what rots meanwhile is made anew from the other chunks of the part, which
-// is what they are for.
+// holderHas returns nil if the stray's holder has the chunk with the right size, and with an intact header and
+// label. It does not read the blocks. The holder reads back every chunk that it copies,
+// its scrub reads the chunk again, and any later damage can be rebuilt from the other chunks of the part.
 func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 	holder, err := a.cfg.Holder(s.part.Layout, s.index)
 	if err != nil {
@@ -150,12 +154,13 @@ func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 	return err
 }
 
-// offer has the registry know that chunks of a slot are here and not with its holder.
-// Readers then find them, and the holder comes for them, as if the slot had just moved
-// from here. One is reason enough, unless there is another store that they are
-// sought with, or it is garbage by now.
+// reportStray tells the registry that this drive has chunks of a slot that the holder lacks. The slot becomes
+// unsettled, as if it had just moved off this drive, so readers find the chunks here and the holder copies them.
+//
+// A single such chunk is reason enough. reportStray does nothing if the slot is already moving off another drive
+// that is not marked out or dead, or if the part has become garbage.
 func (a *arrivals) offer(ctx context.Context, s stray) error {
-	topology, err := a.cfg.Topology(ctx) // what is read next is as new
+	topology, err := a.cfg.Topology(ctx) // linearizable, so the local reads below are at least as recent
 	if err != nil {
 		return err
 	}
@@ -172,7 +177,7 @@ func (a *arrivals) offer(ctx context.Context, s stray) error {
 	return a.cfg.Records.UnsettleSlot(ctx, metadata.UnsettledSlot{Group: id.group, Slot: id.slot, Epoch: group.Epoch, With: a.cfg.Self})
 }
 
-// named reports whether the record of a part still is what it was.
+// stillRecorded reports whether part p is not garbage and its record still references the same attempt.
 func (a *arrivals) named(p metadata.OwnedPart) (bool, error) {
 	discarded, err := NewDiscardFilter(a.cfg.Records).Has(p)
 	if err != nil || discarded {

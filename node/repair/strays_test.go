@@ -10,12 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// away is a healer's number that is no slot's.
+// noSlot is the slot number for a Healer whose drive holds no slot.
 const away = 99
 
-// restore makes the registry forget how the slots came to their holders, and that they
-// did: by its rows other stores hold them, which are empty. It returns those that have
-// the chunks.
+// restore simulates restoring the registry from a backup that predates the last moves: the registry assigns the
+// slots to drives that are now empty. If moved is true, the backup also records an earlier, finished move for each
+// slot. It returns the drives that really have the chunks.
 func (b *healBench) restore(moved bool) (actual []*sickStore) {
 	actual = slices.Clone(b.stores)
 	g := b.view.Groups[0]
@@ -29,9 +29,9 @@ func (b *healBench) restore(moved bool) (actual []*sickStore) {
 	return actual
 }
 
-// A registry that was made of a backup does not know of later moves: the stores that
-// have the chunks keep them, whatever it says, and say that they do. Then the
-// holders come for them, and only after that are they let go.
+// A registry that was restored from a backup does not know about later moves. The drives that have the chunks keep
+// them and report them. The drives that the registry has in the slots then copy the chunks, and only after that
+// are the other copies deleted.
 func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 	r := testrand.New(t)
 	for name, moved := range map[string]bool{"slots that had moved before": true, "slots that never had": false} {
@@ -78,7 +78,8 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 	}
 }
 
-// A store offers nothing that is sought elsewhere already, or is garbage.
+// A drive does not report a chunk that is garbage, that was never recorded as durable, or whose slot is already
+// moving off another working drive.
 func TestChunksAreOfferedOnlyIfTheyAreMissed(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)

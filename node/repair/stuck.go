@@ -10,30 +10,32 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Entries that wait for an offline drive, or that a record still references, stay in the queue
-// behind the collector's cursor. They are tried again with back-off, and at once when a drive
-// responds again, so that they cost new garbage little however many they are.
+// The Collector cannot free an entry of the garbage queue while a drive with one of its chunks is offline, or
+// while a record still references it. Such entries stay in the queue, and the Collector's cursor moves past them.
+// They are retried with back-off, and immediately when a drive responds again, so that even many of them hardly
+// delay the collection of new garbage.
 
 const (
 	// maxRetryIntervals bounds the doubling of the back-off, in sweep intervals.
 	maxRetryIntervals = 8
-	// retryPausePerPart lengthens the back-off for many waiting parts. It is about 20 times
-	// what it costs to look at one.
+	// retryPausePerPart lengthens the back-off if many parts are waiting. It is about 20 times as long as it takes
+	// to examine one part.
 	retryPausePerPart = time.Millisecond
 )
 
-// stuck is what sweeps had to leave in the queue.
+// stuck describes the entries that sweeps had to leave in the queue.
 type stuck struct {
-	waiting, refused int                     // as in Swept
-	away             map[layout.StoreID]bool // stores that did not respond
+	waiting, refused int                     // totals of Swept.Waiting and Swept.Refused
+	away             map[layout.StoreID]bool // drives that did not respond
 	pause            time.Duration           // the last back-off
-	retry            time.Time               // zero: nothing is left
+	retry            time.Time               // when to retry; zero if no entries are left
 }
 
-// backsOff reports whether entries are left, and it is too early for another try.
+// backsOff reports whether entries are left and it is too early to retry them.
 func (k *stuck) backsOff() bool { return time.Now().Before(k.retry) }
 
-// note adds what a sweep left. One from the head of the queue has seen all that was left before.
+// note adds the entries that a sweep left. A sweep that started at the head of the queue has seen all entries that
+// were left before, so its counts replace the old ones.
 func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 	if fromHead {
 		*k = stuck{pause: k.pause}
@@ -50,8 +52,8 @@ func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 	k.away = maps.Clone(s.away)
 }
 
-// probe asks the stores that were away whether they respond, with a call that deletes nothing.
-// It returns those that do not, and whether any does.
+// probe checks whether the unreachable drives respond again, using a call that deletes nothing. It returns the
+// drives that are still unreachable, and whether any drive has come back.
 func (c *Collector) probe(ctx context.Context) (away map[layout.StoreID]bool, back bool) {
 	away = map[layout.StoreID]bool{}
 	stores := slices.Collect(maps.Keys(c.stuck.away))

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Amount is a number of chunks and what they hold.
+// Amount is a number of chunks and their total payload size.
 type Amount struct {
 	Chunks int   `json:"chunks"`
 	Bytes  int64 `json:"bytes"`
@@ -20,18 +20,18 @@ func (a *Amount) add(l layout.Layout) {
 	a.Bytes += l.Scheme.ChunkSize(l.Size)
 }
 
-// Survey is what waits in the garbage queue.
+// Survey summarizes the contents of the garbage queue.
 type Survey struct {
 	Entries int                        `json:"entries"`
 	Parts   int                        `json:"parts"`
 	Waiting Amount                     `json:"waiting"`
-	Due     Amount                     `json:"due"` // of those, past the grace period
+	Due     Amount                     `json:"due"` // the part of Waiting whose grace period is over
 	Stores  map[layout.StoreID]*Amount `json:"stores"`
 	Oldest  layout.RegistryTime        `json:"oldest"` // how long the first entry has waited
 }
 
-// Survey counts exactly what waits, by this node's copy of the queue. It changes nothing. Its time
-// grows with the queue, but it holds only one page in memory.
+// Survey counts the contents of this node's copy of the garbage queue exactly, and changes nothing. Its running
+// time grows with the queue, but it holds only one page of entries in memory.
 func (c *Collector) Survey(ctx context.Context) (Survey, error) {
 	v := Survey{Stores: map[layout.StoreID]*Amount{}}
 	now := c.cfg.Queue.Now()
@@ -54,11 +54,11 @@ func (c *Collector) Survey(ctx context.Context) (Survey, error) {
 	}
 }
 
-// recent is how old what RecentSurvey returns may be.
+// recent is how long RecentSurvey caches its result.
 const recent = 10 * time.Second
 
-// RecentSurvey is a Survey for metrics, whose cost does not grow with the queue. It is exact for a
-// short queue and an estimate for a long one. The caller must not change the result.
+// RecentSurvey is like Survey, but cheap enough for metrics: its cost does not grow with the queue. It is exact
+// for a short queue and an estimate for a long one. The caller must not change the result.
 func (c *Collector) RecentSurvey() (Survey, error) {
 	c.surveys.Lock()
 	defer c.surveys.Unlock()
@@ -72,7 +72,7 @@ func (c *Collector) RecentSurvey() (Survey, error) {
 	return c.survey, nil
 }
 
-// Limits of the sample behind an estimate. The entry that reaches sampleParts is read to its end.
+// Limits of the sample on which an estimate is based. The entry that reaches sampleParts is still read completely.
 const (
 	sampleEntries = 1024
 	sampleParts   = 32_768
@@ -112,8 +112,8 @@ func (c *Collector) estimate() (Survey, error) {
 	return v, err
 }
 
-// scale extends a sample to a queue of so many entries. moreDue says that the due entries go on
-// beyond the sample; all are then assumed to be due.
+// scale extrapolates a sample to a queue with the given number of entries. moreDue says that entries beyond the
+// sample are also past their grace period. All entries are then assumed to be.
 func (v *Survey) scale(entries int, moreDue bool) {
 	factor := float64(entries) / float64(v.Entries)
 	v.Entries, v.Parts = entries, int(float64(v.Parts)*factor)
@@ -156,7 +156,7 @@ func (c *Collector) surveyPart(v *Survey, l layout.Layout, due bool) {
 	for i := range l.Slots {
 		store, known := c.cfg.Stores.Holder(l, i)
 		if known && store.IsZero() {
-			continue // nobody wrote it
+			continue // the slot has no drive, so the chunk was never written
 		}
 		v.Waiting.add(l)
 		if due {

@@ -10,38 +10,38 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// Suspect is a chunk that somebody found missing or damaged.
+// Suspect is a chunk that a read or the scrub found missing or damaged.
 type Suspect struct {
 	Upload layout.UploadID   `json:"upload"`
 	Number layout.PartNumber `json:"number"`
 	Chunk  layout.ChunkID    `json:"-"`
 }
 
-// Suspects is a queue of chunks to be looked at soon. It is bounded, each chunk
-// is in it once, and adding to it never blocks: what it has no room for waits
-// for the next reader, or for the scrub. It is safe for concurrent use.
+// Suspects is the queue for read repair: it holds chunks that should be checked soon. It has a fixed capacity and
+// no duplicates, and adding to it never blocks. A chunk that does not fit is found again by the next reader or by
+// the scrub. It is safe for concurrent use.
 type Suspects struct {
 	limit int
 	again time.Duration
 	now   func() time.Time
-	wake  chan struct{} // holds a token when there may be something in queue
+	wake  chan struct{} // signalled when queue may be non-empty
 
 	mu    sync.Mutex
 	queue []Suspect
-	// known has what is in the queue or in work, with the zero time, and what
-	// was looked at, until it may come again.
+	// known maps each chunk that is queued or being checked to the zero time, and each checked chunk to the time
+	// from which it may be queued again.
 	known map[Suspect]time.Time
 }
 
-// NewSuspects returns an empty queue for so many chunks. One that was looked at
-// is let in again after a while only: else every read of a chunk that cannot be
-// healed now would have all of it read once more.
+// NewSuspects returns an empty queue for up to limit chunks. After a chunk has been checked, it cannot be queued
+// for the duration again. Otherwise every read of a chunk that cannot be healed now would cause the whole chunk to
+// be read once more.
 func NewSuspects(limit int, again time.Duration) *Suspects {
 	return &Suspects{limit: limit, again: again, now: time.Now, wake: make(chan struct{}, 1), known: map[Suspect]time.Time{}}
 }
 
-// Add queues a chunk, unless it is known or there is no room. It reports whether
-// it did.
+// Add queues a chunk and reports whether it did. It returns false if the chunk is already queued or was checked
+// recently, or if the queue is full.
 func (s *Suspects) Add(x Suspect) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,14 +60,13 @@ func (s *Suspects) Add(x Suspect) bool {
 	return true
 }
 
-// forget makes room: what may come again need not be known.
+// forget removes the chunks that may be queued again from s.known, to free capacity.
 func (s *Suspects) forget() {
 	now := s.now()
 	maps.DeleteFunc(s.known, func(_ Suspect, until time.Time) bool { return !until.IsZero() && !now.Before(until) })
 }
 
-// Run has every chunk of the queue looked at, one after the other, until ctx
-// ends.
+// Run calls check for each queued chunk, one at a time, until ctx is done.
 func (s *Suspects) Run(ctx context.Context, look func(context.Context, Suspect)) error {
 	for ctx.Err() == nil {
 		x, found := s.next()

@@ -18,15 +18,14 @@ func suspect(n int) Suspect {
 	return Suspect{Number: layout.PartNumber(n), Chunk: layout.ChunkID{Index: uint8(n)}}
 }
 
-// A chunk is queued once, however often it is met; the queue is bounded; and
-// what was looked at comes again only after a while. Adding never waits, not
-// even while nobody takes anything out.
+// A chunk is queued only once, however often it is reported. The queue has a fixed capacity, and a checked chunk
+// can be queued again only after a delay. Add never blocks, even if the queue is not being processed.
 func TestSuspectsAreQueuedOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		s := NewSuspects(3, time.Minute)
 		for range 3 {
 			for n := range 4 {
-				s.Add(suspect(n)) // the fourth has no room
+				s.Add(suspect(n)) // the fourth does not fit
 			}
 		}
 		var looked []Suspect
@@ -57,8 +56,8 @@ func TestSuspectsAreQueuedOnce(t *testing.T) {
 	})
 }
 
-// What a reader met is mended where it belongs, and nothing else is touched: not
-// the chunk of another attempt, of no part, or of another store.
+// Mend heals a reported chunk only if a record places it on this drive. It ignores a chunk of another attempt, of
+// an unknown part, or of another drive.
 func TestOnlyWhatTheRecordNamesIsMended(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -83,8 +82,8 @@ func TestOnlyWhatTheRecordNamesIsMended(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A pause holds healing up at the next chunk and loses nothing of it; a throttle
-// takes the place of the node's own bandwidth.
+// A pause stops healing at the next chunk, and no work is lost. A bandwidth limit in the repair policy overrides
+// the node's own.
 func TestPolicyIsFollowed(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
@@ -96,7 +95,7 @@ func TestPolicyIsFollowed(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	b.asked = func() {
 		if b.questions >= 2 {
-			stop() // it has asked again, and still waits
+			stop() // the healer has polled the policy again and is still waiting
 		}
 	}
 	if healed, err := h.Sweep(ctx); !errors.Is(err, context.Canceled) || healed.Rebuilt > 0 {
@@ -120,7 +119,7 @@ func TestPolicyIsFollowed(t *testing.T) {
 			t.Errorf("at 1,000 bytes a second a chunk of %d takes %s, want %s", size, got, want)
 		}
 	}
-	b.policy.Total = 3000 // for six nodes, of which each moves up to 1,000
+	b.policy.Total = 3000 // shared by six nodes, each also limited to 1,000
 	if got, want := takes(1000, h.bandwidth()), 2*time.Second; got != want {
 		t.Errorf("at a sixth of 3,000 bytes a second 1,000 take %s, want %s", got, want)
 	}
@@ -132,7 +131,7 @@ func TestPolicyIsFollowed(t *testing.T) {
 	}
 }
 
-// Events are told when something changes, not with every pass.
+// Events are recorded when something changes, not after every pass.
 func TestHealerTellsChanges(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)

@@ -8,26 +8,32 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// workBurst is how long a chunk is worked on without a rest. Each rest may cost a seek.
+// This file limits how much repair work a node does concurrently. Each piece of work first takes a turn from
+// the node's Pacer. The main limit is the "window", the number of chunks that the node may work on at a time,
+// which window.go adapts to the clients' latency. A window below 1 means one chunk at a time, with rests in
+// between.
+
+// workBurst is the minimum time that a chunk is worked on between two rests. Each rest may cost a seek.
 const workBurst = 100 * time.Millisecond
 
-// turn is the permission to work on one chunk, or to re-encode one part. It is for one goroutine.
+// turn is the permission to work on one chunk, or to re-encode one part. It is not safe for concurrent use.
 type turn struct {
 	h        *Healer
 	urgency  urgency
 	memory   int64
-	borrowed bool      // memory is from the budget
-	since    time.Time // the work since then has not been rested for
+	borrowed bool      // memory was borrowed from HealerConfig.Budget
+	since    time.Time // when the work since the last rest began
 }
 
-// chunkMemory is about what the buffers for rebuilding a chunk take: those of the k chunks that are
-// read, on this node and on theirs, and that of the chunk that is written.
+// chunkMemory estimates the buffer memory for rebuilding a chunk. It counts the buffers of the k source chunks,
+// both on this node and on the nodes that send them, and the buffer of the chunk being written.
 func chunkMemory(l layout.Layout) int64 {
 	size := l.Scheme.ChunkSize(l.Size) + layout.BlockSize/2
 	return 2*int64(l.Scheme.Data)*min(size, 4*layout.BlockSize) + min(size, 8*layout.BlockSize)
 }
 
-// takeTurn waits, in the order of arrival, until the node may work on one more chunk.
+// takeTurn blocks until the node may work on one more chunk of a part with layout l. Callers are served in order
+// of arrival. Moves and re-encoding first wait while the window is reserved for healing.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
 	for u <= moving && p.reservedForHealing() {
@@ -76,14 +82,15 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 	}
 }
 
-// reservedForHealing reports whether the window is small and lost chunks need it.
+// reservedForHealing reports whether the window is small and work that restores redundancy needs it.
 func (p *Pacer) reservedForHealing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.window < steppedWindow && p.minWindow() > minWindows[moving]
 }
 
-// try begins the turn and returns 0, or returns when to try again at the latest.
+// try starts the turn and returns 0 if all limits allow it. Otherwise it returns the longest time to wait before
+// trying again.
 func (t *turn) try(atOnce int) time.Duration {
 	p := t.h.cfg.Pacer
 	p.mu.Lock()
@@ -109,8 +116,8 @@ func (t *turn) try(atOnce int) time.Duration {
 	return policyPoll
 }
 
-// takeMemory always succeeds for the first chunk, so that clients who use all memory cannot
-// stop healing. The caller holds the pacer's lock.
+// takeMemory reserves the turn's buffer memory and reports whether it succeeded. It always succeeds if no other
+// turn is in progress, so that clients cannot stop healing by using all the memory. The caller must hold Pacer.mu.
 func (t *turn) takeMemory() bool {
 	cfg := &t.h.cfg
 	p := cfg.Pacer
@@ -123,7 +130,8 @@ func (t *turn) takeMemory() bool {
 	return true
 }
 
-// restAfter is how long each of so many chunks must rest after some work, to keep within a window.
+// restAfter returns how long each of the given number of concurrent chunks must rest after working for the time
+// worked, so that their average concurrency stays within the window.
 func restAfter(worked time.Duration, chunks int, window float64) time.Duration {
 	return min(time.Duration(max(float64(chunks)/window-1, 0)*float64(worked)), maxYield)
 }
@@ -168,5 +176,5 @@ func (t *turn) end() {
 	p.wake()
 }
 
-// wake has the first of the waiting turns try again. The caller holds p.mu.
+// wake makes the first waiting turn try again. The caller must hold p.mu.
 func (p *Pacer) wake() { tick.Wake(p.changed) }

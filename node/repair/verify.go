@@ -16,12 +16,13 @@ func (h *Healer) verify(ctx context.Context, l layout.Layout, i int) error {
 	return Verify(ctx, h.cfg.Store, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
 }
 
-// readBackEvery is how many rebuilt chunks there are for each that is read back. Reading all would
-// halve the speed of a spinning drive.
+// One in every readBackEvery rebuilt chunks is read back and verified. Reading all of them would halve the speed
+// of a spinning drive.
 const readBackEvery = 64
 
-// readBack chooses the rebuilt chunks that are read back: a sample, and all once a drive has failed
-// to return one. The others are trusted after their sync, as the chunks of an upload are.
+// readBack selects the rebuilt chunks that are read back. It selects a sample at first, and every chunk once the
+// drive has returned a corrupt one. The other chunks are trusted once they are synced, like the chunks of an
+// upload.
 type readBack struct {
 	chunks atomic.Int64
 	failed atomic.Bool
@@ -29,7 +30,7 @@ type readBack struct {
 
 func (r *readBack) due() bool { return r.chunks.Add(1)%readBackEvery == 1 || r.failed.Load() }
 
-// note takes the result of reading a chunk back, and returns it.
+// note records the result of reading a chunk back, and returns err unchanged.
 func (r *readBack) note(err error) error {
 	if errors.Is(err, chunkstore.ErrCorrupt) {
 		r.failed.Store(true)
@@ -37,8 +38,8 @@ func (r *readBack) note(err error) error {
 	return err
 }
 
-// Verify looks at all of a chunk: header and label, every block, and whether it
-// is as long as its record wants. Damage of any kind is ErrCorrupt.
+// Verify reads a whole chunk. It checks the header, the label (the metadata stored with the chunk) and every
+// block, and that the payload has want bytes. For any kind of damage, the error wraps chunkstore.ErrCorrupt.
 func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int64) (err error) {
 	r, err := s.Open(ctx, id, 0, -1)
 	if err != nil {
@@ -51,13 +52,13 @@ func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int
 	return err
 }
 
-// readRun is how many blocks are read at a time, at most.
+// readRun is the maximum number of blocks that are read at a time.
 const readRun = 4
 
 var runs = sync.Pool{New: func() any { return new([readRun * layout.BlockRoom]byte) }}
 
-// readWhole hands on each block of a chunk and checks its length at the end; the
-// reader checks the rest.
+// readWhole passes each block of a chunk to take, and finally checks that the chunk had want bytes. The reader
+// verifies the checksums.
 func readWhole(r chunkstore.Reader, id layout.ChunkID, want int64, take func(block []byte) error) error {
 	room := runs.Get().(*[readRun * layout.BlockRoom]byte)
 	defer runs.Put(room)

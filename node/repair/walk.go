@@ -10,16 +10,19 @@ import (
 )
 
 const (
-	walkPage = 4096 // rows or chunks between two rests
-	// maxVerdicts is how many attempts go into one call of Collectable, which may scan all parts.
+	walkPage = 4096 // records or chunks between two rests
+	// maxAttemptsPerCall is the most attempt IDs in one call of Collectable. It is large because each call may
+	// scan all parts.
 	maxVerdicts = 1 << 20
 )
 
-// walk is one scan of a Walker. It marks the chunks that the records place on each drive, and
-// notes those that are missing. What is left unmarked is an orphan, a stray, or being written.
+// walk is one scan of all part records by a Walker. It marks the chunks that the records place on each local
+// drive, and reports the missing ones to the drive's Healer. A chunk on a drive that stays unmarked is an orphan
+// (no record references it), has moved to another drive, or belongs to an upload in progress. See "Walk" in
+// DESIGN.md.
 type walk struct {
 	*Walker
-	heals    bool // the healers get what it finds
+	heals    bool // whether the findings are passed to the healers
 	began    layout.RegistryTime
 	checks   map[layout.StoreID]*driveCheck
 	discards *DiscardFilter
@@ -28,16 +31,17 @@ type walk struct {
 	worked       time.Duration
 }
 
-// driveCheck is what one walk knows of one drive.
+// driveCheck is the state of a walk for one drive.
 type driveCheck struct {
 	*drive
-	request *orphanRequest // nil: the drive did not ask
+	request *orphanRequest // nil if the drive has not asked for its orphans
 	marks   marks
 	found   findings
-	unnamed []layout.ChunkID // all unmarked chunks, if the drive asked
+	unnamed []layout.ChunkID // all unmarked chunks; collected only if request is set
 }
 
-// newWalk takes the waiting requests.
+// newWalk prepares a walk that serves all pending orphan requests. If heals is true, the walk covers all drives.
+// Otherwise it covers only those that made a request.
 func (w *Walker) newWalk(heals bool) *walk {
 	w.mu.Lock()
 	requests := w.requests
@@ -55,7 +59,8 @@ func (w *Walker) newWalk(heals bool) *walk {
 	return k
 }
 
-// run walks and hands out the results. An error of the orphan step goes only to those who asked.
+// run performs the walk and delivers the results. An error from findCollectable is delivered only to the orphan
+// requests, and is not returned.
 func (k *walk) run(ctx context.Context) error {
 	err := k.readRecords(ctx)
 	for _, c := range k.checks {
@@ -79,7 +84,8 @@ func (k *walk) run(ctx context.Context) error {
 	return err
 }
 
-// rest counts the work since began, and rests: as long if somebody waits, else much longer.
+// rest adds the time since began to k.worked, and sleeps. An urgent walk sleeps as long as it worked, and any
+// other walk restFactor times as long.
 func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 	took := time.Since(began)
 	k.worked += took
@@ -133,8 +139,9 @@ func (k *walk) readRecords(ctx context.Context) error {
 	}
 }
 
-// check compares one part with the drives. If its group is unknown, its chunks stay unmarked,
-// which is safe: only Collectable decides that a chunk may be deleted.
+// check marks the chunks of one part and checks that the local drives have them. If the part's group is unknown,
+// its chunks stay unmarked. That is safe, because only the registry's Collectable decides that a chunk may be
+// deleted.
 func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 	group, known := view.GroupOf(p.Layout)
 	if !known {
@@ -154,7 +161,7 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 		}
 		c.marks.add(p.Layout.Chunk(i))
 		c.found.chunks++
-		if k.heals && !group.Unsettled(slot) { // else the healer is scanning for that slot
+		if k.heals && !group.Unsettled(slot) { // for a slot that is still moving here, the Healer scans all records itself
 			if err := k.checkChunk(c, p, i, group.Purpose); err != nil {
 				return err
 			}
@@ -163,8 +170,8 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 	return nil
 }
 
-// checkChunk notes a part if its chunk i needs the healer. That includes work that the index
-// should list anyway, so a missing index row only delays it.
+// checkChunk adds a part to the drive's findings if its chunk i needs the Healer. This includes work that the
+// registry's index should already list, so that a missing index row only delays the work.
 func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group layout.Purpose) error {
 	l := &p.Layout
 	size, there := c.healer.cfg.Store.Size(l.Chunk(i))
@@ -185,7 +192,7 @@ func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group lay
 	return err
 }
 
-// readIndex finds the unmarked chunks of a drive.
+// readIndex lists a drive's in-memory index to find its unmarked chunks.
 func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 	for after := (layout.ChunkID{}); ; {
 		began := time.Now()
@@ -201,7 +208,7 @@ func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 			if c.request != nil {
 				c.unnamed = append(c.unnamed, info.ID)
 			}
-			// A chunk that is newer than the walk is probably unmarked for that reason.
+			// Skip chunks that are newer than the walk, which has probably just missed their records.
 			if info.ID.Attempt.Began() <= k.began && len(c.found.unmarked) <= maxNotes {
 				c.found.unmarked = append(c.found.unmarked, info.ID)
 			}
@@ -216,7 +223,8 @@ func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 	}
 }
 
-// judge asks the registry which of the unmarked chunks may be deleted, for all drives together.
+// findCollectable asks the registry which of the unmarked chunks may be deleted. It combines the chunks of all
+// drives into as few calls as possible.
 func (k *walk) judge(ctx context.Context) error {
 	began := time.Now()
 	defer func() { k.worked += time.Since(began) }()
@@ -244,7 +252,7 @@ func (k *walk) judge(ctx context.Context) error {
 	return k.ask(ctx, attempts, parts)
 }
 
-// verdictPart is one drive's share of a call of Collectable.
+// requestChunks is one drive's share of a call of Collectable.
 type verdictPart struct {
 	request *orphanRequest
 	chunks  []layout.ChunkID

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// WalkRecords is what a Walker needs of the registry.
+// WalkRecords is the part of the registry that a Walker uses.
 type WalkRecords interface {
 	ReadLayouts(after *metadata.OwnedPart, page []metadata.OwnedPart) (int, error)
 	PendingParts(group layout.GroupID, slot uint8, after *metadata.OwnedPart, limit int) (parts []metadata.OwnedPart, indexed bool, err error)
@@ -28,34 +28,37 @@ type WalkerConfig struct {
 	// CatchUp returns nil once Records has everything that was committed before the call. Without it,
 	// Records must always be current.
 	CatchUp func(context.Context) error
-	// Owner reads the part from the label of a chunk.
+	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
-	// Interval is the shortest time between two walks for the healers.
+	// Interval is the minimum time between two routine walks that look for missing chunks.
 	Interval time.Duration
 	Logger   *slog.Logger
 }
 
-// Walker compares all drives of a node with the part records, in one scan. It reads only the
-// registry and the drives' in-memory indexes, and changes nothing: each drive's Healer and Orphans
-// act on what it finds, so a slow drive holds up no other. It is safe for concurrent use.
+// Walker compares all drives of a node with the part records in a single scan, called a walk. A walk finds missing
+// chunks for each drive's Healer, and unreferenced chunks for each drive's Orphans.
+//
+// The Walker reads only the registry and the drives' in-memory indexes, and changes nothing. The Healer and
+// Orphans of each drive act on the findings, so a slow drive does not delay the others. A Walker is safe for
+// concurrent use.
 type Walker struct {
 	cfg  WalkerConfig
 	wake chan struct{}
 
 	mu       sync.Mutex
-	drives   []*drive                  // replaced, never changed in place
-	requests map[*drive]*orphanRequest // for the next walk
+	drives   []*drive                  // copied on write
+	requests map[*drive]*orphanRequest // requests that wait for the next walk
 	last     Walked
 }
 
-// Walked describes the last complete walk for the healers.
+// Walked describes the last complete walk that looked for missing chunks.
 type Walked struct {
-	Began  time.Time     // zero: there was none
-	Parts  int           // rows read
-	Worked time.Duration // without the rests
+	Began  time.Time     // zero if no walk has completed
+	Parts  int           // number of part records read
+	Worked time.Duration // working time, excluding sleeps
 }
 
-// drive is a store that takes part in walks.
+// drive is a local drive that walks cover.
 type drive struct {
 	healer *Healer
 	chunks func() int
@@ -66,13 +69,14 @@ type orphanRequest struct {
 	urgent bool
 	done   chan struct{} // closed once the fields below are set
 
-	pass Pass             // with Chunks and Unnamed
-	free []layout.ChunkID // that the registry allows to delete
+	pass Pass             // only Chunks and Unnamed are set
+	free []layout.ChunkID // the chunks that the registry allows to be deleted
 	err  error
 }
 
 const (
-	// idleFactor is how many times its working time passes between the starts of routine scans.
+	// idleFactor paces routine scans: the time between the starts of two scans is at least idleFactor
+	// times the working time of the first.
 	idleFactor = 200
 	// maxRowTime bounds the working time that counts for a row or chunk. Without it, a stall of the
 	// machine during a short scan would delay the next by 200 times the stall.
@@ -83,7 +87,7 @@ const (
 	walkRetry = 10 * time.Second
 )
 
-// counted is the working time by which a scan of so many rows is paced.
+// counted returns the working time to use for pacing a scan of the given number of rows.
 func counted(worked time.Duration, rows int) time.Duration {
 	return min(worked, time.Duration(rows)*maxRowTime)
 }
@@ -93,8 +97,8 @@ func NewWalker(cfg WalkerConfig) *Walker {
 	return &Walker{cfg: cfg, wake: make(chan struct{}, 1), requests: map[*drive]*orphanRequest{}}
 }
 
-// Add includes a drive in the walks, and makes its workers rely on them instead of their own
-// periodic scans. chunks returns how many chunks the drive has. Call Add before h and o run.
+// Add includes a drive in the walks, and makes h and o rely on the walks instead of their own periodic scans.
+// chunks returns how many chunks the drive has. Call Add before h and o run.
 func (w *Walker) Add(h *Healer, o *Orphans, chunks func() int) {
 	d := &drive{healer: h, chunks: chunks}
 	h.walker, o.walker, o.drive = w, w, d
@@ -117,18 +121,19 @@ func (w *Walker) allDrives() []*drive {
 	return w.drives
 }
 
-// Last describes the last complete walk for the healers.
+// Last describes the last complete walk that looked for missing chunks.
 func (w *Walker) Last() Walked {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.last
 }
 
-// Run walks until ctx ends: for the healers once per interval, when a drive is unchecked, and when
-// a drive asks for its orphans. Checks and urgent requests are not paced by idleFactor.
+// Run performs walks until ctx is done: once per interval, when a drive has come back and is unchecked (see
+// Healer.Recheck), and when a drive asks for its orphans. Walks for unchecked drives and for urgent requests are
+// not delayed by idleFactor.
 func (w *Walker) Run(ctx context.Context) error {
 	healAt := time.Now()
-	var pacedAt, checkAt time.Time // checkAt: the end of the pause after a failed walk
+	var pacedAt, checkAt time.Time // the earliest times for the next paced walk and for the next check of a drive
 	for w.await(ctx, healAt, pacedAt, checkAt) == nil {
 		checks := w.unchecked()
 		if checks && w.catchUp(ctx) != nil {
@@ -157,8 +162,8 @@ func (w *Walker) Run(ctx context.Context) error {
 	return nil
 }
 
-// catchUp waits for the registry, because a copy that lags does not know the newest chunks. It fails
-// only if ctx ends.
+// catchUp waits until the local copy of the registry is up to date, because a stale copy does not know the newest
+// chunks. It fails only if ctx is done.
 func (w *Walker) catchUp(ctx context.Context) error {
 	for w.cfg.CatchUp != nil && w.cfg.CatchUp(ctx) != nil {
 		if err := tick.Sleep(ctx, catchUpRetry); err != nil {
@@ -168,7 +173,7 @@ func (w *Walker) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// await returns when the next walk is due.
+// await blocks until the next walk is due.
 func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) error {
 	if healAt.Before(pacedAt) {
 		healAt = pacedAt
@@ -193,7 +198,7 @@ func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) 
 	return ctx.Err()
 }
 
-// asked reports whether any drive waits for the next walk, and whether any does so urgently.
+// asked reports whether any drive has requested its orphans, and whether any such request is urgent.
 func (w *Walker) asked() (asked, urgent bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -20,12 +20,12 @@ import (
 	"github.com/partstore/partstore/metadata/metadatatest"
 )
 
-// countedRegistry is the real state machine. It counts the part rows that it returns.
+// countedRegistry wraps the registry's real state machine, and counts the part records that it returns.
 type countedRegistry struct {
 	*metadatatest.Registry
 	swept, walked, pending atomic.Int64
 	hidesPending           bool  // as if the index had lost its rows
-	refusal                error // of Collectable, when it is asked about nothing
+	refusal                error // returned by Collectable for an empty list of attempts
 }
 
 func (r *countedRegistry) AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error) {
@@ -56,7 +56,7 @@ func (r *countedRegistry) Collectable(ctx context.Context, attempts []layout.Att
 	return r.Registry.Collectable(ctx, attempts)
 }
 
-// newCountedRegistry has one node with incarnation 1, a bucket, and the groups.
+// newCountedRegistry returns a registry with one node of incarnation 1, a bucket, and the given groups.
 func newCountedRegistry(t testing.TB, v metadata.Version, groups []layout.Group) *countedRegistry {
 	r := &countedRegistry{Registry: metadatatest.New(t, v)}
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}}
@@ -78,8 +78,8 @@ type walkBench struct {
 	walker   *Walker
 	routines []*routine
 	orphans  []*Orphans
-	labels   atomic.Int64 // read for orphans
-	held     bool         // no orphan may be freed
+	labels   atomic.Int64 // number of labels read for orphans
+	held     bool         // OrphansConfig.Needs keeps every orphan
 }
 
 func newWalkBench(t *testing.T, v metadata.Version) *walkBench {
@@ -141,7 +141,7 @@ func (b *walkBench) walk() {
 	}
 }
 
-// wantPass makes the next pass of a drive's healer, and checks all but its count of chunks.
+// wantPass runs the next pass of a drive's Healer, and checks every field of the result except Chunks.
 func (b *walkBench) wantPass(drive int, want Healed) {
 	b.t.Helper()
 	b.routines[drive].blockedUntil = time.Time{}
@@ -185,8 +185,8 @@ func TestRoutinePassReadsOnlyPartsWithWork(t *testing.T) {
 	}
 }
 
-// The index keeps the recorded group. Here one half has moved a slot to another drive, so the
-// first drive must take only the rows of the other half.
+// The index lists a part under the group that it was written to, even after a split. Here one of the two new
+// groups has moved a slot to another drive, so the original drive must heal only the parts of the other group.
 func TestRoutinePassFollowsSplits(t *testing.T) {
 	b := newWalkBench(t, metadata.Version7)
 	for range 20 {
@@ -256,7 +256,7 @@ func TestWalkFindsWhatTheIndexDoesNotList(t *testing.T) {
 	b.checkWhole(b.r)
 }
 
-// Lost chunks are retried and reported without another walk, also if they are too many to remember.
+// Lost chunks are retried and reported without another walk, even if there are more than maxNotes.
 func TestLostChunksWaitUntilTheyCanBeHealed(t *testing.T) {
 	for _, lost := range []int{3, maxNotes + 5} {
 		if lost > maxNotes && testing.Short() {
@@ -348,7 +348,8 @@ func TestWalkFreesOnlyOrphansPastTheirFence(t *testing.T) {
 	b.held = false
 	sweep(Pass{Chunks: 22, Unnamed: 2, Freed: 1}, 1)
 
-	// A walk that marks nothing frees nothing either: the primary rows decide.
+	// Without groups in the view, the walk considers every chunk unreferenced. It still frees nothing, because the
+	// registry's Collectable checks the records themselves.
 	view := b.view
 	b.view = &layout.View{}
 	sweep(Pass{Chunks: 21, Unnamed: 21}, 0)
@@ -360,7 +361,7 @@ func TestWalkFreesOnlyOrphansPastTheirFence(t *testing.T) {
 	b.wantWhole()
 }
 
-// moveSlot makes the healers believe that another drive has had a slot since the given time.
+// moveSlot changes the healers' view so that a slot finished moving to another drive at the given time.
 func (b *walkBench) moveSlot(slot int, settled layout.RegistryTime) {
 	g := b.view.Groups[0]
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
@@ -419,7 +420,7 @@ func TestDamagedLabelStartsAScan(t *testing.T) {
 type slowRecords struct {
 	WalkRecords
 	parts, left int
-	began       []time.Duration // each walk, since start
+	began       []time.Duration // the start time of each walk, relative to start
 	start       time.Time
 }
 
@@ -496,7 +497,7 @@ func TestMarksHideFewChunksAndNoneTwice(t *testing.T) {
 
 var walkParts = flag.Int("walk-parts", 100_000, "parts in BenchmarkWalk")
 
-// indexOnly is a drive that has only an index: sorted chunks of one size.
+// indexOnly is a drive that has only an index and no data. Its chunks are sorted and all have the same size.
 type indexOnly struct {
 	chunkstore.Replacer
 	ids  []layout.ChunkID

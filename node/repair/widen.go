@@ -11,22 +11,21 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// A part that was written while stores of its group were away has a narrower
-// scheme than others. Once a group is whole again, the part is stored anew, as a
-// fresh attempt, and its record is given the new layout; the chunks it had become
-// garbage in the same instant. The node that holds its first chunk does it. Should
-// two take themselves for that, the record takes the attempt of one.
+// A "narrow" part was written with a reduced scheme because drives of its placement group were offline. Once a
+// group has all its drives again, the Healer of the drive with the part's first chunk re-encodes the part as a new
+// attempt. One registry command then switches the record to the new layout and turns the old chunks into garbage.
+// If two nodes both re-encode a part, the registry accepts only one result.
 
-// maxNarrow is how many narrow parts a pass holds in memory.
+// maxNarrow is the most narrow parts that a pass holds in memory.
 const maxNarrow = 1 << 16
 
-// widening is what one pass over the records does for narrow parts.
+// narrowParts collects the narrow parts that one healing pass finds.
 type widening struct {
 	*Healer
 	narrow []metadata.OwnedPart
 }
 
-// examine notes a narrow part whose first chunk belongs on this store.
+// examine collects a part if it is narrow and its first chunk belongs on this drive.
 func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 	view, l := w.cfg.View(), p.Layout
 	group, known := view.GroupOf(l)
@@ -38,7 +37,8 @@ func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 	}
 }
 
-// wideningUrgency is low unless the part has less parity than it will get.
+// reencodeUrgency returns the urgency of re-encoding a narrow part. It is low, like that of a slot move, unless
+// the part will gain parity shards.
 func (w *widening) wideningUrgency(l layout.Layout) urgency {
 	if l.Scheme.Parity < w.schemeNow(l).Parity {
 		return urgencyOf(int(l.Scheme.Parity))
@@ -46,9 +46,8 @@ func (w *widening) wideningUrgency(l layout.Layout) urgency {
 	return moving
 }
 
-// widenAll widens the parts that were noted, as far as that is possible now, and
-// for no longer than the pause before a pass: what is missing is more urgent, and
-// may have to be found first.
+// reencodeAll re-encodes the collected parts, as far as that is possible now. It stops after
+// HealerConfig.Interval, so that the next pass can look for missing chunks, which are more urgent.
 func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
 	end := time.Now().Add(w.cfg.Interval)
 	for i, p := range w.narrow {
@@ -68,13 +67,13 @@ func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
 		case err == nil:
 			healed.Widened++
 			healed.Narrow--
-		case errors.Is(err, metadata.ErrPartChanged): // somebody replaced or deleted it, or it is wide already
+		case errors.Is(err, metadata.ErrPartChanged): // the part was replaced, deleted or already re-encoded
 			healed.Narrow--
 		case !errors.Is(err, errNoWholeGroup):
 			w.cfg.Logger.Log(ctx, levelOf(err), "cannot re-encode a part to the full scheme; will retry", "upload", p.Upload, "part", p.Number, "err", err)
 		}
 		if w.wide.unrecorded != nil || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
-			return nil // the next one would fare no better
+			return nil // the remaining parts would fail in the same way
 		}
 		if err := w.pay(ctx, began, moved); err != nil {
 			return err

@@ -14,22 +14,22 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// widenings is what a healBench knows of parts that are stored anew.
+// rewrites records the re-encoding of parts in a healBench.
 type widenings struct {
 	allowed  bool
 	attempts int
-	fail     error // what the registry says instead of taking one
+	fail     error // if set, the registry rejects proposals with this error
 	proposed []metadata.WidenedPart
-	old      []layout.Layout // of records that were changed
+	old      []layout.Layout // the layouts that were replaced
 }
 
-// newWidenBench has all stores up, and room for narrow parts.
+// newRewriteBench returns a healBench on which parts can be re-encoded. All its drives are writable.
 func newWidenBench(t *testing.T) *healBench {
 	b := newHealBench(t)
 	b.widens.allowed = true
 	for i := range b.stores {
 		b.up(i, true)
-		b.stores[i].letGo = true // an attempt that nobody recorded
+		b.stores[i].letGo = true // the chunks of an unrecorded attempt may be deleted
 	}
 	return b
 }
@@ -62,7 +62,7 @@ func (b *healBench) Widen(ctx context.Context, x metadata.WidenedPart) error {
 	if i < 0 {
 		return metadata.ErrPartChanged
 	}
-	for j := range x.Layout.Slots { // rule 1
+	for j := range x.Layout.Slots { // safety rule 1: a record references only durable chunks
 		if err := b.check(ctx, x.Layout, j); err != nil {
 			b.t.Errorf("chunk %d is recorded: %v", j, err)
 		}
@@ -70,7 +70,7 @@ func (b *healBench) Widen(ctx context.Context, x metadata.WidenedPart) error {
 	b.widens.old = append(b.widens.old, b.parts[i].Layout)
 	b.bodies[x.Layout.Attempt] = b.bodies[x.Attempt]
 	b.parts[i].Layout = x.Layout
-	if b.fuse.Load().burn() != nil { // the answer is lost
+	if b.fuse.Load().burn() != nil { // the command is applied, but the response is lost
 		return metadata.ErrUnavailable
 	}
 	return nil
@@ -84,7 +84,7 @@ func (b *healBench) Reencode(ctx context.Context, x metadata.WidenedPart) error 
 
 func (b *healBench) Knows(metadata.Version) bool { return !b.old }
 
-// chunks is how many chunks of an attempt there are.
+// chunks returns how many chunks of an attempt exist.
 func (b *healBench) chunks(id layout.AttemptID) (n int) {
 	b.t.Helper()
 	for _, s := range b.stores {
@@ -100,9 +100,8 @@ func (b *healBench) chunks(id layout.AttemptID) (n int) {
 	return n
 }
 
-// Parts of narrower schemes are stored anew by the holder of their first chunk
-// and no other, from any chunks that suffice; their bytes stay, and so do the
-// chunks they had, which are the garbage queue's.
+// A narrow part, one with a reduced scheme, is re-encoded only by the drive with its first chunk, from any chunks
+// that are intact. Its data is unchanged, and its old chunks are left for garbage collection.
 func TestNarrowPartsAreWidened(t *testing.T) {
 	r := testrand.New(t)
 	b := newWidenBench(t)
@@ -114,7 +113,7 @@ func TestNarrowPartsAreWidened(t *testing.T) {
 		b.stores[p.Layout.Slots[1]].corrupt[p.Layout.Chunk(1)] = true
 		p.Layout.Durable &^= 2
 		if size <= layout.SmallPartSize && scheme.Parity == 2 {
-			small++ // a small part of any scheme with both parities is wide enough
+			small++ // a small part with full parity is not narrow
 		}
 	}
 	full := 0
@@ -155,13 +154,12 @@ func TestNarrowPartsAreWidened(t *testing.T) {
 		}
 	}
 	for i := range b.stores {
-		b.sweep(i) // the damage of the others
+		b.sweep(i) // heals the damaged chunks of the parts that were not re-encoded
 	}
 	b.checkWhole(r)
 }
 
-// While a store of every group is away, a part stays narrow and nothing is
-// written.
+// While every group has an offline drive, a part stays narrow and nothing is written.
 func TestNothingIsWidenedWithoutAWholeGroup(t *testing.T) {
 	r := testrand.New(t)
 	b := newWidenBench(t)
@@ -180,7 +178,8 @@ func TestNothingIsWidenedWithoutAWholeGroup(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// What the registry refuses for good is deleted at once, and nothing else is.
+// If the registry permanently refuses a re-encoded attempt, its chunks are deleted immediately. The part's
+// original chunks stay.
 func TestARefusedWideningLeavesNothing(t *testing.T) {
 	for _, refusal := range []error{metadata.ErrPartChanged, metadata.ErrSlotsMoved} {
 		r := testrand.New(t)
@@ -200,8 +199,7 @@ func TestARefusedWideningLeavesNothing(t *testing.T) {
 	}
 }
 
-// An attempt that may be recorded keeps its chunks and is proposed again before
-// another one is made.
+// An attempt that may have been recorded keeps its chunks, and is proposed again before another attempt is made.
 func TestAWideningOfUnknownOutcomeIsProposedAgain(t *testing.T) {
 	r := testrand.New(t)
 	b := newWidenBench(t)
@@ -235,13 +233,12 @@ func TestAWideningOfUnknownOutcomeIsProposedAgain(t *testing.T) {
 	b.checkWhole(r)
 }
 
-// A wide attempt that lacks a chunk, or has other bytes than the record says, is
-// not proposed.
+// A re-encoded attempt is not proposed if it lacks a chunk or its data does not match the record.
 func TestOnlyAWholeAttemptIsProposed(t *testing.T) {
 	r := testrand.New(t)
 	b := newWidenBench(t)
 	p := b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, 300_000)
-	b.stores[5].away.Store(true) // the view does not know
+	b.stores[5].away.Store(true) // the view still shows the drive as up
 	if healed := b.sweep(0); healed.Narrow != 1 || len(b.widens.proposed) != 0 {
 		t.Errorf("a store is away: %+v, %d proposals", healed, len(b.widens.proposed))
 	}

@@ -5,39 +5,43 @@ import (
 	"time"
 )
 
-// The window is how many chunks a node heals, moves or re-encodes at a time. Below 1, it is the share
-// of the time in which the node works on one. Once a second, it shrinks if clients are slowed, and grows if not.
+// The window is how many chunks a node heals, moves or re-encodes at a time. A window below 1 is the fraction of
+// the time in which the node works on a single chunk. Once a second, the window shrinks if client requests are
+// being slowed down, and grows otherwise. See "Pace" in DESIGN.md.
 
 const (
 	maxWindow      = 256
 	adjustInterval = time.Second
-	// After so long without work, the window starts at its minimum, unless there are no clients.
+	// After windowLifetime without work, the window restarts at its minimum, or at its maximum if there are almost
+	// no clients.
 	windowLifetime = 30 * time.Second
 
-	// Clients are slowed if more than lateShare of their requests are late, and badly if more than veryLateShare are.
+	// Clients count as slowed if more than lateShare of their requests are late, and as badly slowed if more than
+	// veryLateShare are.
 	lateShare, veryLateShare = 0.01, 0.1
 
-	// Requests are a trickle, which healing ignores, if they would keep the cluster busy for less than
-	// trickleLoad of the time. A client that waits for each response sends few requests once it is
-	// slowed, so they must also leave some idle time now.
+	// Healing ignores a trickle of requests: those that would normally keep the cluster busy for less than
+	// trickleLoad of the time. Their actual load must also be below busyLoad. A client that waits for each
+	// response sends few requests once it is slowed down, and would otherwise be mistaken for a trickle.
 	trickleLoad, busyLoad = 0.1, 0.8
 )
 
 // Clients describes the client requests of about the last second. The values of several nodes add up.
 type Clients struct {
-	Requests float64 `json:"requests"` // a large one counts once for each MiB
+	Requests float64 `json:"requests"` // a large request counts once per MiB
 	Late     float64 `json:"late"`     // requests that took clearly longer than they do without healing
 	// Load is the average number of requests in progress, and UsualLoad what it would be without healing.
 	Load      float64 `json:"load"`
 	UsualLoad float64 `json:"usual_load"`
 }
 
-// Add returns the sum.
+// Add returns the sum of c and o.
 func (c Clients) Add(o Clients) Clients {
 	return Clients{c.Requests + o.Requests, c.Late + o.Late, c.Load + o.Load, c.UsualLoad + o.UsualLoad}
 }
 
-// ClientsAt describes clients of which only the load is known. They count as slowed if the load is high.
+// ClientsAt returns a Clients value for the case that only the load, from 0 to 1, is known. All requests count as
+// late if the load is 0.4 or more.
 func ClientsAt(load float64) Clients {
 	if load < busyLoad/2 {
 		return Clients{Load: load}
@@ -47,11 +51,11 @@ func ClientsAt(load float64) Clients {
 
 func (c Clients) trickle() bool { return c.UsualLoad < trickleLoad && c.Load < busyLoad }
 
-// exceeds reports whether more than a share of the requests, rounded to whole ones, were late.
+// exceeds reports whether more than the given share of the requests, rounded to whole requests, were late.
 func (c Clients) exceeds(share float64) bool { return c.Late > share*c.Requests+0.5 }
 
-// nextWindow returns the window after a second in which up to peak chunks were in progress. It follows
-// peak, because a change to a window that is not used would have no effect.
+// nextWindow returns the new window after a second in which at most peak chunks were in progress. It adjusts the
+// part of the window that was actually used, because changing an unused part would have no effect.
 func nextWindow(window float64, peak int, c Clients) float64 {
 	used := min(window, float64(max(peak, 1)))
 	switch {
@@ -65,24 +69,25 @@ func nextWindow(window float64, peak int, c Clients) float64 {
 	return min(window*1.25, 2*used+1, maxWindow)
 }
 
-// urgency says how much a piece of work matters, the least first.
+// urgency ranks repair work. Higher values are more urgent.
 type urgency int
 
 const (
-	reencoding urgency = iota // restores nothing, and uses all drives of two groups
-	moving                    // restores nothing
-	reduced                   // the part survives two or more further failures
-	degraded                  // it survives one
-	critical                  // it survives none
+	reencoding urgency = iota // restores no redundancy, and loads all drives of two groups
+	moving                    // restores no redundancy
+	reduced                   // the part can survive two or more further failures
+	degraded                  // the part can survive one further failure
+	critical                  // the part cannot survive a further failure
 )
 
-// minWindows are the windows that work of each urgency keeps, however slow clients are.
+// minWindows is the guaranteed window for work of each urgency, however slow client requests are.
 var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 1}
 
-// urgencyOf returns the urgency of healing a part that survives so many further failures.
+// urgencyOf returns the urgency of healing a part that can survive spare further failures.
 func urgencyOf(spare int) urgency { return critical - urgency(min(max(spare, 0), 2)) }
 
-// minWindow is that of the most urgent work that is waiting or in progress. The caller holds p.mu.
+// minWindow returns the guaranteed window of the most urgent work that is waiting or in progress. The caller must
+// hold p.mu.
 func (p *Pacer) minWindow() float64 {
 	for u := critical; u > reencoding; u-- {
 		if p.demand[u] > 0 {
@@ -92,10 +97,11 @@ func (p *Pacer) minWindow() float64 {
 	return minWindows[reencoding]
 }
 
-// currentWindow is the window that applies now. The caller holds p.mu.
+// currentWindow returns the window that applies now. The caller must hold p.mu.
 func (p *Pacer) currentWindow() float64 { return max(p.window, p.minWindow()) }
 
-// adjustWindow updates the window if that is due. Work in progress calls it, so an idle node has no timer.
+// adjustWindow updates the window if adjustInterval has passed. The work itself calls it, so an idle node needs no
+// timer.
 func (h *Healer) adjustWindow(ctx context.Context) {
 	p := h.cfg.Pacer
 	p.mu.Lock()

@@ -14,18 +14,21 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// sick is a chunk of this store that is not what its record wants, or of which
-// the record does not know that it is.
+// This file finds the chunks that a drive has to heal, and heals them concurrently in order of urgency.
+
+// healItem is a chunk that belongs on this drive and needs healing. It is missing, may be damaged, or is not
+// recorded as durable.
 type sick struct {
 	part  metadata.OwnedPart
 	index int
-	group layout.GroupID // that has the part, after any splits
+	group layout.GroupID // the group that has the part, after any splits
 	epoch uint32
-	good  int  // other chunks of the part that seem to be there
-	moved bool // its slot is new on this store
+	good  int  // number of other chunks of the part that appear to be available
+	moved bool // the chunk's slot is still moving to this drive
 }
 
-// newSick describes chunk i of a part. A chunk whose slot is still being rebuilt does not count as good.
+// newHealItem describes chunk i of a part. Another chunk counts as good if it is recorded as durable and its drive
+// is alive. If its slot is moving, the drive that the slot came from must be alive too.
 func newSick(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) sick {
 	l := p.Layout
 	s := sick{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
@@ -37,16 +40,16 @@ func newSick(view *layout.View, group layout.Group, p metadata.OwnedPart, i int)
 	return s
 }
 
-// spare is how many further failures the part survives without the chunk.
+// spare returns how many further failures the part can survive without this chunk.
 func (s sick) spare() int { return s.good - int(s.part.Layout.Scheme.Data) }
 
 func (s sick) size() int64 { return s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size) }
 
 func (s sick) slot() slotID { return slotID{s.group, s.part.Layout.Slots[s.index]} }
 
-// examine adds the chunks of a part that belong on this store and are not there,
-// not recorded, or in doubt. It costs the drive nothing: damage is for the scrub to
-// find.
+// examine appends to list the chunks of a part that belong on this drive and are missing, have the wrong size, are
+// not recorded as durable, or are marked as possibly damaged (see Doubt). It does no disk I/O. Finding other
+// damage is the job of the scrub.
 func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []sick {
 	view, l := h.cfg.View(), p.Layout
 	group, known := view.GroupOf(l)
@@ -64,8 +67,8 @@ func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []si
 	return list
 }
 
-// healAll heals chunks, those first whose part has the fewest others left. Then it follows the
-// order in which the parts were written, which is also their order on the drives.
+// healAll heals the listed chunks, starting with the parts that have the least redundancy left. Among equals, it
+// follows the order in which the parts were written, which is also their order on the drives.
 func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
@@ -79,7 +82,7 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 			a.part.Modified.Compare(b.part.Modified),
 		)
 	})
-	var mu sync.Mutex // of a and healed
+	var mu sync.Mutex // guards a and healed
 	workers, work := errgroup.WithContext(ctx)
 	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
 	ahead := prefetcher{Healer: h, list: list}
@@ -87,7 +90,7 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	for position, s := range list {
 		weight := weightOf(s.part.Layout)
 		if room.Acquire(work, weight) != nil {
-			break // the reason is a worker's, or the caller's
+			break // a worker failed or ctx is done; the error is returned below
 		}
 		t, err := h.takeTurn(work, h.urgency(s), s.part.Layout)
 		if err != nil {
@@ -108,7 +111,7 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 				healed.Copied++
 			}
 			switch {
-			case errors.Is(err, errRecordChanged): // somebody replaced or deleted the part
+			case errors.Is(err, errRecordChanged): // the part was replaced or deleted
 			case err != nil:
 				healed.Left++
 				if wanted {
@@ -127,11 +130,11 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	return cmp.Or(workers.Wait(), ctx.Err())
 }
 
-// wholeWeight is the weight of one of the AtOnce chunks.
+// largeChunkWeight is the semaphore weight of a large chunk. The semaphore admits HealerConfig.AtOnce such chunks.
 const wholeWeight = 16
 
-// weightOf returns the weight of a part's chunk. Smaller chunks weigh less, so that a sync
-// of a spinning drive still covers many megabytes.
+// weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, up to largeChunkWeight. More small
+// chunks thus run concurrently, so that one sync of a spinning drive still covers many megabytes.
 func weightOf(l layout.Layout) int64 {
 	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), wholeWeight)
 }

@@ -6,23 +6,27 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// This file covers low-priority work, such as copying chunks for a rebalance. Such work restores no
+// redundancy, so it can wait for clients.
+
 const (
-	yieldShare = 5 // at full load, work that can wait takes one part in so many of a store's time
+	yieldShare = 5 // at full client load, low-priority work gets 1/yieldShare of a drive's time
 	maxYield   = 10 * time.Second
 
-	// CopyStores is how many stores the copy of a chunk keeps busy.
+	// CopyStores is how many drives are busy while a chunk is copied.
 	CopyStores = 2
 )
 
-// Slowdown estimates how many times as long work that can wait takes at a client load from 0 to 1,
-// if each piece of it keeps so many stores busy. The load counts twice: it is both the chance that a
-// request meets the work, and the share of the time that clients need for themselves.
+// Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. stores is how
+// many drives each piece of the work keeps busy. The load is squared, because it is both the probability that a
+// request collides with the work and the share of the time that clients need.
 func Slowdown(load float64, stores int) float64 {
 	return 1 + load*load*float64(yieldShare*max(stores, 1)-1)
 }
 
-// canWait reports whether a chunk only changes stores, and so do all that wait behind it:
-// every group in which this store is getting a slot is whole.
+// canWait reports whether healing a chunk is low-priority work. That is the case if the chunk is only being copied
+// because its slot has moved, and every group with a slot that is moving to this drive has its full redundancy.
+// The second condition ensures that no urgent chunk is queued behind this one.
 func (h *Healer) canWait(s sick) bool {
 	view, moves := h.cfg.View(), false
 	for id := range h.unsettled() {
@@ -41,7 +45,8 @@ func (h *Healer) urgency(s sick) urgency {
 	return urgencyOf(s.spare())
 }
 
-// ReencodeStores is how many of a cluster's stores the re-encoding of a part keeps busy.
+// ReencodeStores returns how many drives are busy while a part is re-encoded from one scheme to another, in a
+// cluster with the given number of drives.
 func ReencodeStores(from, to layout.Scheme, stores int) int {
 	return min(int(from.Data)+to.Total(), stores)
 }
