@@ -73,7 +73,7 @@ func TestMovementIsMinimal(t *testing.T) {
 			}
 			to, ok := f.Plan(groups).Successor(GroupID(i), uint8(slot))
 			if !ok {
-				t.Fatalf("nobody takes slot %d of group %d", slot, i)
+				t.Fatalf("no drive takes slot %d of group %d", slot, i)
 			}
 			groups[i].Slots = slices.Clone(groups[i].Slots)
 			groups[i].Slots[slot] = to
@@ -187,8 +187,8 @@ func (f *Fleet) checkShares(t *testing.T, groups []Group) {
 	held := Holdings(groups)
 	for _, a := range f.Takers {
 		for _, b := range f.Takers {
-			gives, takes := float64(held[a.Store]-1)/weight(a), float64(held[b.Store]+1)/weight(b)
-			if a.Node == b.Node && gives > takes {
+			removalGain, additionCost := float64(held[a.Store]-1)/weight(a), float64(held[b.Store]+1)/weight(b)
+			if a.Node == b.Node && removalGain > additionCost {
 				t.Fatalf("of two stores of a node, one of weight %.0f has %d slots, one of %.0f has %d", weight(a), held[a.Store], weight(b), held[b.Store])
 			}
 		}
@@ -197,7 +197,7 @@ func (f *Fleet) checkShares(t *testing.T, groups []Group) {
 
 // While a slot is moving, its chunks may be only on the node of its former drive. Another slot of the group goes
 // to that node only if there is no other choice.
-func TestASlotKeepsOffTheChunksOfAnother(t *testing.T) {
+func TestASlotAvoidsTheFormerNodeOfAMovingSlot(t *testing.T) {
 	f := newFleet(8, 1, func() int64 { return 1 << 40 })
 	groups, err := NewGroups(Scheme{4, 2}, f.Takers[:6], 1)
 	if err != nil {

@@ -32,7 +32,7 @@ func TestChunkSizeIsTheSumOfShards(t *testing.T) {
 	}
 }
 
-func TestWriteQuorumLeavesAMargin(t *testing.T) {
+func TestWriteQuorumLeavesRedundancy(t *testing.T) {
 	for s, want := range map[Scheme]int{{4, 2}: 5, {4, 1}: 5, {8, 3}: 10, {1, 1}: 2, {1, 2}: 2, {}: 0} {
 		if got := s.WriteQuorum(); got != want {
 			t.Errorf("%s.WriteQuorum() = %d, want %d", s, got, want)

@@ -46,12 +46,12 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	scheme, ok := schemeFor(group.Scheme, len(slots), v.copies(size))
 	if !ok {
 		lacks := ErrNoMargin
-		roomy, withRoom := chooseGroup(v, seed, v.writableWithRoom)
-		if _, ok := schemeFor(roomy.Scheme, len(withRoom), v.copies(size)); ok {
+		ifNotFull, slotsIfNotFull := chooseGroup(v, seed, v.writableOrFull)
+		if _, ok := schemeFor(ifNotFull.Scheme, len(slotsIfNotFull), v.copies(size)); ok {
 			lacks = ErrNoRoom
 		}
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
-			lacks, len(slots), roomy.Scheme.Total(), roomy.Scheme, roomy.Scheme.FewestStores())
+			lacks, len(slots), ifNotFull.Scheme.Total(), ifNotFull.Scheme, ifNotFull.Scheme.FewestStores())
 	}
 	start := int(mix(seed) % uint64(len(slots))) // hash again, because the seed has already chosen the group
 	if coded := group.coded(size); coded.Data < scheme.Data {

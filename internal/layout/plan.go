@@ -16,22 +16,22 @@ import (
 type Plan struct {
 	Groups []Group // the groups with all changes applied, indexed by ID
 
-	fleet     *Fleet
-	before    []Group // the groups before any change
-	takers    []Candidate
-	places    []place // location of each drive; the takers come first
-	index     map[StoreID]int32
-	where     places
-	slots     [][]int32      // the holder of each slot, by group and slot
-	held      []int          // by taker: its number of slots, not counting old groups
-	bytes     SlotBytes      // size of each slot; nil if free space is ignored
-	room      []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
-	spaceAt   []int32        // by taker: the first taker that shares its free space
-	firstSlot []RegistryTime // by taker: when it got its oldest slot; nil until needed
-	groups    [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
-	successor ranking        // takers by ascending load; built by bestTaker
-	richest   ranking        // this ranking and the next are built by initBalance
-	poorest   ranking
+	fleet       *Fleet
+	before      []Group // the groups before any change
+	takers      []Candidate
+	places      []place // location of each drive; the takers come first
+	index       map[StoreID]int32
+	where       places
+	slots       [][]int32      // the holder of each slot, by group and slot
+	held        []int          // by taker: its number of slots, not counting old groups
+	bytes       SlotBytes      // size of each slot; nil if free space is ignored
+	available   []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
+	spaceAt     []int32        // by taker: the first taker that shares its free space
+	firstSlot   []RegistryTime // by taker: when it got its oldest slot; nil until needed
+	groups      [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
+	byLoad      ranking        // takers by ascending load; built by bestTaker
+	mostLoaded  ranking        // this ranking and the next are built by initBalance
+	leastLoaded ranking
 
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
 	lastStep map[GroupID]int // by group: the index of its last step in schedule
@@ -42,7 +42,7 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
 		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
-		where: newPlaces(), index: map[StoreID]int32{{}: nobody},
+		where: newPlaces(), index: map[StoreID]int32{{}: emptySlot},
 	}
 	add := func(s StoreID, c Candidate) int32 {
 		i := int32(len(p.places))
@@ -75,7 +75,7 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 		}
 	}
 	if p.bytes != nil {
-		p.countRoom()
+		p.countAvailable()
 	}
 	return p
 }
@@ -109,8 +109,8 @@ func (p *Plan) load(i int32) float64 {
 
 // Balance minimizes the sum of slots²/capacity over all takers. removalGain is half the amount by which that sum
 // falls if a taker loses a slot. additionCost is half the amount by which it rises if a taker gains a slot.
-func (p *Plan) gives(i int32) float64 { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
-func (p *Plan) takes(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
+func (p *Plan) removalGain(i int32) float64  { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
+func (p *Plan) additionCost(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 
 // Apply applies a change to the plan. Of c.Group, it uses only the ID.
 func (p *Plan) Apply(c Change) {
@@ -119,8 +119,8 @@ func (p *Plan) Apply(c Change) {
 	g.Slots = slices.Clone(g.Slots)
 	g.Slots[c.Slot] = c.To
 	p.slots[g.ID][c.Slot] = to
-	if p.room != nil {
-		p.room[p.spaceAt[to]] -= p.bytes[g.ID][c.Slot]
+	if p.available != nil {
+		p.available[p.spaceAt[to]] -= p.bytes[g.ID][c.Slot]
 	}
 	if g.Old {
 		return
@@ -142,12 +142,12 @@ func (p *Plan) hold(i int32, more int) {
 		return
 	}
 	p.held[i] += more
-	if p.successor.order != nil {
-		p.successor.set(i, p.load(i))
+	if p.byLoad.order != nil {
+		p.byLoad.set(i, p.load(i))
 	}
 	if p.groups != nil {
-		p.richest.set(i, -p.gives(i))
-		p.poorest.set(i, p.takes(i))
+		p.mostLoaded.set(i, -p.removalGain(i))
+		p.leastLoaded.set(i, p.additionCost(i))
 	}
 }
 
@@ -161,24 +161,24 @@ func (p *Plan) hold(i int32, more int) {
 //
 // ok is false if no drive qualifies.
 func (p *Plan) Successor(group GroupID, slot uint8) (to StoreID, ok bool) {
-	i, ok := p.successorOf(group, slot)
+	i, ok := p.nextHolderOf(group, slot)
 	if !ok {
 		return StoreID{}, false
 	}
 	return p.takers[i].Store, true
 }
 
-func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
+func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
 // bestTaker is like Successor, but calls accept on each taker instead of checking its free space.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
-	if p.successor.order == nil {
-		p.successor = newRanking(len(p.takers), p.load)
+	if p.byLoad.order == nil {
+		p.byLoad = newRanking(len(p.takers), p.load)
 	}
 	if p.Groups[group].Scheme == SingleCopy {
-		if to, ok := p.homeSuccessor(group, accept); ok {
+		if to, ok := p.singleCopyTaker(group, accept); ok {
 			return to, true
 		}
 	}
@@ -201,7 +201,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 					if r > z || r < z && len(p.where.racks) == len(p.where.zones) {
 						continue
 					}
-					to, ok = p.successor.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
+					to, ok = p.byLoad.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
 						at := p.places[i]
 						return u.zones[at.zone] == z && u.racks[at.rack] == r && u.nodes[at.node] == n && formers[at.node] == f &&
 							!slices.Contains(p.slots[group], i) && accept(i)
@@ -222,7 +222,7 @@ type usage struct{ nodes, racks, zones map[int32]int }
 func (p *Plan) usage(group GroupID, slot uint8) usage {
 	u := usage{map[int32]int{}, map[int32]int{}, map[int32]int{}}
 	for i, s := range p.slots[group] {
-		if i != int(slot) && s != nobody {
+		if i != int(slot) && s != emptySlot {
 			at := p.places[s]
 			u.nodes[at.node]++
 			u.racks[at.rack]++
@@ -246,9 +246,9 @@ func counts(of map[int32]int, places int) (all []int) {
 }
 
 // others counts the slots of a group, except slot, that are in the same node, rack and zone as the given drive.
-func (p *Plan) others(group GroupID, slot int, store int32) (c crowd) {
+func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 	for i, s := range p.slots[group] {
-		if i != slot && s != nobody {
+		if i != slot && s != emptySlot {
 			c.add(p.places[store], p.places[s])
 		}
 	}
@@ -264,10 +264,10 @@ func (p *Plan) Fill() (c Change, ok bool) {
 			continue
 		}
 		for slot, s := range p.slots[g.ID] {
-			if s != nobody {
+			if s != emptySlot {
 				continue
 			}
-			if to, ok := p.successorOf(g.ID, uint8(slot)); ok {
+			if to, ok := p.nextHolderOf(g.ID, uint8(slot)); ok {
 				return Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true
 			}
 		}
@@ -279,9 +279,9 @@ func (p *Plan) Fill() (c Change, ok bool) {
 // slots of the group, or it leaves a rack or zone that has more slots than the group can lose and enters one that
 // stays within that limit. ok is false if there is no such change. Spread skips groups that have an unsettled
 // slot.
-func (p *Plan) Widen() (c Change, ok bool) {
+func (p *Plan) Spread() (c Change, ok bool) {
 	for id := range p.Groups {
-		if c, ok := p.widen(GroupID(id)); ok {
+		if c, ok := p.spreadGroup(GroupID(id)); ok {
 			return c, true
 		}
 	}
@@ -290,7 +290,7 @@ func (p *Plan) Widen() (c Change, ok bool) {
 
 // spreadGroup is Spread for one group. If several slots qualify, it moves the slot on the most loaded drive, so
 // that Balance has fewer slots to move afterwards.
-func (p *Plan) widen(id GroupID) (c Change, ok bool) {
+func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 	g, most := p.Groups[id], 0.0
 	if !p.mayImprove(g) {
 		return c, false
@@ -298,9 +298,9 @@ func (p *Plan) widen(id GroupID) (c Change, ok bool) {
 	for i, s := range p.slots[id] {
 		slot, load := uint8(i), 0.0
 		if int(s) < len(p.takers) {
-			load = p.gives(s)
+			load = p.removalGain(s)
 		}
-		if s == nobody || ok && load <= most || !p.isCrowded(g, i, s) {
+		if s == emptySlot || ok && load <= most || !p.isCrowded(g, i, s) {
 			continue
 		}
 		to, found := p.bestTaker(id, slot, func(to int32) bool { return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) })
@@ -340,12 +340,12 @@ func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
 	for i, s := range slots {
-		if i == slot || s == nobody {
+		if i == slot || s == emptySlot {
 			continue
 		}
-		var upToHere crowd
+		var upToHere domainCounts
 		for j, other := range slots[:i+1] {
-			if j != slot && other != nobody {
+			if j != slot && other != emptySlot {
 				upToHere.add(p.places[s], p.places[other])
 			}
 		}
@@ -378,23 +378,23 @@ func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
 // groups (see Group.Old), because re-encoding empties them.
 func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
-		p.ready()
+		p.initBalance()
 	}
 	var closed []int32 // zones to which no slot of the overloaded drive may move
-	for _, rich := range p.richest.order {
+	for _, from := range p.mostLoaded.order {
 		closed = closed[:0]
-		for _, poor := range p.poorest.order {
-			if p.gives(rich) <= p.takes(poor)*(1+1e-9) { // the move would not improve the balance
+		for _, to := range p.leastLoaded.order {
+			if p.removalGain(from) <= p.additionCost(to)*(1+1e-9) { // the move would not improve the balance
 				break
 			}
-			zone := p.places[poor].zone
+			zone := p.places[to].zone
 			if slices.Contains(closed, zone) {
 				continue
 			}
-			if c, ok := p.change(rich, poor); ok {
+			if c, ok := p.change(from, to); ok {
 				return c, true
 			}
-			if !p.mayEnterZone(rich, poor) {
+			if !p.mayEnterZone(from, to) {
 				closed = append(closed, zone)
 			}
 		}
@@ -413,7 +413,7 @@ func (p *Plan) mayEnterZone(from, to int32) bool {
 }
 
 // initBalance builds the indexes that only Balance needs.
-func (p *Plan) ready() {
+func (p *Plan) initBalance() {
 	p.groups = make([][]int32, len(p.takers))
 	for i := range p.groups {
 		p.groups[i] = make([]int32, 0, p.held[i])
@@ -425,8 +425,8 @@ func (p *Plan) ready() {
 			}
 		}
 	}
-	p.richest = newRanking(len(p.takers), func(i int32) float64 { return -p.gives(i) })
-	p.poorest = newRanking(len(p.takers), p.takes)
+	p.mostLoaded = newRanking(len(p.takers), func(i int32) float64 { return -p.removalGain(i) })
+	p.leastLoaded = newRanking(len(p.takers), p.additionCost)
 }
 
 // change finds a slot that can move from one drive to another. While a schedule is being built, it prefers a slot

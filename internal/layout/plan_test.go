@@ -37,14 +37,14 @@ func (f *Fleet) neighbours(g Group, slot int) (nodes map[NodeID]int, zones map[s
 // slowBalance is a reference implementation of Plan.Balance that computes everything from scratch.
 func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 	held := Holdings(groups)
-	gives := func(c Candidate) float64 { return (float64(held[c.Store]) - 0.5) / weight(c) }
-	takes := func(c Candidate) float64 { return (float64(held[c.Store]) + 0.5) / weight(c) }
-	richest, poorest := slices.Clone(f.Takers), slices.Clone(f.Takers)
-	slices.SortStableFunc(richest, func(a, b Candidate) int { return cmp.Compare(gives(b), gives(a)) })
-	slices.SortStableFunc(poorest, func(a, b Candidate) int { return cmp.Compare(takes(a), takes(b)) })
-	for _, from := range richest {
-		for _, to := range poorest {
-			if gives(from) <= takes(to)*(1+1e-9) {
+	removalGain := func(c Candidate) float64 { return (float64(held[c.Store]) - 0.5) / weight(c) }
+	additionCost := func(c Candidate) float64 { return (float64(held[c.Store]) + 0.5) / weight(c) }
+	mostLoaded, leastLoaded := slices.Clone(f.Takers), slices.Clone(f.Takers)
+	slices.SortStableFunc(mostLoaded, func(a, b Candidate) int { return cmp.Compare(removalGain(b), removalGain(a)) })
+	slices.SortStableFunc(leastLoaded, func(a, b Candidate) int { return cmp.Compare(additionCost(a), additionCost(b)) })
+	for _, from := range mostLoaded {
+		for _, to := range leastLoaded {
+			if removalGain(from) <= additionCost(to)*(1+1e-9) {
 				break
 			}
 			best, most, ok := Change{}, uint64(0), false
@@ -82,7 +82,7 @@ func (f *Fleet) costs(held map[StoreID]int, g Group, slot int, to Candidate) (co
 	return costs, !slices.Contains(g.Slots, to.Store)
 }
 
-func (f *Fleet) checkSuccessor(t *testing.T, p *Plan, group, slot int) Change {
+func (f *Fleet) checkNextHolder(t *testing.T, p *Plan, group, slot int) Change {
 	t.Helper()
 	held, g := Holdings(p.Groups), p.Groups[group]
 	var least []float64
@@ -93,11 +93,11 @@ func (f *Fleet) checkSuccessor(t *testing.T, p *Plan, group, slot int) Change {
 	}
 	to, ok := p.Successor(g.ID, uint8(slot))
 	if ok != (least != nil) {
-		t.Fatalf("slot %d of group %d has a successor: %t; want %t", slot, group, ok, least != nil)
+		t.Fatalf("slot %d of group %d has a next holder: %t; want %t", slot, group, ok, least != nil)
 	}
 	if ok {
 		if costs, may := f.costs(held, g, slot, f.Places[to]); !may || !slices.Equal(costs, least) {
-			t.Fatalf("the successor of slot %d of group %d costs %v, allowed %t; the least is %v", slot, group, costs, may, least)
+			t.Fatalf("the next holder of slot %d of group %d costs %v, allowed %t; the least is %v", slot, group, costs, may, least)
 		}
 	}
 	return Change{Group: g, Slot: uint8(slot), To: to}
@@ -119,7 +119,7 @@ func randomFleet(r *rand.Rand) *Fleet {
 
 // A Plan updates its counters incrementally. After any sequence of changes, it must make the same choices as an
 // implementation that computes everything from scratch.
-func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
+func TestIncrementalPlanMatchesRecomputation(t *testing.T) {
 	r := testrand.New(t)
 	for range 20 {
 		f := randomFleet(r)
@@ -145,7 +145,7 @@ func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 		for range 60 {
 			if r.IntN(2) == 0 {
 				g := r.IntN(len(groups))
-				c := f.checkSuccessor(t, p, g, r.IntN(len(groups[g].Slots)))
+				c := f.checkNextHolder(t, p, g, r.IntN(len(groups[g].Slots)))
 				if !c.To.IsZero() {
 					p.Apply(c)
 				}
@@ -154,7 +154,7 @@ func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 			got, ok := p.Balance()
 			want, wantOK := f.slowBalance(p.Groups)
 			if ok != wantOK || !reflect.DeepEqual(got, want) {
-				t.Fatalf("Balance = %+v, %t; counted anew: %+v, %t", got, ok, want, wantOK)
+				t.Fatalf("Balance = %+v, %t; recomputed: %+v, %t", got, ok, want, wantOK)
 			}
 			if ok {
 				p.Apply(got)
@@ -163,14 +163,14 @@ func TestAPlanChoosesAsIfItCountedAnew(t *testing.T) {
 		held := Holdings(p.Groups)
 		for _, c := range f.Takers {
 			if p.Held(c.Store) != held[c.Store] {
-				t.Fatalf("a store has %d slots, counted anew %d", p.Held(c.Store), held[c.Store])
+				t.Fatalf("a store has %d slots, recomputed %d", p.Held(c.Store), held[c.Store])
 			}
 		}
 	}
 }
 
 // The shortcut in drawWeighted must pick the same winner as computing every score.
-func TestEarliestSkipsNobodyWhoComesFirst(t *testing.T) {
+func TestDrawWeightedPicksTheLowestScore(t *testing.T) {
 	r := testrand.New(t)
 	for range 2000 {
 		n := r.IntN(12)
@@ -182,7 +182,7 @@ func TestEarliestSkipsNobodyWhoComesFirst(t *testing.T) {
 				want, least = i, at
 			}
 		}
-		if got := earliest(n, func(i int) (uint64, float64) { return hashes[i], weights[i] }); got != want {
+		if got := drawWeighted(n, func(i int) (uint64, float64) { return hashes[i], weights[i] }); got != want {
 			t.Fatalf("%d comes first of hashes %x and weights %v, want %d", got, hashes, weights, want)
 		}
 	}

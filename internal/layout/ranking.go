@@ -44,7 +44,7 @@ func (r *ranking) set(i int32, key float64) {
 
 // first returns an integer with the lowest finite key among those that accept approves, or false if there is none.
 // Among integers with equal keys, seed determines where the search starts.
-func (r *ranking) first(seed uint64, will func(int32) bool) (int32, bool) {
+func (r *ranking) first(seed uint64, accept func(int32) bool) (int32, bool) {
 	for low := 0; low < len(r.order) && !math.IsInf(r.key[r.order[low]], 1); {
 		key := r.key[r.order[low]]
 		n, _ := slices.BinarySearchFunc(r.order[low:], key, func(i int32, key float64) int {
@@ -56,7 +56,7 @@ func (r *ranking) first(seed uint64, will func(int32) bool) (int32, bool) {
 		same := r.order[low : low+n]
 		start := int(seed % uint64(n))
 		for k := range same {
-			if i := same[(start+k)%n]; will(i) {
+			if i := same[(start+k)%n]; accept(i) {
 				return i, true
 			}
 		}

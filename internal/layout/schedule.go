@@ -45,7 +45,7 @@ func (p *Plan) Schedule(rebalance bool) Schedule {
 	defer func() { p.schedule = nil }()
 	for _, g := range p.before {
 		if !g.Ended && (rebalance || p.level(g.ID) < g.Survives) {
-			p.spread(g.ID, rebalance)
+			p.addSpreadSteps(g.ID, rebalance)
 		}
 	}
 	for rebalance {
@@ -61,12 +61,12 @@ func (p *Plan) Schedule(rebalance bool) Schedule {
 
 // addSpreadSteps schedules the moves that raise a group's fault tolerance. Further moves that spread the group
 // without raising its fault tolerance are scheduled only if rebalance is true and they also even out the load.
-func (p *Plan) spread(id GroupID, rebalance bool) {
+func (p *Plan) addSpreadSteps(id GroupID, rebalance bool) {
 	holders := p.slots[id]
 	p.slots[id] = slices.Clone(holders)
 	var changes []Change
 	needed, best := 0, p.tolerance(id, 0, holders[0])
-	for c, ok := p.widen(id); ok; c, ok = p.widen(id) {
+	for c, ok := p.spreadGroup(id); ok; c, ok = p.spreadGroup(id) {
 		to := p.index[c.To]
 		changes, p.slots[id][c.Slot] = append(changes, c), to
 		if now := p.tolerance(id, c.Slot, to); !best.covers(now) {
@@ -76,7 +76,7 @@ func (p *Plan) spread(id GroupID, rebalance bool) {
 	p.slots[id] = holders
 	for i, c := range changes {
 		from, to := holders[c.Slot], p.index[c.To]
-		if i >= needed && (!rebalance || int(from) >= len(p.takers) || p.gives(from) <= p.takes(to)) {
+		if i >= needed && (!rebalance || int(from) >= len(p.takers) || p.removalGain(from) <= p.additionCost(to)) {
 			return
 		}
 		c.Group = p.Groups[id]
@@ -144,8 +144,8 @@ func (p *Plan) addStep(c Change, cause Cause) {
 	from := c.Group.Slots[c.Slot]
 	p.Apply(c)
 	if step := p.plannedStep(c.Group.ID, c.Slot); step != nil {
-		if step.To = c.To; p.room != nil {
-			p.room[p.spaceAt[p.index[from]]] += p.bytes[c.Group.ID][c.Slot]
+		if step.To = c.To; p.available != nil {
+			p.available[p.spaceAt[p.index[from]]] += p.bytes[c.Group.ID][c.Slot]
 		}
 		if step.To == step.From {
 			delete(p.lastStep, step.Group)

@@ -41,16 +41,16 @@ func (v *View) GroupOf(l Layout) (Group, bool) { return v.Group(Resolve(v.Groups
 // all the groups that its splits lead to. Each group comes with the number of splits between id and that group, so
 // it has about n>>splits of the n parts. Groups that have ended or are not in groups are left out.
 func Successors(groups []Group, id GroupID) iter.Seq2[Group, int] {
-	return func(yield func(Group, int) bool) { successors(groups, id, 0, yield) }
+	return func(yield func(Group, int) bool) { yieldCurrentGroups(groups, id, 0, yield) }
 }
 
-func successors(groups []Group, id GroupID, splits int, yield func(Group, int) bool) bool {
+func yieldCurrentGroups(groups []Group, id GroupID, splits int, yield func(Group, int) bool) bool {
 	if int64(id) >= int64(len(groups)) {
 		return true
 	}
 	g := &groups[id]
 	if g.IsSplit() {
-		return successors(groups, g.Halves, splits+1, yield) && successors(groups, g.Halves+1, splits+1, yield)
+		return yieldCurrentGroups(groups, g.Halves, splits+1, yield) && yieldCurrentGroups(groups, g.Halves+1, splits+1, yield)
 	}
 	return g.Ended || yield(*g, splits)
 }

@@ -66,7 +66,7 @@ func TestSplitsShareThePartsEvenly(t *testing.T) {
 			}
 		}
 		if groups != 4<<splits {
-			t.Errorf("placed after %d splits: %d successors, want %d", age, groups, 4<<splits)
+			t.Errorf("placed after %d splits: %d current groups, want %d", age, groups, 4<<splits)
 		}
 	}
 	if g, known := v.Group(0); known {

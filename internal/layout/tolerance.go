@@ -88,7 +88,7 @@ func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) 
 	if spare < 1 || slices.Max(slotsBy(slots, func(s StoreID) StoreID { return s })) > spare {
 		return LevelNone
 	}
-	return crowd{
+	return domainCounts{
 		node: slices.Max(slotsBy(slots, func(s StoreID) NodeID { return where(s).Node })),
 		rack: slices.Max(slotsBy(slots, func(s StoreID) string { return where(s).Zone })),
 		zone: slices.Max(slotsBy(slots, func(s StoreID) string { return zoneOf(where(s).Zone) })),

@@ -188,4 +188,4 @@ func Holding(groups []Group, nodeOf func(StoreID) NodeID) int {
 func (v *View) Writable(s StoreID) bool { return v.Stores[s].Writable }
 
 // writableOrFull reports whether the drive would accept new chunks if it had free space.
-func (v *View) writableWithRoom(s StoreID) bool { return v.Stores[s].Writable || v.Stores[s].Full }
+func (v *View) writableOrFull(s StoreID) bool { return v.Stores[s].Writable || v.Stores[s].Full }

@@ -10,9 +10,9 @@ var moveMutants = []mutant{
 		new:   "return false",
 		tests: "TestAnOutageOfAnHourCostsLessThanAnHourOfHealing", in: fleetsim,
 	}, {
-		name: "rebalancing ignores free space", file: "internal/layout/room.go",
-		old:   "(p.bytes == nil || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))",
-		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))",
+		name: "rebalancing ignores free space", file: "internal/layout/freespace.go",
+		old:   "(p.bytes == nil || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))",
+		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))",
 		tests: "TestASmallNodeTakesWhatFits", in: fleetsim,
 	}, {
 		name: "a new node gets all its slots at once", file: "node/control/transit.go",
@@ -30,7 +30,7 @@ var moveMutants = []mutant{
 		new:   "	var u Usable\n	for _, free := range space {\n		u.Payload += free * 4 / 6\n	}\n	return u",
 		tests: "TestTheCapacityOfUnequalNodes", in: fleetsim,
 	}, {
-		name: "the time assumes that all nodes share the work", file: "internal/layout/duration.go",
+		name: "the time assumes that all nodes share the work", file: "internal/layout/movetime.go",
 		old:   "	return longest\n",
 		new:   "	sum := 0.0\n	for _, seconds := range w.busy {\n		sum += seconds\n	}\n	return sum / float64(max(len(w.busy), 1))\n",
 		tests: "TestRoutineEventsMeetTheTargets", in: fleetsim,

@@ -55,14 +55,14 @@ func TestSingleCopyStaysOnOneNodeInProportion(t *testing.T) {
 	if p.Held(big.Store) != 61 || p.Held(small.Store) != 3 {
 		t.Errorf("2048 MiB have %d slots, and 100 MiB have %d", p.Held(big.Store), p.Held(small.Store))
 	}
-	for _, next := range []func() (Change, bool){p.Balance, p.Widen, p.Fill} {
+	for _, next := range []func() (Change, bool){p.Balance, p.Spread, p.Fill} {
 		if c, ok := next(); ok {
 			t.Errorf("a slot moves to %s", c.To)
 		}
 	}
 	for _, g := range p.Groups {
 		if to, ok := p.Successor(g.ID, 0); !ok || to == joined.Store || g.Survives != LevelNone {
-			t.Fatalf("group %d survives %s, and its successor is %s", g.ID, g.Survives, to)
+			t.Fatalf("group %d survives %s, and its next holder is %s", g.ID, g.Survives, to)
 		}
 	}
 }

@@ -129,14 +129,14 @@ func (p *picker) slots(group GroupID, width int) []StoreID {
 			}
 			round++
 		}
-		z := scarcest(zones, func(i int) uint64 { return mix(uint64(group), p.zones[i].hash) })
+		z := drawLeastUsed(zones, func(i int) uint64 { return mix(uint64(group), p.zones[i].hash) })
 		zone := &zones[z]
 		r := 0
 		if len(zone.racks) > 1 {
-			r = scarcest(zone.racks, func(i int) uint64 { return mix(uint64(group), p.zones[z].racks[i].hash) })
+			r = drawLeastUsed(zone.racks, func(i int) uint64 { return mix(uint64(group), p.zones[z].racks[i].hash) })
 		}
 		rack, nodes := &zone.racks[r], p.zones[z].racks[r].nodes
-		n := earliest(len(nodes), func(i int) (uint64, float64) {
+		n := drawWeighted(len(nodes), func(i int) (uint64, float64) {
 			if rack.has(i) != round-1 || len(nodes[i].stores) < round {
 				return 0, 0
 			}
@@ -148,7 +148,7 @@ func (p *picker) slots(group GroupID, width int) []StoreID {
 		}
 		left -= nodes[n].weight
 		stores := nodes[n].stores
-		s := earliest(len(stores), func(i int) (uint64, float64) {
+		s := drawWeighted(len(stores), func(i int) (uint64, float64) {
 			if slices.Contains(slots, stores[i].Store) {
 				return 0, 0
 			}
@@ -197,14 +197,14 @@ func (d *drawn) has(node int) (times int) {
 
 // drawLeastUsed draws one of the given zones or racks, and returns its index. It considers only those that still
 // have an eligible node, and among them only those with the fewest slots.
-func scarcest(of []drawn, hash func(int) uint64) int {
+func drawLeastUsed(of []drawn, hash func(int) uint64) int {
 	fewest := math.MaxInt
 	for _, d := range of {
 		if d.weight > 0 {
 			fewest = min(fewest, d.slots)
 		}
 	}
-	return earliest(len(of), func(i int) (uint64, float64) {
+	return drawWeighted(len(of), func(i int) (uint64, float64) {
 		if of[i].slots > fewest {
 			return 0, 0
 		}
@@ -215,7 +215,7 @@ func scarcest(of []drawn, hash func(int) uint64) int {
 // drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. An item's score is the
 // exponential variate of its hash divided by its weight, and the lowest score wins. An item of weight 0 never
 // wins. The result is -1 if all weights are 0.
-func earliest(n int, of func(int) (hash uint64, weight float64)) int {
+func drawWeighted(n int, of func(int) (hash uint64, weight float64)) int {
 	first, least := -1, math.Inf(1)
 	for i := range n {
 		hash, weight := of(i)

@@ -70,7 +70,7 @@ func TestNewGroupsAreSpreadAsWideAsCanBe(t *testing.T) {
 
 // As a cluster grows, its groups are spread more widely and rebalanced. No move lowers a group's fault tolerance,
 // and the moves come to an end.
-func TestGroupsWidenAsNodesCome(t *testing.T) {
+func TestGroupsSpreadAsNodesAreAdded(t *testing.T) {
 	f := fleetOf("a/1 6")
 	groups, err := NewGroups(Scheme{4, 2}, f.Takers, 32)
 	if err != nil {
@@ -87,7 +87,7 @@ func TestGroupsWidenAsNodesCome(t *testing.T) {
 		f.join(step.comes)
 		p := f.Plan(groups)
 		for moves := 0; ; moves++ {
-			c, ok := p.Widen()
+			c, ok := p.Spread()
 			if !ok {
 				c, ok = p.Balance()
 			}

@@ -10,7 +10,7 @@ import "strings"
 type place struct{ node, rack, zone int32 }
 
 // emptySlot is the drive index that stands for a slot without a drive.
-const nobody int32 = 1<<31 - 1
+const emptySlot int32 = 1<<31 - 1
 
 // places assigns consecutive numbers to nodes, racks and zones.
 type places struct {
@@ -32,10 +32,10 @@ func zoneOf(path string) string {
 }
 
 // domainCounts counts slots of a group that are in the same node, the same rack and the same zone.
-type crowd struct{ node, rack, zone int }
+type domainCounts struct{ node, rack, zone int }
 
 // add counts a slot at the place other in each domain that it shares with the place at.
-func (c *crowd) add(at, other place) {
+func (c *domainCounts) add(at, other place) {
 	if at.zone != other.zone {
 		return
 	}
@@ -50,15 +50,15 @@ func (c *crowd) add(at, other place) {
 
 // level returns the highest level at which no failure domain has more than mayLose of the slots.
 func level(slots []place, mayLose int) Level {
-	var most crowd
+	var most domainCounts
 	for i, at := range slots {
-		c := crowd{1, 1, 1}
+		c := domainCounts{1, 1, 1}
 		for j, other := range slots {
 			if i != j {
 				c.add(at, other)
 			}
 		}
-		most = crowd{max(most.node, c.node), max(most.rack, c.rack), max(most.zone, c.zone)}
+		most = domainCounts{max(most.node, c.node), max(most.rack, c.rack), max(most.zone, c.zone)}
 	}
 	if mayLose < 1 && len(slots) > 0 {
 		return LevelNone
@@ -67,7 +67,7 @@ func level(slots []place, mayLose int) Level {
 }
 
 // level returns the highest level at which c does not exceed mayLose.
-func (c crowd) level(mayLose int) Level {
+func (c domainCounts) level(mayLose int) Level {
 	switch {
 	case c.node > mayLose:
 		return LevelDrive

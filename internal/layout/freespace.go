@@ -79,21 +79,21 @@ func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
 // countAvailable computes p.available, the space that each taker has for further slots. That is its free space
 // minus the ClientShare and minus the data that is still moving to it. If Fleet.Pending is nil, the whole size of
 // each unsettled slot is subtracted, so chunks that have already arrived count twice until the slot is settled.
-func (p *Plan) countRoom() {
-	p.room, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
+func (p *Plan) countAvailable() {
+	p.available, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
 	for i, c := range p.takers {
 		if int(p.spaceAt[i]) == i {
-			p.room[i] = c.FreeBytes - ClientShare(c.CapacityBytes)
+			p.available[i] = c.FreeBytes - ClientShare(c.CapacityBytes)
 		}
-		p.room[p.spaceAt[i]] -= p.fleet.Pending[c.Store]
+		p.available[p.spaceAt[i]] -= p.fleet.Pending[c.Store]
 	}
 	if p.fleet.Pending != nil {
 		return
 	}
 	for _, g := range p.Groups {
 		for slot, s := range p.slots[g.ID] {
-			if g.Unsettled(uint8(slot)) && int(s) < len(p.room) {
-				p.room[p.spaceAt[s]] -= p.bytes[g.ID][slot]
+			if g.Unsettled(uint8(slot)) && int(s) < len(p.available) {
+				p.available[p.spaceAt[s]] -= p.bytes[g.ID][slot]
 			}
 		}
 	}
@@ -102,15 +102,15 @@ func (p *Plan) countRoom() {
 // Room returns the total space, in bytes, that the takers have available for further slots. Fleet.Bytes must be
 // set.
 func (p *Plan) Room() (bytes int64) {
-	for _, room := range p.room {
-		bytes += max(room, 0)
+	for _, available := range p.available {
+		bytes += max(available, 0)
 	}
 	return bytes
 }
 
 // fits reports whether a taker accepts chunks and has enough available space for a slot.
 func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
-	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.room[p.spaceAt[taker]], 0))
+	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))
 }
 
 // fitsReplacement reports whether a taker is a replacement for the lost holder of a slot, and has enough space for
@@ -125,7 +125,7 @@ func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	if p.firstSlot == nil {
 		p.findFirstSlots()
 	}
-	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.room[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
+	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.available[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
 }
 
 // findFirstSlots computes p.firstSlot: the time at which each taker got the oldest of the slots that it held

@@ -65,7 +65,7 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 // singleCopyTaker chooses a new drive for the slot of a SingleCopy group, and returns its index in p.takers. It
 // considers only nodes that already hold slots, because each additional node would be one more whose failure loses
 // data.
-func (p *Plan) homeSuccessor(group GroupID, accept func(int32) bool) (to int32, ok bool) {
+func (p *Plan) singleCopyTaker(group GroupID, accept func(int32) bool) (to int32, ok bool) {
 	holder := p.slots[group][0]
 	homes := map[int32]bool{p.places[holder].node: true}
 	for i, held := range p.held {
@@ -73,7 +73,7 @@ func (p *Plan) homeSuccessor(group GroupID, accept func(int32) bool) (to int32, 
 			homes[p.places[i].node] = true
 		}
 	}
-	return p.successor.first(uint64(group), func(i int32) bool {
+	return p.byLoad.first(uint64(group), func(i int32) bool {
 		return homes[p.places[i].node] && i != holder && accept(i)
 	})
 }

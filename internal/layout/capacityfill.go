@@ -70,7 +70,7 @@ func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, li
 }
 
 func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *filling {
-	f := &filling{bytes: NewSlotBytes(groups), index: map[StoreID]int32{{}: nobody}}
+	f := &filling{bytes: NewSlotBytes(groups), index: map[StoreID]int32{{}: emptySlot}}
 	add := func(s StoreID) int32 {
 		if _, known := f.index[s]; !known {
 			f.index[s] = int32(len(f.stores))
@@ -110,7 +110,7 @@ func (f *filling) share() (scheme Scheme, full, ok bool) {
 	for i, g := range f.groups {
 		drives := 0
 		for _, d := range g.drives {
-			if d == nobody {
+			if d == emptySlot {
 				counts[i]++
 			} else if f.left[d] > 0 {
 				counts[i]++
@@ -155,7 +155,7 @@ func (f *filling) eachSlot(visit func(g *fillingGroup, slot int)) {
 	for i := range f.groups {
 		g := &f.groups[i]
 		for slot, d := range g.drives {
-			if g.share > 0 && d != nobody && f.left[d] > 0 {
+			if g.share > 0 && d != emptySlot && f.left[d] > 0 {
 				visit(g, slot)
 			}
 		}

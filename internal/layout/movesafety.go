@@ -28,7 +28,7 @@ func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 	}
 	var all []slotAt
 	for i, holder := range p.slots[group] {
-		if holder != nobody {
+		if holder != emptySlot {
 			all = append(all, slotAt{uint8(i), p.places[holder]})
 		}
 		for _, former := range g.Formers(uint8(i)) {
@@ -83,7 +83,7 @@ func (p *Plan) levelWith(group GroupID, slot uint8, holder int32) Level {
 // the drive holder.
 func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int32) []place {
 	for i, s := range p.slots[group] {
-		if s == nobody {
+		if s == emptySlot {
 			continue
 		}
 		if i == int(slot) {
@@ -103,15 +103,15 @@ type slotAt struct {
 // levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. A moving slot has
 // several entries in all, and the loss of any of those places affects it.
 func levelInTransit(all []slotAt, mayLose int) Level {
-	var most crowd
+	var most domainCounts
 	for _, one := range all {
 		var node, rack, zone uint64 // bit sets of the slots that share a node, rack or zone with this entry
 		for _, other := range all {
-			var shared crowd
+			var shared domainCounts
 			shared.add(one.at, other.at)
 			node, rack, zone = node|uint64(shared.node)<<other.slot, rack|uint64(shared.rack)<<other.slot, zone|uint64(shared.zone)<<other.slot
 		}
-		most = crowd{max(most.node, bits.OnesCount64(node)), max(most.rack, bits.OnesCount64(rack)), max(most.zone, bits.OnesCount64(zone))}
+		most = domainCounts{max(most.node, bits.OnesCount64(node)), max(most.rack, bits.OnesCount64(rack)), max(most.zone, bits.OnesCount64(zone))}
 	}
 	return most.level(mayLose)
 }

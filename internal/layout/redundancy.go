@@ -59,10 +59,10 @@ func (v *View) GroupsBySpare() map[int]int64 {
 
 // Census counts parts by the slots in which they have durable chunks. It does not refer to drives, so it stays
 // valid when drives fail and slots move. Its size grows with the number of groups, not with the number of parts.
-type Census map[footprint]int64
+type Census map[censusKey]int64
 
 // censusKey identifies a set of parts that survive the same drive failures.
-type footprint struct {
+type censusKey struct {
 	group GroupID
 	slots uint32 // bit set of the slots that have a durable chunk
 	data  uint8  // number of chunks needed to read a part
@@ -74,7 +74,7 @@ func (c Census) Add(t Tally) {
 	if len(l.Slots) == 0 {
 		return
 	}
-	f := footprint{group: l.Group, data: l.Scheme.Data}
+	f := censusKey{group: l.Group, data: l.Scheme.Data}
 	for i, slot := range l.Slots {
 		if l.IsDurable(i) {
 			f.slots |= 1 << slot
