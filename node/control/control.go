@@ -82,7 +82,7 @@ type Config struct {
 // Controller decides drive states and slot moves while its node is the leader.
 type Controller struct {
 	cfg Config
-	experience
+	leaderState
 
 	measured uint64 // topology version at which no group's recorded fault tolerance needed raising
 
@@ -92,8 +92,8 @@ type Controller struct {
 
 // leaderState is what the controller has observed and done since its node became leader. It is kept only in
 // memory, and is reset when the node loses leadership.
-type experience struct {
-	seen   map[layout.NodeID]*sighting
+type leaderState struct {
+	seen   map[layout.NodeID]*observation
 	asked  time.Time // when the nodes were last polled
 	stores int       // the number of drives at that time
 
@@ -101,17 +101,17 @@ type experience struct {
 	arrivals   map[slotID]arrival
 	rescued    map[slotID]uint32 // for slots that rescue moved off a drive that was down: the epoch of the move
 
-	filled  state     // the state in which fill last found no empty slot to assign
-	looked  time.Time // when fill found that
-	planned *schedule // nil if a new schedule is needed
+	filled        fillState // the state in which fill last found no empty slot to assign
+	fillCheckedAt time.Time // when fill found that
+	planned       *schedule // nil if a new schedule is needed
 
-	told map[subject]occasion // the events that have already been recorded
+	announced map[subject]trigger // the events that have already been recorded
 }
 
-func newExperience() experience {
-	return experience{
-		seen: map[layout.NodeID]*sighting{}, unwritable: map[layout.StoreID]refusal{}, arrivals: map[slotID]arrival{},
-		rescued: map[slotID]uint32{}, told: map[subject]occasion{},
+func newLeaderState() leaderState {
+	return leaderState{
+		seen: map[layout.NodeID]*observation{}, unwritable: map[layout.StoreID]refusal{}, arrivals: map[slotID]arrival{},
+		rescued: map[slotID]uint32{}, announced: map[subject]trigger{},
 	}
 }
 
@@ -122,14 +122,14 @@ type slotID struct {
 
 // fillState holds the inputs of the search for empty slots: the topology version and the number of drives that can
 // take slots. The search is repeated when they change.
-type state struct {
+type fillState struct {
 	topology uint64
 	takers   int
 }
 
 // observation is what this leader has learned about a node by polling it. A new leader starts without
 // observations, so a leader change can only lengthen the grace period.
-type sighting struct {
+type observation struct {
 	asked   time.Time // the first poll at which answers had its current value
 	answers bool
 	report  Report
@@ -143,15 +143,15 @@ func New(cfg Config) *Controller {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &Controller{cfg: cfg, experience: newExperience()}
+	return &Controller{cfg: cfg, leaderState: newLeaderState()}
 }
 
 // After finding nothing to do, the controller waits for a topology change and then for idlePaces times
 // Config.Pace. Without a topology change, it checks again after at most checkInterval, because nodes can go
 // offline or return at any time.
 const (
-	idlePaces    = 10
-	lookInterval = time.Second
+	idlePaces     = 10
+	checkInterval = time.Second
 )
 
 // askInterval is how often the nodes are polled. They are polled more often if Config.Grace is short.
@@ -162,14 +162,14 @@ const askTimeout = 2 * time.Second
 
 // Run makes decisions whenever this node is the leader, until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
-	look := min(c.cfg.Grace/8, lookInterval)
-	tick.WhileLeading(ctx, look, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, look) })
+	interval := min(c.cfg.Grace/8, checkInterval)
+	tick.WhileLeading(ctx, interval, c.cfg.Leads, func(ctx context.Context) { c.lead(ctx, interval) })
 	return nil
 }
 
 // lead makes decisions for as long as this node is the leader and the cluster has placement groups. It then resets
 // the leaderState.
-func (c *Controller) lead(ctx context.Context, look time.Duration) {
+func (c *Controller) lead(ctx context.Context, interval time.Duration) {
 	for pause := c.cfg.Pace; tick.Sleep(ctx, pause) == nil; {
 		topology, version := c.cfg.Registry.LocalTopology()
 		if !c.cfg.Leads() || len(topology.Groups) == 0 {
@@ -184,13 +184,13 @@ func (c *Controller) lead(ctx context.Context, look time.Duration) {
 			select {
 			case <-c.cfg.Registry.TopologyChanged(version):
 				pause *= idlePaces
-			case <-tick.EndOf(look):
+			case <-tick.EndOf(interval):
 				pause = 0
 			case <-ctx.Done():
 			}
 		}
 	}
-	c.experience = newExperience()
+	c.leaderState = newLeaderState()
 }
 
 // Step makes the most urgent decision, and reports whether there was one. A simulation calls Step instead of Run
@@ -215,7 +215,7 @@ func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t
 // decide makes at most one decision. In order of priority, it changes a drive's state, raises the recorded fault
 // tolerance of groups, or moves a slot.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
-	if d, ok := c.duty(t, c.cfg.Now()); ok {
+	if d, ok := c.nextDriveState(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
 			c.cfg.Logger.Warn("marking a drive out; its data will be rebuilt on other drives", "store", d.Store, "reason", d.Reason)
 		} else {
@@ -223,12 +223,12 @@ func (c *Controller) decide(ctx context.Context, t metadata.Topology, version ui
 		}
 		return true, c.cfg.Registry.SetDuty(ctx, d)
 	}
-	if changes := c.widened(t, version); len(changes) > 0 {
+	if changes := c.toleranceChanges(t, version); len(changes) > 0 {
 		c.cfg.Logger.Info("raising the fault tolerance of placement groups", "groups", len(changes), "survives", changes[0].Survives)
 		return true, c.cfg.Registry.ChangeGroups(ctx, changes)
 	}
-	move, news, err := c.move(ctx, t, version)
-	if err = errors.Join(err, c.tell(ctx, news)); err != nil {
+	move, event, err := c.move(ctx, t, version)
+	if err = errors.Join(err, c.record(ctx, event)); err != nil {
 		c.planned = nil
 	}
 	if err != nil || move == nil {
@@ -258,7 +258,7 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 	for i, a := range answers {
 		s := c.seen[t.Members[i].ID]
 		if s == nil || s.answers != a.ok {
-			s = &sighting{asked: a.at, answers: a.ok}
+			s = &observation{asked: a.at, answers: a.ok}
 			c.seen[t.Members[i].ID] = s
 		}
 		s.note(a.report, a.at)
@@ -266,7 +266,7 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 }
 
 // note records the result of a poll. The report is empty if the node did not respond.
-func (s *sighting) note(r Report, now time.Time) {
+func (s *observation) note(r Report, now time.Time) {
 	var full []layout.StoreID
 	for id, free := range r.Free {
 		if free == 0 {
@@ -289,6 +289,6 @@ func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now
 }
 
 // lacks reports whether the node reported the drive as fenced or missing.
-func (s *sighting) lacks(id layout.StoreID) bool {
+func (s *observation) lacks(id layout.StoreID) bool {
 	return slices.Contains(s.report.Fenced, id) || slices.Contains(s.report.Missing, id)
 }

@@ -15,19 +15,19 @@ import (
 
 // fakeCluster simulates the registry and the nodes that the controller polls.
 type fakeCluster struct {
-	t         metadata.Topology
-	version   uint64
-	silent    map[layout.NodeID]bool // nodes that do not respond, and that gossip considers down
-	flaps     bool                   // node 2 goes offline or returns every 20 seconds
-	fenced    map[layout.StoreID]bool
-	missing   map[layout.StoreID]bool
-	moves     []metadata.MoveSlot
-	events    []metadata.Event
-	deaf      bool // RecordEvents fails
-	free      map[layout.StoreID]int64
-	full      int64 // bytes in each slot
-	unsettled bool  // moved slots never finish moving
-	afterMove func()
+	t             metadata.Topology
+	version       uint64
+	silent        map[layout.NodeID]bool // nodes that do not respond, and that gossip considers down
+	flaps         bool                   // node 2 goes offline or returns every 20 seconds
+	fenced        map[layout.StoreID]bool
+	missing       map[layout.StoreID]bool
+	moves         []metadata.MoveSlot
+	events        []metadata.Event
+	rejectsEvents bool // RecordEvents fails
+	free          map[layout.StoreID]int64
+	full          int64 // bytes in each slot
+	unsettled     bool  // moved slots never finish moving
+	afterMove     func()
 }
 
 func node(i int) layout.NodeID   { return layout.NodeID{byte(i)} }
@@ -39,12 +39,12 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	for i := 1; i <= n; i++ {
 		f.add(i, string(rune('a'+i%3)), string(rune('A'+i)))
 	}
-	f.found(t, layout.Scheme{Data: 4, Parity: 2})
+	f.createGroups(t, layout.Scheme{Data: 4, Parity: 2})
 	return f
 }
 
 // createGroups creates groups on the existing drives.
-func (f *fakeCluster) found(t *testing.T, scheme layout.Scheme) {
+func (f *fakeCluster) createGroups(t *testing.T, scheme layout.Scheme) {
 	t.Helper()
 	var candidates []layout.Candidate
 	for _, s := range f.t.Stores {
@@ -89,14 +89,14 @@ func (f *fakeCluster) SetDuty(_ context.Context, d metadata.Duty) error {
 	if f.t.Duty(d.Store).Version != d.Version {
 		return metadata.ErrDutyChanged
 	}
-	duties := []metadata.Duty{}
+	states := []metadata.Duty{}
 	for _, old := range f.t.Duties {
 		if old.Store != d.Store {
-			duties = append(duties, old)
+			states = append(states, old)
 		}
 	}
 	d.Version++
-	f.t.Duties = append(duties, d)
+	f.t.Duties = append(states, d)
 	f.version++
 	return nil
 }
@@ -124,7 +124,7 @@ func (f *fakeCluster) MoveSlot(_ context.Context, s metadata.MoveSlot) error {
 }
 
 func (f *fakeCluster) RecordEvents(_ context.Context, _ layout.RequestID, events []metadata.Event) error {
-	if f.deaf {
+	if f.rejectsEvents {
 		return metadata.ErrUnavailable
 	}
 	f.events = append(f.events, events...)
@@ -196,7 +196,7 @@ func TestAbsenceBecomesOutAfterTheGracePeriod(t *testing.T) {
 		had := f.held(2)
 		f.run(t, 15*time.Minute) // a new leader, which restarts the grace period
 		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
-			t.Errorf("duty %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
+			t.Errorf("drive state %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
 		}
 		f.silent[node(2)] = false
 		f.run(t, 20*time.Minute)
@@ -225,7 +225,7 @@ func TestAMissingDriveIsOutAfterTheGracePeriod(t *testing.T) {
 		}
 		f.run(t, 15*time.Minute)
 		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || !d.Auto || f.held(2) != 0 || len(f.moves) != had {
-			t.Errorf("duty %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
+			t.Errorf("drive state %+v; it holds %d slots, had %d, %d moves", d, f.held(2), had, len(f.moves))
 		}
 		f.run(t, 30*time.Minute)
 		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || d.Version != 1 {
@@ -273,7 +273,7 @@ func TestFlappingMovesNothing(t *testing.T) {
 	})
 }
 
-func TestSureLossesAreOutAtOnce(t *testing.T) {
+func TestAFencedDriveIsMarkedOutImmediately(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.fenced[store(3)] = true
@@ -309,7 +309,7 @@ func TestTooMuchAbsenceIsLeftToOperators(t *testing.T) {
 	}
 }
 
-func TestOperatorsWordStands(t *testing.T) {
+func TestAnOperatorsDecisionIsNotOverridden(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		if err := f.SetDuty(t.Context(), metadata.Duty{Store: store(4), State: metadata.DutyDraining, Reason: "by hand"}); err != nil {
@@ -318,7 +318,7 @@ func TestOperatorsWordStands(t *testing.T) {
 		had := f.held(4)
 		f.run(t, 30*time.Minute)
 		if d := f.t.Duty(store(4)); d.State != metadata.DutyDraining || d.Version != 1 || f.held(4) != 0 || len(f.moves) != had {
-			t.Errorf("duty %+v, %d slots, %d moves for %d", d, f.held(4), len(f.moves), had)
+			t.Errorf("drive state %+v, %d slots, %d moves for %d", d, f.held(4), len(f.moves), had)
 		}
 	})
 }
@@ -329,7 +329,7 @@ func TestAClusterGrowsFromOneDrive(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := &fakeCluster{free: map[layout.StoreID]int64{}}
 		f.add(1, "a", "A")
-		f.found(t, layout.Scheme{Data: 1, Parity: 1})
+		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		f.run(t, time.Minute)
 		if len(f.moves) != 0 || f.held(1) != 32 {
 			t.Fatalf("alone, it moved %d slots and holds %d", len(f.moves), f.held(1))

@@ -31,14 +31,14 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 }
 
 // fillRetryInterval is how often fill checks again whether a drive has gained enough free space for an empty slot.
-const roomInterval = time.Minute
+const fillRetryInterval = time.Minute
 
 // fill returns a move that assigns an empty slot to a drive, or nil if there is none.
-func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now state) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now fillState) (*metadata.MoveSlot, *announcement, error) {
 	if layout.IsSingleCopy(t.Groups) { // the operator has chosen to keep only one copy
 		return nil, nil, nil
 	}
-	if c.filled == now && c.since(c.looked) < roomInterval || !slices.ContainsFunc(t.Groups, layout.Group.HasEmpty) {
+	if c.filled == now && c.since(c.fillCheckedAt) < fillRetryInterval || !slices.ContainsFunc(t.Groups, layout.Group.HasEmpty) {
 		return nil, nil, nil
 	}
 	fleet := *f
@@ -52,11 +52,11 @@ func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fl
 		change, ok = plan.Fill()
 	}
 	if !ok {
-		c.filled, c.looked = now, c.cfg.Now()
+		c.filled, c.fillCheckedAt = now, c.cfg.Now()
 		return nil, nil, nil
 	}
 	move := moveOf(change, reasonFill)
-	return move, c.series(t, reasonFill, func() (steps []layout.Step) {
+	return move, c.announceSeries(t, reasonFill, func() (steps []layout.Step) {
 		for ; ok; change, ok = plan.Fill() {
 			steps = append(steps, layout.Step{To: change.To})
 			plan.Apply(change)
@@ -71,7 +71,7 @@ func moveOf(c layout.Change, reason string) *metadata.MoveSlot {
 
 // toleranceChanges returns a change for each group whose actual fault tolerance is higher than its recorded one
 // (Group.Survives). It returns nil while any slot is moving.
-func (c *Controller) widened(t metadata.Topology, version uint64) (changes []metadata.GroupChange) {
+func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (changes []metadata.GroupChange) {
 	if c.measured == version || !c.cfg.Registry.Knows(metadata.Version3) {
 		return nil
 	}
@@ -96,21 +96,21 @@ func (c *Controller) widened(t metadata.Topology, version uint64) (changes []met
 // move returns the next slot move, or nil. In order of priority, it undoes an unfinished move, assigns an empty
 // slot, or takes the next step of the schedule. It may also return an announcement, an event that the caller must
 // record before the move.
-func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	f := c.fleet(t)
-	now := state{topology: version}
+	now := fillState{topology: version}
 	for _, taker := range f.Takers {
 		if !taker.Refuses {
 			now.takers++
 		}
 	}
-	move, news, err := c.undo(ctx, t, *f)
+	move, event, err := c.undo(ctx, t, *f)
 	if move == nil && err == nil {
-		move, news, err = c.fill(ctx, t, f, now)
+		move, event, err = c.fill(ctx, t, f, now)
 	}
 	if move == nil && err == nil {
 		return c.scheduled(ctx, t, *f, version)
 	}
 	c.planned = nil
-	return move, news, err
+	return move, event, err
 }

@@ -25,9 +25,9 @@ type schedule struct {
 	arrivals int // len(Controller.arrivals) at the time of planning
 	// bytes is the size of each slot. It is nil if no slot needs to move, regardless of free space. available is
 	// the space that remains for further moves after all steps.
-	bytes layout.SlotBytes
-	room  int64
-	rest  time.Time // before this time, a change in free space does not cause replanning
+	bytes     layout.SlotBytes
+	available int64
+	keepUntil time.Time // before this time, a change in free space does not cause replanning
 }
 
 // outdated reports whether the schedule must be planned again. That is always the case if the drives, the number
@@ -47,7 +47,7 @@ func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint6
 		return false
 	}
 	spaceChanged := s.arrivals != len(c.arrivals) || !slices.Equal(s.fleet.Takers, f.Takers)
-	return len(s.Steps) == 0 && s.topology != version || s.bytes != nil && spaceChanged && c.since(s.rest) >= 0
+	return len(s.Steps) == 0 && s.topology != version || s.bytes != nil && spaceChanged && c.since(s.keepUntil) >= 0
 }
 
 // plan computes a new schedule. It fetches the sizes of the slots, which can be expensive, only if some slot needs
@@ -61,9 +61,9 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 		}
 		p := f.Plan(t.Groups)
 		s.Schedule, s.bytes = p.Schedule(c.cfg.Rebalance), f.Bytes
-		s.room = p.Room()
+		s.available = p.Room()
 	}
-	s.rest = c.cfg.Now().Add(min(restFactor*c.since(began), maxCountAge))
+	s.keepUntil = c.cfg.Now().Add(min(cacheFactor*c.since(began), maxCountAge))
 	c.planned = s
 	return nil
 }
@@ -72,7 +72,7 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 // first. Two other actions can take priority. A move that unblocks uploads (see rescue) comes before all steps
 // except those that rebuild an out or dead drive, because it could use up the space that those need. If there are
 // too few groups to load the drives evenly, they are split before any step that only spreads or balances.
-func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	fresh := c.outdated(t, f, version)
 	if fresh {
 		if err := c.plan(ctx, t, f, version); err != nil {
@@ -88,13 +88,13 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 	moving := c.inTransit(t, &measured)
 	next := moving.next(s.Steps)
 	if next < 0 || s.Steps[next].Cause != layout.CauseLost {
-		if move, news, err := c.rescue(ctx, t, f, version); move != nil || err != nil {
+		if move, event, err := c.rescue(ctx, t, f, version); move != nil || err != nil {
 			c.planned = nil
-			return move, news, err
+			return move, event, err
 		}
 	}
 	if next < 0 || s.Steps[next].Cause >= layout.CauseSpread {
-		if b := c.waiting(t, s); b != nil {
+		if b := c.announceWaiting(t, s); b != nil {
 			return nil, b, nil
 		}
 		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // split first, so that balancing moves no more data than necessary
@@ -103,8 +103,8 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 	}
 	if next < 0 {
 		if len(s.Steps) == 0 && moving.count == 0 {
-			delete(c.told, subject{kind: metadata.EventSlotsMove, reason: reasonWiden})
-			delete(c.told, subject{kind: metadata.EventSlotsMove, reason: reasonRebalance})
+			delete(c.announced, subject{kind: metadata.EventSlotsMove, reason: reasonSpread})
+			delete(c.announced, subject{kind: metadata.EventSlotsMove, reason: reasonRebalance})
 		}
 		return nil, nil, nil
 	}
@@ -118,23 +118,23 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 		}
 		return c.scheduled(ctx, t, f, version)
 	}
-	reason, news := c.announce(t, step, s.Steps)
+	reason, event := c.announce(t, step, s.Steps)
 	s.Steps = slices.Delete(s.Steps, next, next+1)
-	return moveOf(layout.Change{Group: t.Groups[step.Group], Slot: step.Slot, To: step.To}, reason), news, nil
+	return moveOf(layout.Change{Group: t.Groups[step.Group], Slot: step.Slot, To: step.To}, reason), event, nil
 }
 
 // announce returns the reason to record for a step. It also returns an announcement of all steps with that reason,
 // or nil if they have already been announced.
-func (c *Controller) announce(t metadata.Topology, step layout.Step, all []layout.Step) (reason string, news *burst) {
+func (c *Controller) announce(t metadata.Topology, step layout.Step, all []layout.Step) (reason string, event *announcement) {
 	switch step.Cause {
 	case layout.CauseSpread:
-		reason = reasonWiden
+		reason = reasonSpread
 	case layout.CauseBalance:
 		reason = reasonRebalance
 	default:
-		return t.Duty(step.From).State.String(), c.clearance(t, step.From, all)
+		return t.Duty(step.From).State.String(), c.announceDeparture(t, step.From, all)
 	}
-	return reason, c.series(t, reason, func() []layout.Step {
+	return reason, c.announceSeries(t, reason, func() []layout.Step {
 		return slices.DeleteFunc(slices.Clone(all), func(s layout.Step) bool { return s.Cause != step.Cause })
 	})
 }

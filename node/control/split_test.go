@@ -101,8 +101,8 @@ func BenchmarkDecision(b *testing.B) {
 			c := splitting(upgrading{fakeCluster: f}, true)
 			c.ask(b.Context(), f.t)
 			for version := uint64(1); b.Loop(); version++ {
-				move, news, err := c.move(b.Context(), f.t, version)
-				if move == nil || err != nil || c.tell(b.Context(), news) != nil {
+				move, event, err := c.move(b.Context(), f.t, version)
+				if move == nil || err != nil || c.record(b.Context(), event) != nil {
 					b.Fatalf("no move: %v", err)
 				}
 			}

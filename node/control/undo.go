@@ -20,7 +20,7 @@ const stuckAfter = 10 * time.Second
 // undo returns a move that takes an unsettled slot away from its holder, or nil. A slot returns to its origin if
 // the reason for the move is gone, or if the holder is full, draining, out or dead. If the holder is full and the
 // origin cannot take the slot, it goes to a third drive.
-func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fleet) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) undo(ctx context.Context, t metadata.Topology, f layout.Fleet) (*metadata.MoveSlot, *announcement, error) {
 	var plan *layout.Plan
 	for _, g := range t.Groups {
 		for slot := range uint8(len(g.Moves)) {
@@ -80,18 +80,18 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 
 // undoing returns the move for a change, and an event to record first. The event is nil if one has already been
 // recorded for the same drive and reason.
-func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *announcement, error) {
 	store, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
-	at := occasion{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
+	at := trigger{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
 	if stuck {
 		store, reason, text = change.Group.Slots[change.Slot], reasonStuck, "the drive is full, so the slots that have not finished moving leave it"
 		s, _ := t.Store(store)
 		at.decisions = uint64(c.seen[s.Node].full[store].Unix())
 	}
-	b := &burst{subject: subject{store: store, kind: metadata.EventSlotsMove, reason: reason}, occasion: at}
-	if c.told[b.subject] == b.occasion {
+	b := &announcement{subject: subject{store: store, kind: metadata.EventSlotsMove, reason: reason}, trigger: at}
+	if c.announced[b.subject] == b.trigger {
 		return moveOf(change, reason), nil, nil
 	}
-	b.say(t, text)
+	b.setEvent(t, text)
 	return moveOf(change, reason), b, nil
 }

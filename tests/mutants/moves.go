@@ -15,7 +15,7 @@ var moveMutants = []mutant{
 		new:   "(p.bytes == nil || len(p.fleet.Departures) == 0 || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))",
 		tests: "TestASmallNodeTakesWhatFits", in: fleetsim,
 	}, {
-		name: "a new node gets all its slots at once", file: "node/control/transit.go",
+		name: "a new node gets all its slots at once", file: "node/control/movelimits.go",
 		old:   "case m.count >= m.limit || ",
 		new:   "case false && ",
 		tests: "TestAFullClusterReopensAndHeals", in: fleetsim,

@@ -16,7 +16,7 @@ import (
 
 // unwritableDelay is how long a drive on a responsive node must refuse chunks before the controller treats it as
 // down or full. The delay keeps a single slow write from causing a move.
-const unwritablePatience = 2 * time.Second
+const unwritableDelay = 2 * time.Second
 
 // noteUnwritable records since when each drive has refused chunks.
 func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
@@ -54,7 +54,7 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 		return layout.UseWritable
 	case !node.answers || node.lacks(s.ID):
 		return layout.UseDown
-	case !refuses || c.since(r.since) < unwritablePatience:
+	case !refuses || c.since(r.since) < unwritableDelay:
 		return layout.UseWritable
 	case r.full:
 		return layout.UseFull
@@ -64,7 +64,7 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 
 // rescue returns the next move towards making a group accept uploads again, with the event to record first. It
 // returns nil if some group accepts uploads or no move would help.
-func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *burst, error) {
+func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
 	for _, s := range t.Stores {
 		uses[s.ID] = c.use(s)
@@ -87,13 +87,13 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 	if use(change.Group.Slots[change.Slot]) == layout.UseDown {
 		c.rescued[slotID{change.Group.ID, change.Slot}] = change.Group.Epoch + 1
 	}
-	b := &burst{
-		subject:  subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
-		occasion: occasion{decisions: version},
+	b := &announcement{
+		subject: subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
+		trigger: trigger{decisions: version},
 	}
-	if c.told[b.subject] == b.occasion {
+	if c.announced[b.subject] == b.trigger {
 		return moveOf(change, reasonRescue), nil, nil
 	}
-	b.say(t, fmt.Sprintf("%s: 1 slot to %s", reasonRescue, change.To))
+	b.setEvent(t, fmt.Sprintf("%s: 1 slot to %s", reasonRescue, change.To))
 	return moveOf(change, reasonRescue), b, nil
 }

@@ -15,7 +15,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores, f.unsettled = f.t.Members[:3], f.t.Stores[:3], true
-		f.found(t, layout.Scheme{Data: 1, Parity: 1})
+		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		for i := range f.t.Groups {
 			f.t.Groups[i].Slots = []layout.StoreID{store(1), store(2 + i%2)}
 		}
@@ -26,7 +26,7 @@ func TestOneSlotMovesWhenNoGroupAcceptsUploads(t *testing.T) {
 		}
 		f.run(t, 9*time.Minute)
 		if f.held(1) != 31 || len(f.t.Duties) > 0 {
-			t.Errorf("the silent node holds %d slots; duties %+v", f.held(1), f.t.Duties)
+			t.Errorf("the silent node holds %d slots; drive states %+v", f.held(1), f.t.Duties)
 		}
 	})
 }
@@ -36,7 +36,7 @@ func TestANewDriveReplacesTheOnlyOne(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 6)
 		f.t.Members, f.t.Stores = f.t.Members[:1], f.t.Stores[:1]
-		f.found(t, layout.Scheme{Data: 1, Parity: 1})
+		f.createGroups(t, layout.Scheme{Data: 1, Parity: 1})
 		f.t.Stores = append(f.t.Stores, metadata.Store{ID: store(2), Node: node(1)})
 		f.missing[store(1)] = true
 		f.run(t, time.Minute)

@@ -41,7 +41,7 @@ func (f *fakeCluster) wantEvent(t *testing.T, id layout.StoreID, says ...string)
 
 // All moves with the same reason share one event, which says how many slots each drive gets. Another change of the
 // drive's state causes another event.
-func TestABurstOfMovesIsOneEvent(t *testing.T) {
+func TestASeriesOfMovesIsOneEvent(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		decide := func(state metadata.DutyState) {
@@ -73,7 +73,7 @@ func TestABurstOfMovesIsOneEvent(t *testing.T) {
 }
 
 // A new leader records another event, with the number of slots that are left to move.
-func TestANewLeaderTellsWhatIsLeft(t *testing.T) {
+func TestANewLeaderReportsWhatIsLeft(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		had := f.held(4)
@@ -114,13 +114,13 @@ func TestADrainOutlivesGroupsThatEnd(t *testing.T) {
 func TestNoMoveWithoutItsEvent(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
-		f.deaf = true
+		f.rejectsEvents = true
 		f.fenced[store(4)] = true
 		f.run(t, time.Hour)
 		if len(f.moves) > 0 {
 			t.Errorf("%d moves", len(f.moves))
 		}
-		f.deaf = false
+		f.rejectsEvents = false
 		f.run(t, time.Hour)
 		if f.held(4) > 0 || len(f.events) != 1 {
 			t.Errorf("%d slots, events %+v", f.held(4), f.events)
@@ -129,7 +129,7 @@ func TestNoMoveWithoutItsEvent(t *testing.T) {
 }
 
 // An event about a large number of drives stays within the size limit for events.
-func TestAnEventNamesTheLargestShares(t *testing.T) {
+func TestAnEventListsTheLargestShares(t *testing.T) {
 	counts := map[layout.StoreID]int{}
 	for i := 1; i <= 200; i++ {
 		counts[store(i)] = 10_000 + i

@@ -13,18 +13,18 @@ import (
 
 // fill gives each drive the given free space for moves, on top of the 5% that is reserved for uploads. The drive
 // with the number but gets no free space.
-func (f *fakeCluster) fill(but int, room int64) {
+func (f *fakeCluster) fill(but int, free int64) {
 	for i := range f.t.Stores {
 		s := &f.t.Stores[i]
 		s.CapacityBytes = 1000
-		f.free[s.ID] = 1000/20 + room
+		f.free[s.ID] = 1000/20 + free
 	}
 	f.free[store(but)] = 0
 	f.version++
 }
 
 // eventsAbout returns the events of a kind that are about a drive.
-func (f *fakeCluster) toldOf(id layout.StoreID, kind string) (events []metadata.Event) {
+func (f *fakeCluster) eventsAbout(id layout.StoreID, kind string) (events []metadata.Event) {
 	for _, e := range f.events {
 		if e.Store == id && e.Kind == kind {
 			events = append(events, e)
@@ -35,7 +35,7 @@ func (f *fakeCluster) toldOf(id layout.StoreID, kind string) (events []metadata.
 
 // The slots of a lost drive stay assigned to it while no other drive has enough free space. One event reports
 // this, and the slots move automatically once there is space.
-func TestSlotsWaitForRoom(t *testing.T) {
+func TestSlotsWaitForFreeSpace(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
@@ -44,23 +44,23 @@ func TestSlotsWaitForRoom(t *testing.T) {
 		had := f.held(2)
 		f.run(t, 5*time.Hour)
 		if d := f.t.Duty(store(2)); d.State != metadata.DutyOut || len(f.moves) > 0 {
-			t.Fatalf("duty %+v, %d moves to stores without room", d, len(f.moves))
+			t.Fatalf("drive state %+v, %d moves to stores without free space", d, len(f.moves))
 		}
-		told := f.toldOf(store(2), metadata.EventSlotsWait)
-		if want := fmt.Sprintf("out: no eligible drive for %d slots with %d bytes; free space is %d bytes", had, 100*had, 8*99); len(f.events) != 1 || len(told) != 1 || told[0].Reason != want {
+		waits := f.eventsAbout(store(2), metadata.EventSlotsWait)
+		if want := fmt.Sprintf("out: no eligible drive for %d slots with %d bytes; free space is %d bytes", had, 100*had, 8*99); len(f.events) != 1 || len(waits) != 1 || waits[0].Reason != want {
 			t.Errorf("events %+v; want one that says %q", f.events, want)
 		}
 		f.fill(2, int64(100*had))
 		f.run(t, 30*time.Minute)
-		if f.held(2) != 0 || len(f.moves) != had || len(f.toldOf(store(2), metadata.EventSlotsMove)) != 1 {
-			t.Errorf("with room, it holds %d slots of %d after %d moves, events %+v", f.held(2), had, len(f.moves), f.events)
+		if f.held(2) != 0 || len(f.moves) != had || len(f.eventsAbout(store(2), metadata.EventSlotsMove)) != 1 {
+			t.Errorf("with free space, it holds %d slots of %d after %d moves, events %+v", f.held(2), had, len(f.moves), f.events)
 		}
 	})
 }
 
 // If there is free space for only a few slots, it goes to the groups that lost the most slots. No drive is given
 // more than fits.
-func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
+func TestScarceSpaceGoesToGroupsThatLostMost(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		f := newFakeCluster(t, 9)
 		f.full = 100
@@ -77,7 +77,7 @@ func TestLittleRoomIsForGroupsThatLostMost(t *testing.T) {
 		to := map[layout.StoreID]int{}
 		for i, m := range f.moves {
 			if to[m.To]++; to[m.To] > 1 {
-				t.Errorf("store %s got %d slots and had room for one", m.To, to[m.To])
+				t.Errorf("store %s got %d slots and had space for one", m.To, to[m.To])
 			}
 			if slots := f.t.Groups[m.Group].Slots; i < lostBoth && !slices.Contains(slots, store(2)) && !slices.Contains(slots, store(4)) {
 				t.Errorf("move %d is of group %d, which lost one slot; %d groups lost two", i, m.Group, lostBoth)
@@ -108,7 +108,7 @@ func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
 		had := f.held(2)
 		f.fenced[store(2)] = true // marked out immediately, before any rebalancing
 		f.run(t, time.Hour)
-		if f.held(2) != had || len(f.toldOf(store(2), metadata.EventSlotsWait)) != 1 {
+		if f.held(2) != had || len(f.eventsAbout(store(2), metadata.EventSlotsWait)) != 1 {
 			t.Errorf("the lost store holds %d slots of %d, events %+v", f.held(2), had, f.events)
 		}
 		if len(f.moves) == 0 {
@@ -116,7 +116,7 @@ func TestStoresAreEvenedOutWhileSlotsWait(t *testing.T) {
 		}
 		for _, m := range f.moves {
 			if m.To != store(10) {
-				t.Errorf("%+v goes to a store without room", m)
+				t.Errorf("%+v goes to a store without free space", m)
 			}
 		}
 	})

@@ -61,7 +61,7 @@ func (c *Controller) awaitsReport(store layout.StoreID) bool {
 // at most maxCountAge.
 const (
 	minCountAge, maxCountAge = time.Second, 10 * time.Minute
-	restFactor               = 50
+	cacheFactor              = 50
 )
 
 // measure sets f.Bytes to the sizes of the slots. It also subtracts from each drive's free space the slots that
@@ -72,7 +72,7 @@ func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout
 		if err != nil {
 			return err
 		}
-		c.bytes, c.recount = bytes, c.cfg.Now().Add(min(max(restFactor*c.since(began), minCountAge), maxCountAge))
+		c.bytes, c.recount = bytes, c.cfg.Now().Add(min(max(cacheFactor*c.since(began), minCountAge), maxCountAge))
 	}
 	unreported := map[layout.StoreID]int64{}
 	for id, a := range c.arrivals {

@@ -18,7 +18,7 @@ import (
 // The reasons that are recorded for moves other than those off a draining, out or dead drive.
 const (
 	reasonFill      = "adding a second copy"
-	reasonWiden     = "improving fault tolerance"
+	reasonSpread    = "improving fault tolerance"
 	reasonRebalance = "rebalance"
 	reasonRescue    = "no group accepts uploads"
 	reasonReturn    = "returning to the drive that has the data"
@@ -30,10 +30,10 @@ const (
 // the first move. A new leader records another event for the moves that are left.
 //
 // Controller.announced keeps the last trigger for each subject, so that the same event is not recorded twice.
-type burst struct {
-	subject  subject
-	occasion occasion
-	event    metadata.Event
+type announcement struct {
+	subject subject
+	trigger trigger
+	event   metadata.Event
 }
 
 // subject identifies what an announcement is about.
@@ -46,17 +46,17 @@ type subject struct {
 // trigger identifies the cluster state that caused an announcement. A subject is announced again only when its
 // trigger changes. Typically, stores is the number of drives and decisions is the sum of the versions of the
 // relevant drive states. Some callers use other values that change when a new event is due.
-type occasion struct {
+type trigger struct {
 	stores    int
 	decisions uint64
 }
 
 // announceDeparture returns the announcement that all slots move off a draining, out or dead drive. It returns nil
 // if that has already been announced.
-func (c *Controller) clearance(t metadata.Topology, store layout.StoreID, steps []layout.Step) *burst {
-	duty := t.Duty(store)
-	b := &burst{subject: subject{store: store, kind: metadata.EventSlotsMove}, occasion: occasion{decisions: duty.Version}}
-	if c.told[b.subject] == b.occasion {
+func (c *Controller) announceDeparture(t metadata.Topology, store layout.StoreID, steps []layout.Step) *announcement {
+	state := t.Duty(store)
+	b := &announcement{subject: subject{store: store, kind: metadata.EventSlotsMove}, trigger: trigger{decisions: state.Version}}
+	if c.announced[b.subject] == b.trigger {
 		return nil
 	}
 	to := map[layout.StoreID]int{}
@@ -65,24 +65,24 @@ func (c *Controller) clearance(t metadata.Topology, store layout.StoreID, steps 
 			to[s.To]++
 		}
 	}
-	b.say(t, fmt.Sprintf("%s: %s to %s", duty.State, slots(sum(to)), shares(to)))
+	b.setEvent(t, fmt.Sprintf("%s: %s to %s", state.State, slots(sum(to)), shares(to)))
 	return b
 }
 
 // announceWaiting returns an announcement for a drive whose slots must move but cannot, because no other drive is
 // eligible or has enough free space. It returns nil if all such drives have already been announced.
-func (c *Controller) waiting(t metadata.Topology, s *schedule) *burst {
+func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announcement {
 	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
 	for _, w := range s.Waiting {
 		count[w.From]++
 		bytes[w.From] += s.bytes[w.Group][w.Slot]
 	}
 	for _, w := range s.Waiting {
-		duty := t.Duty(w.From)
-		b := &burst{subject: subject{store: w.From, kind: metadata.EventSlotsWait}, occasion: occasion{decisions: duty.Version}}
-		if c.told[b.subject] != b.occasion {
-			b.say(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
-				duty.State, slots(count[w.From]), bytes[w.From], s.room))
+		state := t.Duty(w.From)
+		b := &announcement{subject: subject{store: w.From, kind: metadata.EventSlotsWait}, trigger: trigger{decisions: state.Version}}
+		if c.announced[b.subject] != b.trigger {
+			b.setEvent(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
+				state.State, slots(count[w.From]), bytes[w.From], s.available))
 			return b
 		}
 	}
@@ -90,19 +90,19 @@ func (c *Controller) waiting(t metadata.Topology, s *schedule) *burst {
 }
 
 // setEvent builds the event with the given text.
-func (b *burst) say(t metadata.Topology, reason string) {
+func (b *announcement) setEvent(t metadata.Topology, reason string) {
 	s, _ := t.Store(b.subject.store) // if the subject has no drive, the event has no node
 	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
 }
 
 // announceSeries returns the announcement for the moves that steps returns, which all have the given reason. It
 // returns nil if they have already been announced.
-func (c *Controller) series(t metadata.Topology, reason string, steps func() []layout.Step) *burst {
-	b := &burst{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, occasion: occasion{stores: len(t.Stores)}}
+func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
+	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{stores: len(t.Stores)}}
 	for _, d := range t.Duties {
-		b.occasion.decisions += d.Version
+		b.trigger.decisions += d.Version
 	}
-	if c.told[b.subject] == b.occasion {
+	if c.announced[b.subject] == b.trigger {
 		return nil
 	}
 	from, to := map[layout.StoreID]int{}, map[layout.StoreID]int{}
@@ -128,20 +128,20 @@ func (c *Controller) series(t metadata.Topology, reason string, steps func() []l
 	if len(from) > 0 {
 		source = " from " + shares(from)
 	}
-	b.say(t, fmt.Sprintf("%s: %s%s to %s", reason, slots(sum(to)), source, shares(to)))
+	b.setEvent(t, fmt.Sprintf("%s: %s%s to %s", reason, slots(sum(to)), source, shares(to)))
 	return b
 }
 
 // record writes the event of an announcement to the registry. It does nothing if b is nil. The caller must not
 // start the move if record fails, so that every move is covered by an event.
-func (c *Controller) tell(ctx context.Context, b *burst) error {
+func (c *Controller) record(ctx context.Context, b *announcement) error {
 	if b == nil {
 		return nil
 	}
 	if err := c.cfg.Registry.RecordEvents(ctx, layout.NewRequestID(), []metadata.Event{b.event}); err != nil {
 		return err
 	}
-	c.told[b.subject] = b.occasion
+	c.announced[b.subject] = b.trigger
 	return nil
 }
 

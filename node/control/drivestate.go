@@ -14,11 +14,11 @@ import (
 
 // nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
 // is due.
-func (c *Controller) duty(t metadata.Topology, now time.Time) (metadata.Duty, bool) {
+func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadata.Duty, bool) {
 	for _, s := range t.Stores {
 		d := t.Duty(s.ID)
-		state, reason := c.judge(t, s, d, now)
-		if state != d.State && (state != metadata.DutyOut || c.mayLose(t, s)) {
+		state, reason := c.desiredState(t, s, d, now)
+		if state != d.State && (state != metadata.DutyOut || c.mayMarkOut(t, s)) {
 			d.State, d.Reason, d.Auto = state, reason, true
 			return d, true
 		}
@@ -29,17 +29,17 @@ func (c *Controller) duty(t metadata.Topology, now time.Time) (metadata.Duty, bo
 // desiredState returns the state that drive s should have, based on the polls of its node, and the reason for a
 // change. d is the current state. It never overrides an operator who has drained the drive or marked it out. It
 // never marks a drive dead either, because a node that runs without the drive may find it again.
-func (c *Controller) judge(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
+func (c *Controller) desiredState(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
 	node := c.seen[s.Node]
 	if node == nil || d.State == metadata.DutyDead {
 		return d.State, ""
 	}
-	byHand := d.Version > 0 && !d.Auto && d.State != metadata.DutyIn
+	byOperator := d.Version > 0 && !d.Auto && d.State != metadata.DutyIn
 	fenced := node.answers && slices.Contains(node.report.Fenced, s.ID)
 	since, missing := node.missing[s.ID]
 	absent := !node.answers && !c.cfg.Gossips(s.Node)
 	switch {
-	case byHand:
+	case byOperator:
 		return d.State, ""
 	case fenced:
 		return metadata.DutyOut, "the drive failed and was fenced"
@@ -71,7 +71,7 @@ func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool 
 //   - The drive's zone has another responsive drive, or consists of a single node.
 //
 // Otherwise the data could not be rebuilt elsewhere, or a network failure is the more likely cause.
-func (c *Controller) mayLose(t metadata.Topology, lost metadata.Store) bool {
+func (c *Controller) mayMarkOut(t metadata.Topology, lost metadata.Store) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {
 		if s.Zone == lost.Zone {
