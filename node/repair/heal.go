@@ -28,14 +28,14 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 	if l.Attempt != x.Chunk.Attempt || i >= len(l.Slots) || !known || group.Slots[l.Slots[i]] != h.cfg.Self {
 		return nil
 	}
-	s := newSick(view, group, metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, i)
+	s := newHealItem(view, group, metadata.OwnedPart{Upload: x.Upload, Part: parts[0]}, i)
 	t, err := h.takeTurn(ctx, urgencyOf(s.spare()), l)
 	if err != nil {
 		return err
 	}
 	defer t.end()
 	how, err := h.heal(ctx, t, s)
-	if err != nil || how == foundWhole {
+	if err != nil || how == foundIntact {
 		return err
 	}
 	h.mu.Lock()
@@ -49,7 +49,7 @@ var errRecordChanged = errors.New("the part was replaced or deleted")
 // heal makes sure that a chunk is intact and durable, and only then records it as durable (safety rule 1: a record
 // references only durable chunks). An intact chunk is only read. A damaged chunk stays in place, so that its
 // intact blocks remain readable, until its replacement is durable.
-func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err error) {
+func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, err error) {
 	l := s.part.Layout
 	h.work.RLock()
 	defer h.work.RUnlock()
@@ -74,7 +74,7 @@ func (h *Healer) heal(ctx context.Context, t *turn, s sick) (done outcome, err e
 		if h.cfg.Lost != nil && errors.Is(err, erasure.ErrTooFewShards) && h.holdersRespond(ctx, l) {
 			err = errors.Join(err, h.cfg.Lost(ctx, s.part.Upload))
 		}
-		return foundWhole, err
+		return foundIntact, err
 	}
 	h.trust(l.Chunk(s.index))
 	return done, h.record(ctx, s)
@@ -99,19 +99,19 @@ func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 type outcome int
 
 const (
-	foundWhole outcome = iota
+	foundIntact outcome = iota
 	rebuilt
 	copied // from a drive that held its slot before
 )
 
 // createFunc starts writing a chunk. It is the drive's Create method for a missing chunk, and its Replace method
 // for a damaged chunk.
-type starter func(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error)
+type createFunc func(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error)
 
 // restore writes a missing or damaged chunk. If the chunk's slot has moved, it first tries to copy the chunk from
 // the drives that held the slot before. Otherwise, or if that fails, it rebuilds the chunk from the other chunks
 // of the part.
-func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, start starter) (outcome, error) {
+func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc) (outcome, error) {
 	defer h.restoring.start()()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -127,10 +127,10 @@ func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, s
 
 // rebuild computes chunk i from the other chunks of the part, and writes it. It reads the result back if it
 // replaces a damaged chunk, or if h.readBack selects it.
-func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start starter) error {
+func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc) error {
 	_, replaces := h.cfg.Store.Size(l.Chunk(i))
 	src := h.source(l)
-	err := h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, false), func(begin beginner) error {
+	err := h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, false), func(begin beginFunc) error {
 		return h.cfg.Engine.Rebuild(ctx, src, i, func() (erasure.BlockWriter, error) {
 			label, err := h.label(ctx, l, src.Others(i)) // after the first blocks, whose read-ahead saves a seek
 			if err != nil {
@@ -146,11 +146,11 @@ func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, s
 }
 
 // beginFunc creates the chunk with the given label, and returns a writer that observes the healing speed limits.
-type beginner func(label []byte) (erasure.BlockWriter, error)
+type beginFunc func(label []byte) (erasure.BlockWriter, error)
 
 // write has fill produce chunk i, and makes it durable. moved is how many bytes count against the bandwidth limit
 // for each byte written.
-func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start starter, moved int64, fill func(beginner) error) error {
+func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc, moved int64, fill func(beginFunc) error) error {
 	var w chunkstore.Writer
 	defer func() {
 		if w != nil {
@@ -206,7 +206,7 @@ func (h *Healer) label(ctx context.Context, l layout.Layout, chunks []int) (labe
 }
 
 // record marks the chunk as durable in the part's record, unless it is marked already. The chunk must be durable.
-func (h *Healer) record(ctx context.Context, s sick) error {
+func (h *Healer) record(ctx context.Context, s healItem) error {
 	if s.part.Layout.IsDurable(s.index) {
 		return nil
 	}

@@ -113,9 +113,9 @@ type Healer struct {
 	work sync.RWMutex     // read-locked while a chunk is healed; write-locked while moved chunks are deleted
 	same [1024]sync.Mutex // striped by attempt ID, so that a chunk is not healed twice at once
 
-	wide   rewriter // re-encodes narrow parts; guarded by turn
-	walker *Walker  // if nil, every pass is a Sweep
-	notes  notes
+	narrowRewriter rewriter // re-encodes narrow parts; guarded by turn
+	walker         *Walker  // if nil, every pass is a Sweep
+	notes          notes
 
 	restoring stopwatch
 	written   atomic.Int64 // bytes of the chunks that were rebuilt or copied
@@ -149,13 +149,13 @@ func NewHealer(cfg HealerConfig) *Healer {
 	cfg.AtOnce = cmp.Or(cfg.AtOnce, 8)
 	h := &Healer{cfg: cfg, doubted: map[layout.ChunkID]bool{}}
 	h.notes.wake = make(chan struct{}, 1)
-	h.wide = rewriter{Healer: h, swap: cfg.Records.Widen}
+	h.narrowRewriter = rewriter{Healer: h, swap: cfg.Records.Widen}
 	return h
 }
 
 const (
-	healPage = 256  // part records per read
-	maxSick  = 4096 // chunks that a pass collects and sorts by urgency before it heals them
+	healPage     = 256  // part records per read
+	maxHealItems = 4096 // chunks that a pass collects and sorts by urgency before it heals them
 )
 
 // Last returns the result of the last complete pass, and the totals over all passes.

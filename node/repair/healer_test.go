@@ -23,13 +23,13 @@ import (
 )
 
 // faultyStore is an in-memory drive that can be offline, slow, or have corrupt chunks.
-type sickStore struct {
+type faultyStore struct {
 	chunkstore.Replacer
-	t       *testing.T
-	corrupt map[layout.ChunkID]bool
-	away    atomic.Bool // atomic, because an abandoned read may still check it
-	letGo   bool        // deleting chunks is allowed
-	fuse    atomic.Pointer[fuse]
+	t              *testing.T
+	corrupt        map[layout.ChunkID]bool
+	offline        atomic.Bool // atomic, because an abandoned read may still check it
+	allowDelete    bool        // deleting chunks is allowed
+	crashCountdown atomic.Pointer[crashCountdown]
 
 	mu       sync.Mutex // guards corrupt and the fields below
 	replaced int
@@ -38,8 +38,8 @@ type sickStore struct {
 	takes    time.Duration    // the duration of Create
 }
 
-func (s *sickStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
-	if s.away.Load() || s.fuse.Load().burn() != nil {
+func (s *faultyStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
+	if s.offline.Load() || s.crashCountdown.Load().tick() != nil {
 		return nil, chunkstore.ErrUnavailable
 	}
 	s.mu.Lock()
@@ -51,15 +51,15 @@ func (s *sickStore) Open(ctx context.Context, id layout.ChunkID, first, count in
 	return s.Replacer.Open(ctx, id, first, count)
 }
 
-func (s *sickStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
-	if s.away.Load() || s.fuse.Load().burn() != nil {
+func (s *faultyStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
+	if s.offline.Load() || s.crashCountdown.Load().tick() != nil {
 		return chunkstore.Info{}, chunkstore.ErrUnavailable
 	}
 	return s.Replacer.Stat(ctx, id)
 }
 
-func (s *sickStore) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
-	if s.away.Load() || s.fuse.Load().burn() != nil {
+func (s *faultyStore) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
+	if s.offline.Load() || s.crashCountdown.Load().tick() != nil {
 		return nil, chunkstore.ErrUnavailable
 	}
 	s.mu.Lock()
@@ -71,43 +71,43 @@ func (s *sickStore) Create(ctx context.Context, id layout.ChunkID, label []byte)
 	}
 	time.Sleep(s.takes)
 	w, err := s.Replacer.Create(ctx, id, label)
-	return fusedWriter{w, s.fuse.Load()}, err
+	return countdownWriter{w, s.crashCountdown.Load()}, err
 }
 
 // Delete fails the test unless deleting is allowed. A healer must keep a chunk that it cannot replace.
-func (s *sickStore) Delete(ctx context.Context, id layout.ChunkID) error {
-	if !s.letGo {
+func (s *faultyStore) Delete(ctx context.Context, id layout.ChunkID) error {
+	if !s.allowDelete {
 		s.t.Errorf("chunk %s is deleted", id)
 	}
-	if s.fuse.Load().burn() != nil {
+	if s.crashCountdown.Load().tick() != nil {
 		return chunkstore.ErrUnavailable
 	}
 	return s.Replacer.Delete(ctx, id)
 }
 
-func (s *sickStore) Replace(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
+func (s *faultyStore) Replace(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
 	w, err := s.Replacer.Replace(ctx, id, label)
-	return cure{w, s, id}, err
+	return replacementWriter{w, s, id}, err
 }
 
 // crashCountdown simulates a process that is killed after a number of calls: all later calls fail. A nil
 // crashCountdown never expires.
-type fuse struct{ left atomic.Int64 }
+type crashCountdown struct{ left atomic.Int64 }
 
-func (f *fuse) burn() error {
+func (f *crashCountdown) tick() error {
 	if f != nil && f.left.Add(-1) < 0 {
 		return errors.New("killed")
 	}
 	return nil
 }
 
-type fusedWriter struct {
+type countdownWriter struct {
 	chunkstore.Writer
-	fuse *fuse
+	crashCountdown *crashCountdown
 }
 
-func (w fusedWriter) Commit() error {
-	if err := w.fuse.burn(); err != nil {
+func (w countdownWriter) Commit() error {
+	if err := w.crashCountdown.tick(); err != nil {
 		w.Abort()
 		return err
 	}
@@ -115,13 +115,13 @@ func (w fusedWriter) Commit() error {
 }
 
 // replacementWriter writes the replacement of a corrupt chunk. Its Commit clears the simulated corruption.
-type cure struct {
+type replacementWriter struct {
 	chunkstore.Writer
-	s  *sickStore
+	s  *faultyStore
 	id layout.ChunkID
 }
 
-func (c cure) Commit() error {
+func (c replacementWriter) Commit() error {
 	err := c.Writer.Commit()
 	if err == nil {
 		c.s.mu.Lock()
@@ -140,7 +140,7 @@ type healBench struct {
 	scheme  layout.Scheme
 	mu      sync.Mutex // guards the fields that the PartRecords methods and tell use
 	view    *layout.View
-	stores  []*sickStore
+	stores  []*faultyStore
 	parts   []metadata.OwnedPart
 	listed  int // number of parts that AllParts has returned
 	bodies  map[layout.AttemptID][]byte
@@ -154,11 +154,11 @@ type healBench struct {
 	unsettled []metadata.UnsettledSlot
 	duties    []metadata.Duty
 
-	widens widenings
-	old    bool                 // the cluster version is too low for any feature
-	fuse   atomic.Pointer[fuse] // counts registry calls; the drives share the same countdown
-	now    layout.RegistryTime
-	actual []layout.Group // the registry's groups, if they differ from the view
+	rewrites       rewrites
+	old            bool                           // the cluster version is too low for any feature
+	crashCountdown atomic.Pointer[crashCountdown] // counts registry calls; the drives share the same countdown
+	now            layout.RegistryTime
+	actual         []layout.Group // the registry's groups, if they differ from the view
 
 	policy    metadata.RepairPolicy
 	questions int      // number of RepairPolicy calls
@@ -175,7 +175,7 @@ func newHealBench(t *testing.T) *healBench {
 	t.Cleanup(func() { _ = b.engine.Close() }) // only waits for running work, and never fails
 	group := layout.Group{Epoch: 7, Purpose: layout.Purpose{Scheme: b.scheme}}
 	for i := range b.scheme.Total() {
-		b.stores = append(b.stores, &sickStore{Replacer: chunkstore.NewMemory(), t: t, corrupt: map[layout.ChunkID]bool{}})
+		b.stores = append(b.stores, &faultyStore{Replacer: chunkstore.NewMemory(), t: t, corrupt: map[layout.ChunkID]bool{}})
 		group.Slots = append(group.Slots, storeID(i))
 		b.view.Stores[storeID(i)] = layout.StoreState{ID: storeID(i), Node: layout.NodeID{byte(i)}, Alive: true}
 	}
@@ -253,7 +253,7 @@ func (b *healBench) RecordDurable(ctx context.Context, chunks []metadata.Durable
 
 func (b *healBench) check(ctx context.Context, l layout.Layout, i int) error {
 	store := chunkstore.Store(b.stores[l.Slots[i]])
-	if b.fuse.Load() != nil {
+	if b.crashCountdown.Load() != nil {
 		store = b.stores[l.Slots[i]].Replacer // bypass the countdown, because this call comes from the test
 	}
 	return Verify(ctx, store, l.Chunk(i), l.Scheme.ChunkSize(l.Size))
@@ -270,12 +270,12 @@ func (b *healBench) seen() *layout.View {
 	return b.view
 }
 
-func (b *healBench) healerOf(i int, self layout.StoreID, store *sickStore) *Healer {
+func (b *healBench) healerOf(i int, self layout.StoreID, store *faultyStore) *Healer {
 	return NewHealer(HealerConfig{
 		Records: b, Engine: b.engine, Self: self, Store: store, View: b.seen,
 		Changed: func(uint64) <-chan struct{} { return nil },
 		Topology: func(context.Context) (metadata.Topology, error) {
-			return metadata.Topology{Groups: b.fact(), Duties: b.duties}, nil
+			return metadata.Topology{Groups: b.registryGroups(), Duties: b.duties}, nil
 		},
 		Attempt: b.attempt, Relabel: relabelled,
 		Now: func() layout.RegistryTime { return b.now }, Grace: time.Second,
@@ -291,7 +291,7 @@ type others struct {
 }
 
 func (o others) Holder(l layout.Layout, i int) (chunkstore.Store, error) {
-	if int(l.Slots[i]) == o.than && !o.widens.allowed {
+	if int(l.Slots[i]) == o.than && !o.rewrites.allowed {
 		o.t.Error("the healer reads its own chunk as one of the others")
 	}
 	return o.stores[l.Slots[i]], nil
@@ -354,13 +354,13 @@ func (b *healBench) lose(p *metadata.OwnedPart, store int, damage bool) {
 }
 
 // A pass does no I/O on the drive if all chunks are present.
-func TestWholeChunksAreNotLookedAt(t *testing.T) {
+func TestPresentChunksAreNotRead(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
 	for range 20 {
 		b.put(r, 1000)
 	}
-	b.stores[2].away.Store(true)
+	b.stores[2].offline.Store(true)
 	if healed := b.sweep(2); healed != (Healed{Chunks: 20}) {
 		t.Errorf("a pass without the drive: %+v", healed)
 	}
@@ -458,16 +458,16 @@ func TestDamagedChunkStaysUntilItCanBeReplaced(t *testing.T) {
 	i := slices.Index(p.Layout.Slots, 3)
 	p.Layout.Durable &^= 1 << i
 	b.lose(p, 3, true)
-	b.stores[0].away.Store(true)
-	b.stores[1].away.Store(true)
+	b.stores[0].offline.Store(true)
+	b.stores[1].offline.Store(true)
 	if healed := b.sweep(3); healed != (Healed{Chunks: 1, Left: 1}) || b.stores[3].replaced != 0 || p.Layout.IsDurable(i) {
 		t.Fatalf("%+v, %d chunks replaced", healed, b.stores[3].replaced)
 	}
-	b.stores[0].away.Store(false)
+	b.stores[0].offline.Store(false)
 	if healed := b.sweep(3); healed != (Healed{Chunks: 1, Rebuilt: 1}) {
 		t.Fatalf("%+v", healed)
 	}
-	b.stores[1].away.Store(false)
+	b.stores[1].offline.Store(false)
 	b.checkWhole(r)
 }
 
@@ -502,7 +502,7 @@ func TestTheMostUrgentIsHealedFirst(t *testing.T) {
 func TestChunksAreHealedAtOnce(t *testing.T) {
 	r := testrand.New(t)
 	const atOnce = 1
-	for size, want := range map[int]int{1000: wholeWeight, 4 << 20: 4} {
+	for size, want := range map[int]int{1000: largeChunkWeight, 4 << 20: 4} {
 		b := newHealBench(t)
 		h := b.healer(5)
 		h.cfg.AtOnce = atOnce

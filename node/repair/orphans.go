@@ -94,7 +94,7 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 func (o *Orphans) Wake() { tick.Wake(o.wake) }
 
 // firstRetry is the first delay before a pass that has to be repeated. The delay doubles each time.
-const soonest = time.Second
+const firstRetry = time.Second
 
 const (
 	listPage    = 256
@@ -115,7 +115,7 @@ func (o *Orphans) Last() (last Pass, passes int) {
 // orphans. Recovering them needs the other nodes, which may join later. An empty drive skips the extra passes.
 func (o *Orphans) Run(ctx context.Context) error {
 	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
-	soon, isNew := soonest, o.now.Cluster != o.cfg.Cluster
+	soon, isNew := firstRetry, o.now.Cluster != o.cfg.Cluster
 	if isNew {
 		pause = 0
 	}
@@ -133,7 +133,7 @@ func (o *Orphans) Run(ctx context.Context) error {
 		if pause = o.cfg.Interval; isNew || err != nil || pass.Needed > 0 {
 			pause, soon = min(pause, soon), min(2*soon, pause)
 		} else {
-			soon = soonest
+			soon = firstRetry
 		}
 		if err == nil {
 			o.cfg.Schedule.Finish(pause)
@@ -164,7 +164,7 @@ func (o *Orphans) sweep(ctx context.Context, urgent bool) (pass Pass, err error)
 	if err != nil {
 		return pass, err
 	}
-	o.reach(OrphansState{})
+	o.saveProgress(OrphansState{})
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.last = pass
@@ -215,30 +215,30 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 	pass := o.now.Pass
 	after, _ := layout.ParseChunkID(o.now.After) // on error, the zero ID starts at the first chunk
 	var suspects []chunkstore.Info
-	for judged := time.Now(); ; {
+	for lastAsked := time.Now(); ; {
 		began := time.Now()
 		page, err := o.cfg.Store.List(ctx, after, listPage)
 		if err != nil {
 			return pass, err
 		}
-		unnamed, err := o.unnamed(page)
+		unreferenced, err := o.unreferenced(page)
 		if err != nil {
 			return pass, err
 		}
 		pass.Chunks += len(page)
-		suspects = append(suspects, unnamed...)
-		if len(page) == 0 || len(suspects) >= maxSuspects || time.Since(judged) > o.cfg.Interval {
-			if err := o.judge(ctx, suspects, &pass); err != nil {
+		suspects = append(suspects, unreferenced...)
+		if len(page) == 0 || len(suspects) >= maxSuspects || time.Since(lastAsked) > o.cfg.Interval {
+			if err := o.freeCollectable(ctx, suspects, &pass); err != nil {
 				return pass, err
 			}
-			suspects, judged = nil, time.Now()
+			suspects, lastAsked = nil, time.Now()
 		}
 		if len(page) == 0 {
 			return pass, nil
 		}
 		after = page[len(page)-1].ID
 		if len(suspects) == 0 { // saving with unresolved suspects would skip them after a restart
-			o.reach(OrphansState{After: after.String(), Pass: pass})
+			o.saveProgress(OrphansState{After: after.String(), Pass: pass})
 		}
 		if tick.Sleep(ctx, restFactor*time.Since(began)) != nil {
 			return pass, ctx.Err()
@@ -247,7 +247,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 }
 
 // saveProgress records and persists the progress of the pass.
-func (o *Orphans) reach(s OrphansState) {
+func (o *Orphans) saveProgress(s OrphansState) {
 	s.Cluster = o.cfg.Cluster
 	if o.now = s; s == o.saved {
 		return
@@ -261,7 +261,7 @@ func (o *Orphans) reach(s OrphansState) {
 
 // unreferenced returns the chunks that the record of their part does not reference, and those whose label is
 // unreadable. They are only possible orphans, because this node's copy of the records may be stale.
-func (o *Orphans) unnamed(page []chunkstore.Info) ([]chunkstore.Info, error) {
+func (o *Orphans) unreferenced(page []chunkstore.Info) ([]chunkstore.Info, error) {
 	var refs []metadata.PartRef
 	var labelled, suspects []chunkstore.Info
 	for _, info := range page {
@@ -286,7 +286,7 @@ func (o *Orphans) unnamed(page []chunkstore.Info) ([]chunkstore.Info, error) {
 }
 
 // freeCollectable deletes those suspects that the registry confirms to be orphans.
-func (o *Orphans) judge(ctx context.Context, suspects []chunkstore.Info, pass *Pass) error {
+func (o *Orphans) freeCollectable(ctx context.Context, suspects []chunkstore.Info, pass *Pass) error {
 	if len(suspects) == 0 {
 		return nil
 	}

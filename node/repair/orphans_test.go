@@ -20,18 +20,18 @@ var errNoLabel = errors.New("no label")
 // fakeRecords simulates the registry. It knows which attempts are referenced by a record, and which are fenced,
 // that is, can no longer be committed.
 type fakeRecords struct {
-	parts  map[metadata.PartRef]bool // the records in this node's copy of the registry
-	late   map[layout.AttemptID]bool // attempts with a record that this node's copy lacks
-	fenced map[layout.AttemptID]bool
-	silent bool
-	asked  int // number of attempts passed to Collectable
-	judged map[layout.AttemptID]bool
+	parts    map[metadata.PartRef]bool // the records in this node's copy of the registry
+	late     map[layout.AttemptID]bool // attempts with a record that this node's copy lacks
+	fenced   map[layout.AttemptID]bool
+	silent   bool
+	asked    int // number of attempts passed to Collectable
+	approved map[layout.AttemptID]bool
 }
 
 func newFakeRecords() *fakeRecords {
 	return &fakeRecords{
 		parts: map[metadata.PartRef]bool{}, late: map[layout.AttemptID]bool{},
-		fenced: map[layout.AttemptID]bool{}, judged: map[layout.AttemptID]bool{},
+		fenced: map[layout.AttemptID]bool{}, approved: map[layout.AttemptID]bool{},
 	}
 }
 
@@ -54,7 +54,7 @@ func (f *fakeRecords) Collectable(_ context.Context, attempts []layout.AttemptID
 	free := map[layout.AttemptID]bool{}
 	for _, a := range attempts {
 		free[a] = f.fenced[a] && !named[a] && !f.late[a]
-		f.judged[a] = f.judged[a] || free[a]
+		f.approved[a] = f.approved[a] || free[a]
 	}
 	return free, nil
 }
@@ -67,7 +67,7 @@ type watchedStore struct {
 }
 
 func (s watchedStore) Delete(ctx context.Context, id layout.ChunkID) error {
-	if !s.records.judged[id.Attempt] {
+	if !s.records.approved[id.Attempt] {
 		s.t.Errorf("chunk %s is deleted without a verdict", id)
 	}
 	return s.Store.Delete(ctx, id)
@@ -203,7 +203,7 @@ func TestAllOrphansGoAndNothingElse(t *testing.T) {
 
 // After a restart, a pass does not read the labels of finished pages again, and does not skip a possible orphan
 // that the registry had not confirmed yet.
-func TestALookForOrphansGoesOnAfterARestart(t *testing.T) {
+func TestAnOrphanScanResumesAfterARestart(t *testing.T) {
 	const chunks, orphan = 3 * listPage, 2*listPage + 7
 	b := newOrphanBench(t)
 	for a := range chunks {

@@ -14,19 +14,19 @@ import (
 // parts that were written with a reduced scheme and must be re-encoded (narrow parts).
 type pass struct {
 	*Healer
-	arrivals *arrivals
-	widening *widening
-	discards *DiscardFilter
-	factor   time.Duration // the pass sleeps this many times as long as it reads
+	arrivals    *arrivals
+	narrowParts *narrowParts
+	discards    *DiscardFilter
+	factor      time.Duration // the pass sleeps this many times as long as it reads
 
-	sick   []sick
+	toHeal []healItem
 	healed Healed
 	rows   int
 	worked time.Duration // time spent reading and examining records
 }
 
 func (h *Healer) newPass(a *arrivals) *pass {
-	return &pass{Healer: h, arrivals: a, widening: &widening{Healer: h}, discards: NewDiscardFilter(h.cfg.Records), factor: restFactor}
+	return &pass{Healer: h, arrivals: a, narrowParts: &narrowParts{Healer: h}, discards: NewDiscardFilter(h.cfg.Records), factor: restFactor}
 }
 
 // read examines the parts that list returns, until list returns none. Each call of list gets the last part of the
@@ -52,7 +52,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		last = &page[len(page)-1]
 		took := time.Since(began)
 		p.rows, p.worked = p.rows+len(page), p.worked+took
-		if max(len(p.sick), len(p.arrivals.strays)) >= maxSick {
+		if max(len(p.toHeal), len(p.arrivals.strays)) >= maxHealItems {
 			err = p.work(ctx)
 		} else if len(page) == healPage { // new parts sort last, so sleeping after the last page would let more arrive forever
 			err = tick.Sleep(ctx, p.factor*took)
@@ -66,29 +66,29 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 // examinePart collects the work that a part needs, unless the part is garbage. To save time, it looks in the
 // garbage queue only for parts that need work, and then takes the work back if necessary.
 func (p *pass) examinePart(part metadata.OwnedPart) error {
-	a, w := p.arrivals, p.widening
-	healed, sick, strays, narrow := p.healed, len(p.sick), len(a.strays), len(w.narrow)
-	p.sick = p.examine(p.sick, part, &p.healed)
+	a, w := p.arrivals, p.narrowParts
+	healed, toHeal, strays, narrow := p.healed, len(p.toHeal), len(a.strays), len(w.narrow)
+	p.toHeal = p.examine(p.toHeal, part, &p.healed)
 	w.examine(part, &p.healed)
 	a.examine(part)
-	if len(p.sick) == sick && len(a.strays) == strays && p.healed.Narrow == healed.Narrow {
+	if len(p.toHeal) == toHeal && len(a.strays) == strays && p.healed.Narrow == healed.Narrow {
 		return nil
 	}
 	discarded, err := p.discards.Has(part)
 	if discarded {
-		p.healed, p.sick, a.strays, w.narrow = healed, p.sick[:sick], a.strays[:strays], w.narrow[:narrow]
+		p.healed, p.toHeal, a.strays, w.narrow = healed, p.toHeal[:toHeal], a.strays[:strays], w.narrow[:narrow]
 	}
 	return err
 }
 
 // work heals the chunks and deletes the strays that have been collected so far.
 func (p *pass) work(ctx context.Context) error {
-	list := p.sick
-	p.sick = nil
+	list := p.toHeal
+	p.toHeal = nil
 	if err := p.healAll(ctx, list, p.arrivals, &p.healed); err != nil {
 		return err
 	}
-	return p.arrivals.letGo(ctx, &p.healed)
+	return p.arrivals.deleteStrays(ctx, &p.healed)
 }
 
 // finish does the remaining work after all parts have been read. It also records the slots that have finished
@@ -98,8 +98,8 @@ func (p *pass) finish(ctx context.Context) error {
 		return err
 	}
 	if len(p.arrivals.waiting) > 0 { // report unhealed chunks first, because a slot can settle although some chunks are lost
-		p.notes.lacks(p.healed.Left)
+		p.notes.setMissingAtLeast(p.healed.Left)
 	}
 	p.arrivals.settle(ctx, &p.healed)
-	return p.widening.widenAll(ctx, &p.healed) // last, because a narrow part has all its chunks
+	return p.narrowParts.reencodeAll(ctx, &p.healed) // last, because a narrow part has all its chunks
 }

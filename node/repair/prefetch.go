@@ -29,7 +29,7 @@ const (
 // prefetcher requests prefetching for a list of chunks to heal, and stays one batch ahead of the healing.
 type prefetcher struct {
 	*Healer
-	list    []sick
+	list    []healItem
 	due     int           // the position in list at which the next batch is requested
 	end     int           // the position in list at which the last requested batch ends
 	pending chan struct{} // closed when the last request has ended; nil before the first
@@ -63,7 +63,7 @@ func (p *prefetcher) wait() {
 	}
 }
 
-func (p *prefetcher) nextBatch() []sick {
+func (p *prefetcher) nextBatch() []healItem {
 	rest, bytes := p.list[p.end:], prefetchBytes/int64(max(p.cfg.Pacer.passes.Load(), 1))
 	n := 0
 	for ; n < min(len(rest), MaxPrefetchChunks) && bytes > 0; n++ {
@@ -72,7 +72,7 @@ func (p *prefetcher) nextBatch() []sick {
 	return rest[:n]
 }
 
-func (p *prefetcher) request(ctx context.Context, batch []sick, done chan<- struct{}) {
+func (p *prefetcher) request(ctx context.Context, batch []healItem, done chan<- struct{}) {
 	defer close(done)
 	view, chunks := p.cfg.View(), map[layout.StoreID][]layout.ChunkID{}
 	for _, s := range batch {

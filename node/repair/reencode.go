@@ -47,9 +47,9 @@ type ReencoderState struct {
 // Reencoder re-encodes those parts of old groups that one drive is responsible for. The work can be interrupted at
 // any point, because the next pass derives what is left from the records. It is safe for concurrent use.
 type Reencoder struct {
-	cfg   ReencoderConfig
-	turn  sync.Mutex // held during a pass, so that only one runs at a time
-	hands chan *rewriter
+	cfg       ReencoderConfig
+	turn      sync.Mutex // held during a pass, so that only one runs at a time
+	rewriters chan *rewriter
 
 	mu  sync.Mutex
 	now ReencoderState
@@ -58,9 +58,9 @@ type Reencoder struct {
 // NewReencoder returns a Reencoder that resumes from a saved state. It does nothing until Run or Sweep is called.
 func NewReencoder(cfg ReencoderConfig, from ReencoderState) *Reencoder {
 	h := cfg.Healer
-	r := &Reencoder{cfg: cfg, now: from, hands: make(chan *rewriter, h.cfg.AtOnce*wholeWeight)}
-	for range cap(r.hands) {
-		r.hands <- &rewriter{Healer: h, swap: h.cfg.Records.Reencode}
+	r := &Reencoder{cfg: cfg, now: from, rewriters: make(chan *rewriter, h.cfg.AtOnce*largeChunkWeight)}
+	for range cap(r.rewriters) {
+		r.rewriters <- &rewriter{Healer: h, swap: h.cfg.Records.Reencode}
 	}
 	return r
 }
@@ -172,10 +172,10 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 			return left, err
 		}
 		if len(page) < healPage { // new parts sort last, so another read could always find more
-			r.reach(layout.UploadID{}, 0)
+			r.saveProgress(layout.UploadID{}, 0)
 			return left, nil
 		}
-		r.reach(page[len(page)-1].Upload, page[len(page)-1].Number)
+		r.saveProgress(page[len(page)-1].Upload, page[len(page)-1].Number)
 		if err := tick.Sleep(ctx, restFactor*looked); err != nil {
 			return left, err
 		}
@@ -204,7 +204,7 @@ func (r *Reencoder) isOld(p metadata.OwnedPart) bool {
 }
 
 // saveProgress records and persists the last part that the pass has examined.
-func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
+func (r *Reencoder) saveProgress(id layout.UploadID, n layout.PartNumber) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now.Upload, r.now.Number = id, n
@@ -217,41 +217,41 @@ func (r *Reencoder) reach(id layout.UploadID, n layout.PartNumber) {
 // many failed. It stops early after an error that would also affect the remaining parts.
 func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (int, error) {
 	h := r.cfg.Healer
-	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
-	workers, goesOn := errgroup.WithContext(ctx)
+	running := semaphore.NewWeighted(int64(h.cfg.AtOnce) * largeChunkWeight)
+	workers, workCtx := errgroup.WithContext(ctx)
 	var left atomic.Int32
 	for _, p := range parts {
-		if r.mayGoOn(goesOn, p) != nil {
+		if r.waitUntilAllowed(workCtx, p) != nil {
 			break
 		}
 		weight := weightOf(p.Layout)
-		if room.Acquire(goesOn, weight) != nil {
+		if running.Acquire(workCtx, weight) != nil {
 			break
 		}
-		t, err := h.takeTurn(goesOn, reencoding, p.Layout)
+		t, err := h.takeTurn(workCtx, reencoding, p.Layout)
 		if err != nil {
 			break
 		}
 		if !r.isOld(p) { // the scheme change may have been reverted during the wait
 			t.end()
-			room.Release(weight)
+			running.Release(weight)
 			continue
 		}
 		workers.Go(func() error {
-			defer room.Release(weight)
+			defer running.Release(weight)
 			defer t.end()
 			err := r.store(ctx, p)
 			if err == nil {
 				return nil
 			}
 			left.Add(1)
-			if errors.Is(err, errNoWholeGroup) || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
+			if errors.Is(err, errNoWritableGroup) || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
 				return err
 			}
 			r.cfg.Logger.Log(ctx, levelOf(err), "cannot re-encode a part; will retry", "upload", p.Upload, "part", p.Number, "err", err)
 			return nil
 		})
-		if h.pay(goesOn, time.Now(), movedAnew(p.Layout.Size, h.schemeNow(p.Layout))) != nil {
+		if h.waitForBandwidth(workCtx, time.Now(), movedByReencoding(p.Layout.Size, h.schemeNow(p.Layout))) != nil {
 			break
 		}
 	}
@@ -261,7 +261,7 @@ func (r *Reencoder) storeAll(ctx context.Context, parts []metadata.OwnedPart) (i
 
 // waitUntilAllowed blocks while this drive is healing chunks, free space is short, or the operator has paused
 // re-encoding or healing.
-func (r *Reencoder) mayGoOn(ctx context.Context, p metadata.OwnedPart) error {
+func (r *Reencoder) waitUntilAllowed(ctx context.Context, p metadata.OwnedPart) error {
 	for r.cfg.Healer.healing.Load() > 0 || !r.cfg.Roomy() || r.isPaused(p) {
 		if err := tick.Sleep(ctx, policyPoll); err != nil {
 			return err
@@ -277,9 +277,9 @@ func (r *Reencoder) isPaused(p metadata.OwnedPart) bool {
 
 // store re-encodes one part. It is not an error if the part has been replaced or deleted meanwhile.
 func (r *Reencoder) store(ctx context.Context, p metadata.OwnedPart) error {
-	hand := <-r.hands
-	defer func() { r.hands <- hand }()
-	moved, err := hand.store(ctx, p, hand.recorded(p.Layout))
+	w := <-r.rewriters
+	defer func() { r.rewriters <- w }()
+	moved, err := w.store(ctx, p, w.recorded(p.Layout))
 	r.mu.Lock()
 	r.now.Moved += moved
 	if err == nil {

@@ -17,7 +17,7 @@ import (
 // newSchemeBench returns a bench in the middle of a scheme change. It has 2+1 parts in an old group, and a new 4+2
 // group on the same drives.
 func newSchemeBench(t *testing.T, r *rand.Rand, parts int) *restoredBench {
-	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
+	b := &restoredBench{healBench: newRewriteBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	current := b.view.Groups[0]
 	current.ID = 1
 	old := current
@@ -57,15 +57,15 @@ func (b *restoredBench) reencodeAll() (sum ReencoderState) {
 // free deletes the replaced chunks, as garbage collection would.
 func (b *restoredBench) free() {
 	b.t.Helper()
-	for _, l := range b.widens.old {
+	for _, l := range b.rewrites.old {
 		b.drop(l, 0)
 	}
-	b.widens.old = nil
+	b.rewrites.old = nil
 }
 
 // Every part of the old group is re-encoded exactly once, whichever drive has its first chunk, and no more bytes
 // are moved than necessary.
-func TestOldPartsAreStoredAnew(t *testing.T) {
+func TestOldPartsAreReencoded(t *testing.T) {
 	r := testrand.New(t)
 	b := newSchemeBench(t, r, 20)
 	must := int64(0)
@@ -83,7 +83,7 @@ func TestOldPartsAreStoredAnew(t *testing.T) {
 	}
 	b.checkWhole(r)
 	if sum := b.reencodeAll(); sum.Parts != 0 || b.left() != 0 {
-		t.Errorf("a second look: %+v; %d chunks are left that no record names", sum, b.left())
+		t.Errorf("a second look: %+v; %d chunks are left that no record references", sum, b.left())
 	}
 }
 
@@ -92,18 +92,18 @@ func TestReencodingEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
 		b := newSchemeBench(t, r, 1)
-		f := &fuse{}
+		f := &crashCountdown{}
 		f.left.Store(calls)
-		b.light(f)
+		b.setCountdown(f)
 		_, _ = b.reencoder(int(b.parts[0].Layout.Slots[0]), ReencoderState{}, unsaved).Sweep(t.Context())
 		killed = f.left.Load() < 0
-		b.light(nil)
+		b.setCountdown(nil)
 		b.reencodeAll()
 		b.free()
 		b.settle()
 		b.checkWhole(r)
 		if n := b.left(); n != 0 || b.parts[0].Layout.Group != 1 {
-			t.Fatalf("killed after %d calls: the part is in group %d, and %d chunks are left that no record names", calls, b.parts[0].Layout.Group, n)
+			t.Fatalf("killed after %d calls: the part is in group %d, and %d chunks are left that no record references", calls, b.parts[0].Layout.Group, n)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 		b.mu.Unlock()
 		time.Sleep(3 * policyPoll)
 		if s := x.State(); s.Parts != 1 {
-			t.Errorf("%+v, want the part stored anew", s)
+			t.Errorf("%+v, want the part re-encoded", s)
 		}
 	})
 }

@@ -19,7 +19,7 @@ type causes struct {
 	lost      int
 }
 
-func (c *causes) count(s sick, how outcome) {
+func (c *causes) count(s healItem, how outcome) {
 	switch {
 	case s.moved || how == copied:
 		c.moved++

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	errNoWholeGroup = errors.New("no placement group has all its drives online")
-	errOtherBytes   = errors.New("the data does not match the part's metadata")
+	errNoWritableGroup = errors.New("no placement group has all its drives online")
+	errDataMismatch    = errors.New("the data does not match the part's metadata")
 )
 
 // rewriter re-encodes parts. It reads a part, writes it as a new upload attempt with the scheme that new parts
@@ -28,15 +28,15 @@ type rewriter struct {
 }
 
 // partSource is where the payload of a part is read from.
-type original struct {
+type partSource struct {
 	erasure.Source
 	label func(context.Context) ([]byte, error) // returns the metadata stored with the source chunks
 }
 
 // recorded returns a partSource for the chunks that the part's record references.
-func (h *Healer) recorded(l layout.Layout) original {
+func (h *Healer) recorded(l layout.Layout) partSource {
 	src := h.source(l)
-	return original{src, func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, src.Others(-1)) }}
+	return partSource{src, func(ctx context.Context) ([]byte, error) { return h.label(ctx, l, src.Others(-1)) }}
 }
 
 // schemeNow returns the scheme that a part would get if it were re-encoded now.
@@ -52,9 +52,9 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 
 // store re-encodes a part and switches its record to the result. It returns the number of bytes read and written.
 // If the outcome of an earlier switch is still unknown, store proposes that switch again first.
-func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from original) (moved int64, err error) {
+func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSource) (moved int64, err error) {
 	if x := w.unrecorded; x != nil {
-		if err := w.commit(ctx, *x); unknown(err) || x.Attempt == p.Layout.Attempt {
+		if err := w.commit(ctx, *x); outcomeUnknown(err) || x.Attempt == p.Layout.Attempt {
 			return 0, err
 		}
 	}
@@ -64,35 +64,35 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from origina
 	}
 	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // after creating the ID, so that the registry can detect a slot that moves later
 	if !ok {
-		return 0, errNoWholeGroup
+		return 0, errNoWritableGroup
 	}
-	wide := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
-	moved = movedAnew(wide.Size, wide.Scheme)
-	if wide.Durable, err = w.encode(ctx, p, from, wide); err != nil {
-		w.drop(ctx, wide) // safe, because the layout was never proposed
+	target := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
+	moved = movedByReencoding(target.Size, target.Scheme)
+	if target.Durable, err = w.encode(ctx, p, from, target); err != nil {
+		w.drop(ctx, target) // safe, because the layout was never proposed
 		return moved, err
 	}
 	return moved, w.commit(ctx, metadata.WidenedPart{
-		PartRef: metadata.PartRef{Upload: p.Upload, Number: p.Number, Attempt: p.Layout.Attempt}, Layout: wide,
+		PartRef: metadata.PartRef{Upload: p.Upload, Number: p.Number, Attempt: p.Layout.Attempt}, Layout: target,
 	})
 }
 
 // encode writes all chunks of the new layout, and makes them durable. Unlike an upload, it fails if any chunk is
 // missing, because re-encoding must not leave a part degraded.
-func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from original, wide layout.Layout) (durable uint32, err error) {
+func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from partSource, target layout.Layout) (durable uint32, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var source struct{ io.Reader } // the reader is set after the memory has been reserved
 	body := w.cfg.Engine.NewEncoder(&source)
 	defer body.Close()
-	release, err := body.Reserve(ctx, wide.Scheme, wide.Size, erasure.Copy(from.Scheme, from.Size))
+	release, err := body.Reserve(ctx, target.Scheme, target.Size, erasure.Copy(from.Scheme, from.Size))
 	if err != nil {
 		return 0, err
 	}
 	defer release()
 	label, err := from.label(ctx)
 	if err == nil {
-		label, err = w.cfg.Relabel(label, wide)
+		label, err = w.cfg.Relabel(label, target)
 	}
 	if err != nil {
 		return 0, err
@@ -103,13 +103,13 @@ func (w *rewriter) encode(ctx context.Context, p metadata.OwnedPart, from origin
 	}
 	defer func() { _ = r.Close() }() // all data read has been verified, so the error is irrelevant
 	source.Reader = r
-	chunks, err := body.Write(ctx, w.sink(wide, label))
+	chunks, err := body.Write(ctx, w.sink(target, label))
 	if err != nil {
 		return 0, err
 	}
 	defer chunks.Abort() // has no effect after Commit
 	if chunks.Size != p.Layout.Size || !p.Sealed() && metadata.ETag(chunks.MD5) != p.ETag {
-		return 0, fmt.Errorf("%w: %d bytes, MD5 %x", errOtherBytes, chunks.Size, chunks.MD5)
+		return 0, fmt.Errorf("%w: %d bytes, MD5 %x", errDataMismatch, chunks.Size, chunks.MD5)
 	}
 	return chunks.Commit()
 }
@@ -134,7 +134,7 @@ func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 	w.unrecorded = &x
 	err := w.swap(ctx, x)
-	if unknown(err) {
+	if outcomeUnknown(err) {
 		return err
 	}
 	w.unrecorded = nil
@@ -145,7 +145,7 @@ func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 }
 
 // outcomeUnknown reports whether a proposal that failed with err may have been applied, or may still be.
-func unknown(err error) bool {
+func outcomeUnknown(err error) bool {
 	return err != nil && !errors.Is(err, metadata.ErrPartChanged) && !errors.Is(err, metadata.ErrSlotsMoved) &&
 		!errors.Is(err, metadata.ErrAttemptFenced) && !errors.Is(err, metadata.ErrInvalid)
 }

@@ -39,14 +39,14 @@ type Salvage struct {
 	discards *DiscardFilter
 	read     time.Time // when discards was created; zero if it has not been
 
-	mu    sync.Mutex
-	homes map[slotID]layout.StoreID // for each slot, the drive on which find last found a chunk
+	mu          sync.Mutex
+	lastFoundOn map[slotID]layout.StoreID // for each slot, the drive on which find last found a chunk
 }
 
 // NewSalvage returns a Salvage for one drive.
 func NewSalvage(cfg SalvageConfig) *Salvage {
 	h := cfg.Healer
-	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, homes: map[slotID]layout.StoreID{}}
+	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, lastFoundOn: map[slotID]layout.StoreID{}}
 }
 
 // Needs reports whether an orphan must be kept. It must if the registry has the part that its label refers to, and
@@ -76,8 +76,8 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	if info.Size != l.Scheme.ChunkSize(l.Size) || orphan.Salt != p.Salt {
 		return false, nil // the orphan holds different data
 	}
-	switch first, here, away := s.survey(ctx, l); {
-	case here+away < int(l.Scheme.Data):
+	switch first, here, unreachable := s.survey(ctx, l); {
+	case here+unreachable < int(l.Scheme.Data):
 		return false, nil // too few orphans exist to read the part
 	case here < int(l.Scheme.Data), first != int(info.ID.Index):
 		return true, nil
@@ -98,7 +98,7 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	if err != nil {
 		return true, err
 	}
-	moved, err := s.store(ctx, p, original{
+	moved, err := s.store(ctx, p, partSource{
 		erasure.Source{Scheme: from.Scheme, Size: from.Size, Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
 			store, err := s.find(ctx, from, i)
 			if err != nil {
@@ -110,14 +110,14 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	})
 	t.end()
 	switch {
-	case errors.Is(err, errOtherBytes):
+	case errors.Is(err, errDataMismatch):
 		return false, nil
 	case err == nil:
 		s.cfg.Logger.Info("recovered a part from unreferenced chunks", "upload", p.Upload, "part", p.Number, "attempt", from.Attempt)
 	case ctx.Err() == nil:
 		s.cfg.Logger.Log(ctx, levelOf(err), "cannot recover a part from unreferenced chunks", "upload", p.Upload, "part", p.Number, "attempt", from.Attempt, "err", err)
 	}
-	return true, s.pay(ctx, began, moved)
+	return true, s.waitForBandwidth(ctx, began, moved)
 }
 
 // discardsAge is how long the list of discarded uploads is cached. A stale list can cause a discarded part to be
@@ -162,7 +162,7 @@ func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here 
 
 // survey searches for the chunks of an unrecorded layout. It returns the lowest index found, the number of chunks
 // found, and the number that may be on unreachable drives.
-func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, away int) {
+func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, unreachable int) {
 	first = -1
 	for i := range l.Slots {
 		switch _, err := s.find(ctx, l, i); {
@@ -171,10 +171,10 @@ func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, awa
 				first = i
 			}
 		case !errors.Is(err, chunkstore.ErrNotFound):
-			away++
+			unreachable++
 		}
 	}
-	return first, here, away
+	return first, here, unreachable
 }
 
 // find returns a drive that has chunk i of layout l. It searches all drives, because the restored registry may not
@@ -183,7 +183,7 @@ func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.
 	view := s.cfg.View()
 	slot := slotID{layout.Resolve(view.Groups, l), l.Slots[i]}
 	s.mu.Lock()
-	likely := []layout.StoreID{s.homes[slot]}
+	likely := []layout.StoreID{s.lastFoundOn[slot]}
 	s.mu.Unlock()
 	if group, known := view.GroupOf(l); known && int(slot.slot) < len(group.Slots) {
 		likely = append(likely, group.Slots[slot.slot])
@@ -206,7 +206,7 @@ func (s *Salvage) find(ctx context.Context, l layout.Layout, i int) (chunkstore.
 		case err == nil:
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.homes[slot] = id
+			s.lastFoundOn[slot] = id
 			return store, nil
 		case !errors.Is(err, chunkstore.ErrNotFound) && !errors.Is(err, chunkstore.ErrCorrupt):
 			missing = err

@@ -29,7 +29,7 @@ type restoredBench struct {
 // newRestoredBench returns a bench with the given number of parts. Each has all chunks of its re-encoded attempt,
 // but only left of the chunks that the registry references.
 func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBench {
-	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
+	b := &restoredBench{healBench: newRewriteBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	for range parts {
 		b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, layout.SmallPartSize+1000)
 	}
@@ -39,7 +39,7 @@ func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBenc
 	}
 	for i, p := range backup {
 		if b.parts[i].Layout.Attempt == p.Layout.Attempt {
-			t.Fatal("a part was not stored anew")
+			t.Fatal("a part was not re-encoded")
 		}
 		b.attempts[p.Layout.Attempt], b.attempts[b.parts[i].Layout.Attempt] = p, b.parts[i]
 		b.drop(p.Layout, left)
@@ -61,7 +61,7 @@ func (b *healBench) drop(l layout.Layout, from int) {
 
 // restart gives every drive a new Orphans without saved state. All attempts so far can no longer be committed.
 func (b *restoredBench) restart() {
-	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.widens.attempts))
+	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.rewrites.attempts))
 	for i, store := range b.stores {
 		s := NewSalvage(SalvageConfig{
 			Healer: b.healer(i), PartOf: b.partOf,
@@ -79,7 +79,7 @@ func (b *restoredBench) restart() {
 func (b *restoredBench) partOf(info chunkstore.Info) (metadata.OwnedPart, error) {
 	p, known := b.attempts[info.ID.Attempt]
 	if !known { // re-encoded by this test, so look it up in the proposals
-		for _, x := range b.widens.proposed {
+		for _, x := range b.rewrites.proposed {
 			if x.Layout.Attempt == info.ID.Attempt {
 				return metadata.OwnedPart{Upload: x.Upload, Part: metadata.Part{Number: x.Number, Layout: x.Layout}}, nil
 			}
@@ -129,14 +129,14 @@ func (b *restoredBench) pass(i int) Pass {
 func (b *restoredBench) settle() {
 	b.t.Helper()
 	for changed := true; changed; {
-		before := len(b.widens.proposed)
+		before := len(b.rewrites.proposed)
 		b.restart()
 		changed = false
 		for i := range b.stores {
 			pass, healed := b.pass(i), b.sweep(i)
 			changed = changed || pass.Freed+healed.Rebuilt > 0
 		}
-		changed = changed || len(b.widens.proposed) > before
+		changed = changed || len(b.rewrites.proposed) > before
 	}
 }
 
@@ -155,7 +155,7 @@ func (b *restoredBench) left() (n int) {
 
 // No part that was re-encoded after the backup is lost, and no unneeded chunk remains. This holds however many of
 // the recorded chunks are left, and with all drives scanning for orphans at once.
-func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
+func TestPartsSurviveARestoreFromBeforeTheirReencoding(t *testing.T) {
 	for left := range 5 {
 		t.Run(fmt.Sprint(left, " of 4 chunks are left"), func(t *testing.T) {
 			r := testrand.New(t)
@@ -172,7 +172,7 @@ func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
 			b.settle()
 			b.checkWhole(r)
 			if n := b.left(); n != 0 {
-				t.Errorf("%d chunks are left that no record names", n)
+				t.Errorf("%d chunks are left that no record references", n)
 			}
 		})
 	}
@@ -198,7 +198,7 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newRestoredBench(t, testrand.New(t), 1, 0)
-			before := len(b.widens.proposed)
+			before := len(b.rewrites.proposed)
 			tc.change(b)
 			for range 8 { // a round may free only one chunk of an attempt
 				b.restart()
@@ -206,8 +206,8 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 					b.pass(i)
 				}
 			}
-			if kept, made := b.left(), len(b.widens.proposed)-before; kept != tc.kept || made != tc.made {
-				t.Errorf("%d chunks are kept, want %d; %d parts were stored anew, want %d", kept, tc.kept, made, tc.made)
+			if kept, made := b.left(), len(b.rewrites.proposed)-before; kept != tc.kept || made != tc.made {
+				t.Errorf("%d chunks are kept, want %d; %d parts were re-encoded, want %d", kept, tc.kept, made, tc.made)
 			}
 		})
 	}
@@ -216,7 +216,7 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 // loseOrphans deletes the first n chunks of the unreferenced attempt.
 func (b *restoredBench) loseOrphans(n int) {
 	b.t.Helper()
-	l := b.widens.proposed[0].Layout
+	l := b.rewrites.proposed[0].Layout
 	for i := range n {
 		if err := b.stores[l.Slots[i]].Replacer.Delete(b.t.Context(), l.Chunk(i)); err != nil {
 			b.t.Fatal(err)
@@ -229,23 +229,23 @@ func TestARescueEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
 		b := newRestoredBench(t, r, 1, 1)
-		f := &fuse{}
+		f := &crashCountdown{}
 		f.left.Store(calls)
-		b.light(f)
-		_, _ = b.orphans[b.widens.proposed[0].Layout.Slots[0]].Sweep(t.Context())
+		b.setCountdown(f)
+		_, _ = b.orphans[b.rewrites.proposed[0].Layout.Slots[0]].Sweep(t.Context())
 		killed = f.left.Load() < 0
-		b.light(nil)
+		b.setCountdown(nil)
 		b.settle()
 		b.checkWhole(r)
 		if n := b.left(); n != 0 {
-			t.Fatalf("killed after %d calls: %d chunks are left that no record names", calls, n)
+			t.Fatalf("killed after %d calls: %d chunks are left that no record references", calls, n)
 		}
 	}
 }
 
-func (b *healBench) light(f *fuse) {
-	b.fuse.Store(f)
+func (b *healBench) setCountdown(f *crashCountdown) {
+	b.crashCountdown.Store(f)
 	for _, s := range b.stores {
-		s.fuse.Store(f)
+		s.crashCountdown.Store(f)
 	}
 }

@@ -72,11 +72,11 @@ func TestScrubKeepsItsPeriodOnTwoHoursADay(t *testing.T) {
 			t.Error("the chunks were not read in the order of the disk")
 		}
 		time.Sleep(30 * day)
-		h.bench.stores[0].away.Store(true)
+		h.bench.stores[0].offline.Store(true)
 		if !h.run(t, time.Hour).Overdue() {
 			t.Error("an offline drive is not overdue after a month")
 		}
-		h.bench.stores[0].away.Store(false)
+		h.bench.stores[0].offline.Store(false)
 		if h.run(t, time.Minute).Overdue() {
 			t.Errorf("the scrub did not catch up: %s", h.file)
 		}

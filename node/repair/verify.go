@@ -60,12 +60,12 @@ var runs = sync.Pool{New: func() any { return new([readRun * layout.BlockRoom]by
 // readWhole passes each block of a chunk to take, and finally checks that the chunk had want bytes. The reader
 // verifies the checksums.
 func readWhole(r chunkstore.Reader, id layout.ChunkID, want int64, take func(block []byte) error) error {
-	room := runs.Get().(*[readRun * layout.BlockRoom]byte)
-	defer runs.Put(room)
+	buf := runs.Get().(*[readRun * layout.BlockRoom]byte)
+	defer runs.Put(buf)
 	var run [readRun][]byte
 	var size int64
 	for {
-		blocks, err := nextRun(r, room[:], run[:0])
+		blocks, err := nextRun(r, buf[:], run[:0])
 		if err == io.EOF {
 			break
 		}
@@ -86,13 +86,13 @@ func readWhole(r chunkstore.Reader, id layout.ChunkID, want int64, take func(blo
 }
 
 // nextRun reads as many blocks as the reader can return at once.
-func nextRun(r chunkstore.Reader, room []byte, dst [][]byte) ([][]byte, error) {
+func nextRun(r chunkstore.Reader, buf []byte, dst [][]byte) ([][]byte, error) {
 	if r, ok := r.(chunkstore.RunReader); ok {
-		return r.NextRun(room, dst)
+		return r.NextRun(buf, dst)
 	}
-	n, err := r.Next(room[:layout.BlockSize])
+	n, err := r.Next(buf[:layout.BlockSize])
 	if err != nil {
 		return nil, err
 	}
-	return append(dst, room[:n]), nil
+	return append(dst, buf[:n]), nil
 }

@@ -13,7 +13,7 @@ const (
 	walkPage = 4096 // records or chunks between two rests
 	// maxAttemptsPerCall is the most attempt IDs in one call of Collectable. It is large because each call may
 	// scan all parts.
-	maxVerdicts = 1 << 20
+	maxAttemptsPerCall = 1 << 20
 )
 
 // walk is one scan of all part records by a Walker. It marks the chunks that the records place on each local
@@ -34,10 +34,10 @@ type walk struct {
 // driveCheck is the state of a walk for one drive.
 type driveCheck struct {
 	*drive
-	request *orphanRequest // nil if the drive has not asked for its orphans
-	marks   marks
-	found   findings
-	unnamed []layout.ChunkID // all unmarked chunks; collected only if request is set
+	request  *orphanRequest // nil if the drive has not asked for its orphans
+	marks    marks
+	found    findings
+	unmarked []layout.ChunkID // all unmarked chunks; collected only if request is set
 }
 
 // newWalk prepares a walk that serves all pending orphan requests. If heals is true, the walk covers all drives.
@@ -73,7 +73,7 @@ func (k *walk) run(ctx context.Context) error {
 	}
 	refused := err
 	if err == nil {
-		refused = k.judge(ctx)
+		refused = k.findCollectable(ctx)
 	}
 	for _, c := range k.checks {
 		if c.request != nil {
@@ -206,7 +206,7 @@ func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 				continue
 			}
 			if c.request != nil {
-				c.unnamed = append(c.unnamed, info.ID)
+				c.unmarked = append(c.unmarked, info.ID)
 			}
 			// Skip chunks that are newer than the walk, which has probably just missed their records.
 			if info.ID.Attempt.Began() <= k.began && len(c.found.unmarked) <= maxNotes {
@@ -225,22 +225,22 @@ func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 
 // findCollectable asks the registry which of the unmarked chunks may be deleted. It combines the chunks of all
 // drives into as few calls as possible.
-func (k *walk) judge(ctx context.Context) error {
+func (k *walk) findCollectable(ctx context.Context) error {
 	began := time.Now()
 	defer func() { k.worked += time.Since(began) }()
 	var attempts []layout.AttemptID
-	var parts []verdictPart
+	var parts []requestChunks
 	for _, c := range k.checks {
 		if c.request != nil {
-			c.request.pass.Unnamed = len(c.unnamed)
+			c.request.pass.Unnamed = len(c.unmarked)
 		}
-		for left := c.unnamed; len(left) > 0; {
-			some := left[:min(len(left), maxVerdicts-len(attempts))]
-			left, parts = left[len(some):], append(parts, verdictPart{c.request, some})
+		for left := c.unmarked; len(left) > 0; {
+			some := left[:min(len(left), maxAttemptsPerCall-len(attempts))]
+			left, parts = left[len(some):], append(parts, requestChunks{c.request, some})
 			for _, id := range some {
 				attempts = append(attempts, id.Attempt)
 			}
-			if len(attempts) < maxVerdicts {
+			if len(attempts) < maxAttemptsPerCall {
 				continue
 			}
 			if err := k.ask(ctx, attempts, parts); err != nil {
@@ -253,12 +253,12 @@ func (k *walk) judge(ctx context.Context) error {
 }
 
 // requestChunks is one drive's share of a call of Collectable.
-type verdictPart struct {
+type requestChunks struct {
 	request *orphanRequest
 	chunks  []layout.ChunkID
 }
 
-func (k *walk) ask(ctx context.Context, attempts []layout.AttemptID, parts []verdictPart) error {
+func (k *walk) ask(ctx context.Context, attempts []layout.AttemptID, parts []requestChunks) error {
 	if len(attempts) == 0 {
 		return nil
 	}

@@ -83,7 +83,7 @@ type walkBench struct {
 }
 
 func newWalkBench(t *testing.T, v metadata.Version) *walkBench {
-	b := &walkBench{healBench: newWidenBench(t), r: testrand.New(t)}
+	b := &walkBench{healBench: newRewriteBench(t), r: testrand.New(t)}
 	b.view.Groups[0].Epoch = 1
 	b.registry = newCountedRegistry(t, v, b.view.Groups)
 	b.walker = NewWalker(WalkerConfig{
@@ -367,7 +367,7 @@ func (b *walkBench) moveSlot(slot int, settled layout.RegistryTime) {
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
 	g.Slots[slot], g.Moves[slot] = storeID(40), layout.Move{Epoch: 1, Settled: settled}
 	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{g}}
-	b.stores[slot] = &sickStore{Replacer: chunkstore.NewMemory(), t: b.t}
+	b.stores[slot] = &faultyStore{Replacer: chunkstore.NewMemory(), t: b.t}
 	for _, p := range b.parts {
 		id := p.Layout.Chunk(slices.Index(p.Layout.Slots, uint8(slot)))
 		w, err := b.stores[slot].Create(b.t.Context(), id, nil)

@@ -252,7 +252,7 @@ func TestAllBackgroundWorkYieldsToClients(t *testing.T) {
 			sweep(t, h)
 		}},
 		{"rebuild", 0.5, func(t *testing.T, b *healBench) {
-			b.move(2).away.Store(true)
+			b.move(2).offline.Store(true)
 			b.view.Stores[storeID(2)] = layout.StoreState{}
 			b.stores[2].takes = each
 			h := b.healer(2)
@@ -312,7 +312,7 @@ func TestASlotThatIsBeingRebuiltAddsNoRedundancy(t *testing.T) {
 	p := b.put(testrand.New(t), 1000)
 	b.move(3)
 	b.view.Stores[storeID(3)], b.view.Stores[b.view.Groups[0].Slots[3]] = layout.StoreState{}, layout.StoreState{Alive: true}
-	if spare := newSick(b.view, b.view.Groups[0], *p, 2).spare(); spare != 0 {
+	if spare := newHealItem(b.view, b.view.Groups[0], *p, 2).spare(); spare != 0 {
 		t.Errorf("4+2 without two chunks survives %d further failures", spare)
 	}
 }
@@ -320,7 +320,7 @@ func TestASlotThatIsBeingRebuiltAddsNoRedundancy(t *testing.T) {
 func TestABandwidthLimitIsReported(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		h := NewHealer(HealerConfig{Records: &healBench{}, Bandwidth: 1000})
-		if err := h.pay(t.Context(), time.Now(), 5000); err != nil || h.cfg.Pacer.Limit() != LimitBandwidth {
+		if err := h.waitForBandwidth(t.Context(), time.Now(), 5000); err != nil || h.cfg.Pacer.Limit() != LimitBandwidth {
 			t.Errorf("limited by %q, %v", h.cfg.Pacer.Limit(), err)
 		}
 		if time.Sleep(limitLifetime); h.cfg.Pacer.Limit() != LimitNone {

@@ -18,7 +18,7 @@ import (
 
 // healItem is a chunk that belongs on this drive and needs healing. It is missing, may be damaged, or is not
 // recorded as durable.
-type sick struct {
+type healItem struct {
 	part  metadata.OwnedPart
 	index int
 	group layout.GroupID // the group that has the part, after any splits
@@ -29,9 +29,9 @@ type sick struct {
 
 // newHealItem describes chunk i of a part. Another chunk counts as good if it is recorded as durable and its drive
 // is alive. If its slot is moving, the drive that the slot came from must be alive too.
-func newSick(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) sick {
+func newHealItem(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) healItem {
 	l := p.Layout
-	s := sick{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
+	s := healItem{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
 	for j, slot := range l.Slots {
 		if j != i && l.IsDurable(j) && view.Stores[group.Slots[slot]].Alive && view.Stores[group.Origin(slot)].Alive {
 			s.good++
@@ -41,16 +41,16 @@ func newSick(view *layout.View, group layout.Group, p metadata.OwnedPart, i int)
 }
 
 // spare returns how many further failures the part can survive without this chunk.
-func (s sick) spare() int { return s.good - int(s.part.Layout.Scheme.Data) }
+func (s healItem) spare() int { return s.good - int(s.part.Layout.Scheme.Data) }
 
-func (s sick) size() int64 { return s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size) }
+func (s healItem) size() int64 { return s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size) }
 
-func (s sick) slot() slotID { return slotID{s.group, s.part.Layout.Slots[s.index]} }
+func (s healItem) slot() slotID { return slotID{s.group, s.part.Layout.Slots[s.index]} }
 
 // examine appends to list the chunks of a part that belong on this drive and are missing, have the wrong size, are
 // not recorded as durable, or are marked as possibly damaged (see Doubt). It does no disk I/O. Finding other
 // damage is the job of the scrub.
-func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []sick {
+func (h *Healer) examine(list []healItem, p metadata.OwnedPart, healed *Healed) []healItem {
 	view, l := h.cfg.View(), p.Layout
 	group, known := view.GroupOf(l)
 	for i, slot := range l.Slots {
@@ -62,21 +62,21 @@ func (h *Healer) examine(list []sick, p metadata.OwnedPart, healed *Healed) []si
 		if found && size == l.Scheme.ChunkSize(l.Size) && l.IsDurable(i) && !h.doubts(l.Chunk(i)) {
 			continue
 		}
-		list = append(list, newSick(view, group, p, i))
+		list = append(list, newHealItem(view, group, p, i))
 	}
 	return list
 }
 
 // healAll heals the listed chunks, starting with the parts that have the least redundancy left. Among equals, it
 // follows the order in which the parts were written, which is also their order on the drives.
-func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *Healed) error {
+func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
 		defer h.healing.Add(-1)
 		h.cfg.Pacer.passes.Add(1)
 		defer h.cfg.Pacer.passes.Add(-1)
 	}
-	slices.SortStableFunc(list, func(a, b sick) int {
+	slices.SortStableFunc(list, func(a, b healItem) int {
 		return cmp.Or(
 			cmp.Compare(a.spare(), b.spare()),
 			a.part.Modified.Compare(b.part.Modified),
@@ -84,12 +84,12 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 	})
 	var mu sync.Mutex // guards a and healed
 	workers, work := errgroup.WithContext(ctx)
-	room := semaphore.NewWeighted(int64(h.cfg.AtOnce) * wholeWeight)
+	running := semaphore.NewWeighted(int64(h.cfg.AtOnce) * largeChunkWeight)
 	ahead := prefetcher{Healer: h, list: list}
 	defer ahead.wait()
 	for position, s := range list {
 		weight := weightOf(s.part.Layout)
-		if room.Acquire(work, weight) != nil {
+		if running.Acquire(work, weight) != nil {
 			break // a worker failed or ctx is done; the error is returned below
 		}
 		t, err := h.takeTurn(work, h.urgency(s), s.part.Layout)
@@ -98,7 +98,7 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 		}
 		ahead.reach(ctx, position)
 		workers.Go(func() error {
-			defer room.Release(weight)
+			defer running.Release(weight)
 			how, err := h.heal(work, t, s)
 			t.end()
 			if work.Err() != nil {
@@ -118,7 +118,7 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 					a.incomplete(s.slot())
 				}
 				h.cfg.Logger.Log(ctx, levelOf(err), "chunk not healed", "chunk", s.part.Layout.Chunk(s.index), "err", err)
-			case how == foundWhole:
+			case how == foundIntact:
 				healed.Recorded++
 			default:
 				healed.Rebuilt++
@@ -131,10 +131,10 @@ func (h *Healer) healAll(ctx context.Context, list []sick, a *arrivals, healed *
 }
 
 // largeChunkWeight is the semaphore weight of a large chunk. The semaphore admits HealerConfig.AtOnce such chunks.
-const wholeWeight = 16
+const largeChunkWeight = 16
 
 // weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, up to largeChunkWeight. More small
 // chunks thus run concurrently, so that one sync of a spinning drive still covers many megabytes.
 func weightOf(l layout.Layout) int64 {
-	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), wholeWeight)
+	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), largeChunkWeight)
 }

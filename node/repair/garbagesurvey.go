@@ -137,7 +137,7 @@ func (c *Collector) surveyEntry(v *Survey, g metadata.Garbage, due bool) error {
 		return nil
 	}
 	for after := -1; ; {
-		parts, err := c.cfg.Queue.GarbageParts(g, after, pieceParts)
+		parts, err := c.cfg.Queue.GarbageParts(g, after, batchParts)
 		if err != nil {
 			return err
 		}
@@ -145,7 +145,7 @@ func (c *Collector) surveyEntry(v *Survey, g metadata.Garbage, due bool) error {
 			c.surveyPart(v, p.Layout, due)
 			after = int(p.Number)
 		}
-		if len(parts) < pieceParts {
+		if len(parts) < batchParts {
 			return nil
 		}
 	}

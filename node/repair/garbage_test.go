@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	errAway    = errors.New("store is away")
+	errOffline = errors.New("drive is offline")
 	errCrashed = errors.New("crashed before it was recorded")
 )
 
@@ -30,7 +30,7 @@ type fakeCluster struct {
 	parts   map[layout.UploadID]map[layout.PartNumber]metadata.Part
 	named   map[layout.UploadID]bool // uploads that a record still references although they are queued
 	chunks  map[layout.StoreID]map[layout.ChunkID]bool
-	away    map[layout.StoreID]bool
+	offline map[layout.StoreID]bool
 	calls   map[layout.StoreID]int
 	crashes int // how many of the next FreeGarbage calls fail
 	largest int // the most parts of one entry in a FreeGarbage call
@@ -41,7 +41,7 @@ type fakeCluster struct {
 func newFakeCluster() *fakeCluster {
 	return &fakeCluster{
 		parts: map[layout.UploadID]map[layout.PartNumber]metadata.Part{}, named: map[layout.UploadID]bool{},
-		chunks: map[layout.StoreID]map[layout.ChunkID]bool{}, away: map[layout.StoreID]bool{}, calls: map[layout.StoreID]int{},
+		chunks: map[layout.StoreID]map[layout.ChunkID]bool{}, offline: map[layout.StoreID]bool{}, calls: map[layout.StoreID]int{},
 	}
 }
 
@@ -153,8 +153,8 @@ func (f *fakeCluster) Drop(_ context.Context, store layout.StoreID, chunks []Chu
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.calls[store]++
-	if f.away[store] {
-		return nil, errAway
+	if f.offline[store] {
+		return nil, errOffline
 	}
 	gone := make([]bool, len(chunks))
 	for i, c := range chunks {
@@ -199,7 +199,7 @@ func TestGarbageWaitsOutItsGrace(t *testing.T) {
 }
 
 // An entry that a record still references is not touched, and does not block the other entries.
-func TestGarbageThatIsNamedStays(t *testing.T) {
+func TestReferencedGarbageStays(t *testing.T) {
 	f := newFakeCluster()
 	g := f.discard(2)
 	f.named[g.Upload] = true
@@ -211,16 +211,16 @@ func TestGarbageThatIsNamedStays(t *testing.T) {
 
 // The parts with chunks on an offline drive stay queued. The drive is contacted once per sweep, and chunks that
 // the other drives have deleted are not deleted again.
-func TestStoreThatIsAwayKeepsItsShare(t *testing.T) {
+func TestGarbageOnAnOfflineDriveStaysQueued(t *testing.T) {
 	f := newFakeCluster()
 	c := f.collector(0)
 	f.discard(600)
-	f.away[storeID(2)] = true
+	f.offline[storeID(2)] = true
 	if swept := sweepOf(t, c); swept != (Swept{Chunks: 1200, Bytes: 600_000, Waiting: 600}) || len(f.queue) != 1 || f.calls[storeID(2)] != 1 {
-		t.Fatalf("swept %+v; %d calls to the store that is away", swept, f.calls[storeID(2)])
+		t.Fatalf("swept %+v; %d calls to the offline drive", swept, f.calls[storeID(2)])
 	}
 	calls := f.calls[storeID(0)]
-	f.away[storeID(2)] = false
+	f.offline[storeID(2)] = false
 	if swept := sweepOf(t, c); swept != (Swept{Parts: 600, Chunks: 600, Bytes: 300_000}) || f.left() != 0 || len(f.queue) != 0 {
 		t.Errorf("swept %+v, %d chunks left", swept, f.left())
 	}
@@ -230,7 +230,7 @@ func TestStoreThatIsAwayKeepsItsShare(t *testing.T) {
 }
 
 // An upload of 10,000 parts is freed in batches of limited size, and crashes in between do not prevent that.
-func TestLargeUploadIsFreedInPieces(t *testing.T) {
+func TestLargeUploadIsFreedInBatches(t *testing.T) {
 	f := newFakeCluster()
 	f.discard(10_000)
 	for range 3 {
@@ -265,7 +265,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		for store, chunks := range f.chunks {
 			for id := range chunks {
 				if !queued[id.Attempt] {
-					t.Fatalf("chunk %s is left on store %s and no entry names it", id, store)
+					t.Fatalf("chunk %s is left on store %s and no entry references it", id, store)
 				}
 			}
 		}
@@ -275,7 +275,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		for range r.IntN(3) {
 			f.discard([]int{0, 0, 1, 3, 300}[r.IntN(5)])
 		}
-		f.away[storeID(r.IntN(3))] = r.IntN(3) == 0
+		f.offline[storeID(r.IntN(3))] = r.IntN(3) == 0
 		f.crashes = max(0, r.IntN(4)-2)
 		_, err := c.Sweep(t.Context())
 		if err != nil && !errors.Is(err, errCrashed) {
@@ -286,7 +286,7 @@ func TestNoEntryGoesBeforeItsChunks(t *testing.T) {
 		}
 		check()
 	}
-	f.away, f.crashes, f.now = map[layout.StoreID]bool{}, 0, f.now+10
+	f.offline, f.crashes, f.now = map[layout.StoreID]bool{}, 0, f.now+10
 	sweepOf(t, c)
 	if check(); f.left() != 0 || len(f.queue) != 0 {
 		t.Errorf("%d chunks and %d entries left", f.left(), len(f.queue))

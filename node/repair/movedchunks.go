@@ -60,9 +60,9 @@ func (a *arrivals) examine(p metadata.OwnedPart) {
 // deleteStrays deletes the collected strays that their holders have had for long enough. A slot can move back to
 // this drive at any time, and the Healer would then rely on the chunks that it finds here. So deleteStrays reads
 // the topology with a linearizable read, and blocks healing until it has finished.
-func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
-	doubles := a.askHolders(ctx)
-	if len(doubles) == 0 {
+func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
+	confirmed := a.askHolders(ctx)
+	if len(confirmed) == 0 {
 		return ctx.Err()
 	}
 	a.work.Lock()
@@ -71,8 +71,8 @@ func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range doubles {
-		if !a.mayGo(topology, s) || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
+	for _, s := range confirmed {
+		if !a.mayDelete(topology, s) || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
 			continue
 		}
 		switch err := a.cfg.Store.Delete(ctx, s.id()); {
@@ -87,7 +87,7 @@ func (a *arrivals) letGo(ctx context.Context, healed *Healed) error {
 
 // mayDelete reports whether a stray's slot still has the holder that confirmed the chunk, and has been settled for
 // the grace period, so that readers no longer come to this drive.
-func (a *arrivals) mayGo(t metadata.Topology, s stray) bool {
+func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
 	group, same := s.group(t)
 	slot := s.slot().slot
 	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
@@ -96,7 +96,7 @@ func (a *arrivals) mayGo(t metadata.Topology, s stray) bool {
 // askHolders empties a.strays, and returns those strays that their holders confirm to have. A settled slot is not
 // proof enough: a restored registry can name a holder that has long since passed the slot on and deleted its
 // chunks.
-func (a *arrivals) askHolders(ctx context.Context) (doubles []stray) {
+func (a *arrivals) askHolders(ctx context.Context) (confirmed []stray) {
 	slots := map[slotID][]stray{}
 	for _, s := range a.strays {
 		slots[s.slot()] = append(slots[s.slot()], s)
@@ -110,33 +110,33 @@ func (a *arrivals) askHolders(ctx context.Context) (doubles []stray) {
 			there := a.askHolder(ctx, strays)
 			mu.Lock()
 			defer mu.Unlock()
-			doubles = append(doubles, there...)
+			confirmed = append(confirmed, there...)
 			return nil
 		})
 	}
 	_ = workers.Wait() // the workers return no errors
-	return doubles
+	return confirmed
 }
 
 // askHolder implements askHolders for the strays of one slot. If the holder lacks a chunk or is unreachable, the
 // remaining strays are left for a later pass.
-func (a *arrivals) askHolder(ctx context.Context, strays []stray) (doubles []stray) {
+func (a *arrivals) askHolder(ctx context.Context, strays []stray) (confirmed []stray) {
 	for _, s := range strays {
 		err := a.holderHas(ctx, s)
 		if errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt) {
 			if !s.part.Layout.IsDurable(s.index) {
 				continue // written here while the slot was moving and never recorded, so the holder need not have it
 			}
-			err = errors.Join(err, a.offer(ctx, s))
+			err = errors.Join(err, a.reportStray(ctx, s))
 		}
 		if err != nil {
 			a.cfg.Logger.Debug("cannot delete moved chunks yet", "chunk", s.id(), "err", err)
 			a.notes.retry(partID{s.part.Upload, s.part.Number}, false)
-			return doubles
+			return confirmed
 		}
-		doubles = append(doubles, s)
+		confirmed = append(confirmed, s)
 	}
-	return doubles
+	return confirmed
 }
 
 // holderHas returns nil if the stray's holder has the chunk with the right size, and with an intact header and
@@ -159,7 +159,7 @@ func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 //
 // A single such chunk is reason enough. reportStray does nothing if the slot is already moving off another drive
 // that is not marked out or dead, or if the part has become garbage.
-func (a *arrivals) offer(ctx context.Context, s stray) error {
+func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	topology, err := a.cfg.Topology(ctx) // linearizable, so the local reads below are at least as recent
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (a *arrivals) offer(ctx context.Context, s stray) error {
 	if !same || slices.ContainsFunc(group.Formers(id.slot), serves) {
 		return nil
 	}
-	if named, err := a.named(s.part); err != nil || !named {
+	if stillRecorded, err := a.stillRecorded(s.part); err != nil || !stillRecorded {
 		return err
 	}
 	a.cfg.Logger.Info("this drive has chunks that the slot's new drive lacks; moving them", "group", id.group, "slot", id.slot, "chunk", s.id())
@@ -178,7 +178,7 @@ func (a *arrivals) offer(ctx context.Context, s stray) error {
 }
 
 // stillRecorded reports whether part p is not garbage and its record still references the same attempt.
-func (a *arrivals) named(p metadata.OwnedPart) (bool, error) {
+func (a *arrivals) stillRecorded(p metadata.OwnedPart) (bool, error) {
 	discarded, err := NewDiscardFilter(a.cfg.Records).Has(p)
 	if err != nil || discarded {
 		return false, err

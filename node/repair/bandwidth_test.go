@@ -106,7 +106,7 @@ func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 			for range 5 {
 				b.put(r, 1000)
 			}
-			b.move(2).away.Store(!former)
+			b.move(2).offline.Store(!former)
 			h := b.healer(2)
 			h.cfg.Bandwidth = Moved(b.parts[0].Layout, former)
 			began := time.Now()
@@ -123,7 +123,7 @@ func TestEveryWayToMakeAChunkIsPaced(t *testing.T) {
 
 // The drives of a node together heal exactly as many chunks at a time as the node's share of the cluster-wide
 // limit. A changed limit applies to chunks that are already waiting.
-func TestNoMoreIsMadeAtOnceThanMayBe(t *testing.T) {
+func TestHealingObservesTheConcurrencyLimit(t *testing.T) {
 	r := testrand.New(t)
 	for _, tc := range []struct {
 		bound, later uint64

@@ -80,7 +80,7 @@ func (a *arrivals) incomplete(id slotID) { delete(a.waiting, id) }
 // needsFormers reports whether a chunk that could not be healed must keep its slot unsettled. It returns false if
 // all former holders confirm that they lack the chunk, or if the only copy is on a dead drive. Waiting would not
 // help then, and a lost part would keep its slots unsettled forever.
-func (a *arrivals) needsFormers(ctx context.Context, s sick) bool {
+func (a *arrivals) needsFormers(ctx context.Context, s healItem) bool {
 	if a.onlyCopyIsDead(ctx, s.part.Layout) {
 		return false
 	}
@@ -127,7 +127,7 @@ func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 
 // copy copies chunk i of a part from another drive to this one. It always reads the copy back, because the other
 // drive will delete the original.
-func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start starter) error {
+func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start createFunc) error {
 	r, err := h.open(func(first, count int64) (chunkstore.Reader, error) {
 		return from.Open(ctx, l.Chunk(i), first, count)
 	}, 0, -1)
@@ -139,7 +139,7 @@ func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from
 	if err != nil {
 		return err
 	}
-	err = h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, true), func(begin beginner) error {
+	err = h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, true), func(begin beginFunc) error {
 		w, err := begin(info.Label)
 		if err != nil {
 			return err

@@ -26,7 +26,7 @@ const (
 // stuck describes the entries that sweeps had to leave in the queue.
 type stuck struct {
 	waiting, refused int                     // totals of Swept.Waiting and Swept.Refused
-	away             map[layout.StoreID]bool // drives that did not respond
+	unreachable      map[layout.StoreID]bool // drives that did not respond
 	pause            time.Duration           // the last back-off
 	retry            time.Time               // when to retry; zero if no entries are left
 }
@@ -49,22 +49,22 @@ func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 		k.pause = min(max(2*k.pause, interval), maxRetryIntervals*interval)
 		k.retry = time.Now().Add(max(k.pause, time.Duration(k.waiting)*retryPausePerPart))
 	}
-	k.away = maps.Clone(s.away)
+	k.unreachable = maps.Clone(s.unreachable)
 }
 
 // probe checks whether the unreachable drives respond again, using a call that deletes nothing. It returns the
 // drives that are still unreachable, and whether any drive has come back.
-func (c *Collector) probe(ctx context.Context) (away map[layout.StoreID]bool, back bool) {
-	away = map[layout.StoreID]bool{}
-	stores := slices.Collect(maps.Keys(c.stuck.away))
+func (c *Collector) probe(ctx context.Context) (unreachable map[layout.StoreID]bool, back bool) {
+	unreachable = map[layout.StoreID]bool{}
+	stores := slices.Collect(maps.Keys(c.stuck.unreachable))
 	errs := fanout.Map(stores, func(store layout.StoreID) error {
 		_, err := c.cfg.Stores.Drop(ctx, store, nil)
 		return err
 	})
 	for i, err := range errs {
 		if err != nil {
-			away[stores[i]] = true
+			unreachable[stores[i]] = true
 		}
 	}
-	return away, len(away) < len(stores)
+	return unreachable, len(unreachable) < len(stores)
 }

@@ -67,7 +67,7 @@ func (s *Suspects) forget() {
 }
 
 // Run calls check for each queued chunk, one at a time, until ctx is done.
-func (s *Suspects) Run(ctx context.Context, look func(context.Context, Suspect)) error {
+func (s *Suspects) Run(ctx context.Context, check func(context.Context, Suspect)) error {
 	for ctx.Err() == nil {
 		x, found := s.next()
 		if !found {
@@ -77,7 +77,7 @@ func (s *Suspects) Run(ctx context.Context, look func(context.Context, Suspect))
 			}
 			continue
 		}
-		look(ctx, x)
+		check(ctx, x)
 		s.mu.Lock()
 		s.known[x] = s.now().Add(s.again)
 		s.mu.Unlock()

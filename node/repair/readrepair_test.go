@@ -39,7 +39,7 @@ func TestSuspectsAreQueuedOnce(t *testing.T) {
 			t.Errorf("looked at %v, want %v", looked, want)
 		}
 		if s.Add(suspect(0)) || s.Add(suspect(3)) {
-			t.Error("what was just looked at makes room, or comes again")
+			t.Error("what was just looked at frees capacity, or is queued again")
 		}
 		time.Sleep(time.Minute)
 		if !s.Add(suspect(0)) || !s.Add(suspect(3)) {
@@ -58,7 +58,7 @@ func TestSuspectsAreQueuedOnce(t *testing.T) {
 
 // Mend heals a reported chunk only if a record places it on this drive. It ignores a chunk of another attempt, of
 // an unknown part, or of another drive.
-func TestOnlyWhatTheRecordNamesIsMended(t *testing.T) {
+func TestOnlyReferencedChunksAreHealed(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
 	p := b.put(r, 300_000)
@@ -115,24 +115,24 @@ func TestPolicyIsFollowed(t *testing.T) {
 	h.cfg.Bandwidth, b.policy.Bandwidth = 1<<40, 1000
 	size := l.Scheme.ChunkSize(l.Size)
 	for how, chunks := range map[outcome]int64{copied: 2, rebuilt: int64(l.Scheme.Data) + 1} {
-		if got, want := takes(Moved(l, how == copied), h.bandwidth()), time.Duration(chunks*size)*time.Millisecond; got != want {
+		if got, want := transferTime(Moved(l, how == copied), h.bandwidth()), time.Duration(chunks*size)*time.Millisecond; got != want {
 			t.Errorf("at 1,000 bytes a second a chunk of %d takes %s, want %s", size, got, want)
 		}
 	}
 	b.policy.Total = 3000 // shared by six nodes, each also limited to 1,000
-	if got, want := takes(1000, h.bandwidth()), 2*time.Second; got != want {
+	if got, want := transferTime(1000, h.bandwidth()), 2*time.Second; got != want {
 		t.Errorf("at a sixth of 3,000 bytes a second 1,000 take %s, want %s", got, want)
 	}
 	fewer := b.view.Groups[0]
 	fewer.Slots = append(slices.Clone(fewer.Slots[:5]), fewer.Slots[4])
 	b.view = &layout.View{Stores: b.view.Stores, Groups: []layout.Group{fewer}}
-	if got := takes(3000, h.bandwidth()); got != 5*time.Second {
+	if got := transferTime(3000, h.bandwidth()); got != 5*time.Second {
 		t.Errorf("at a fifth of 3,000 bytes a second 3,000 take %s", got)
 	}
 }
 
 // Events are recorded when something changes, not after every pass.
-func TestHealerTellsChanges(t *testing.T) {
+func TestHealerRecordsEventsOnChanges(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
 	b.lose(b.put(r, 1000), 3, false)
@@ -143,12 +143,12 @@ func TestHealerTellsChanges(t *testing.T) {
 		}
 	}
 	for i := range 3 {
-		b.stores[i].away.Store(true)
+		b.stores[i].offline.Store(true)
 	}
 	sweep()
 	sweep()
 	for i := range 3 {
-		b.stores[i].away.Store(false)
+		b.stores[i].offline.Store(false)
 	}
 	sweep()
 	sweep()

@@ -35,7 +35,7 @@ func (b *healBench) UnsettleSlot(_ context.Context, s metadata.UnsettledSlot) er
 }
 
 // registryGroups returns the groups as the registry has them. The healer's view may be older.
-func (b *healBench) fact() []layout.Group {
+func (b *healBench) registryGroups() []layout.Group {
 	if b.actual != nil {
 		return b.actual
 	}
@@ -43,14 +43,14 @@ func (b *healBench) fact() []layout.Group {
 }
 
 // move assigns a slot to a new, empty drive, and returns the former drive.
-func (b *healBench) move(slot uint8) *sickStore {
+func (b *healBench) move(slot uint8) *faultyStore {
 	g := b.view.Groups[0]
 	g.Slots, g.Moves = slices.Clone(g.Slots), make([]layout.Move, len(g.Slots))
 	g.Moves[slot] = layout.Move{Former: g.Slots[slot], Epoch: 7, At: 1}
 	g.Slots[slot] = storeID(20 + int(slot))
 	former := b.stores[slot]
 	b.formers[slot] = append(b.formers[slot], former)
-	b.stores[slot] = &sickStore{Replacer: chunkstore.NewMemory(), t: b.t, corrupt: map[layout.ChunkID]bool{}}
+	b.stores[slot] = &faultyStore{Replacer: chunkstore.NewMemory(), t: b.t, corrupt: map[layout.ChunkID]bool{}}
 	b.view.Groups = []layout.Group{g}
 	return former
 }
@@ -61,7 +61,7 @@ func TestSlotArrivesAtItsNewStore(t *testing.T) {
 	r := testrand.New(t)
 	for name, tc := range map[string]struct {
 		damaged int // number of damaged chunks on the former drive
-		away    bool
+		offline bool
 		copied  int
 	}{
 		"all good":       {0, false, 5},
@@ -76,7 +76,7 @@ func TestSlotArrivesAtItsNewStore(t *testing.T) {
 			for i := range tc.damaged {
 				b.lose(&b.parts[i], 2, true)
 			}
-			b.move(2).away.Store(tc.away)
+			b.move(2).offline.Store(tc.offline)
 			healed := b.sweep(2)
 			want := []metadata.SettledSlot{{Group: 0, Slot: 2, Epoch: 7}}
 			if healed.Rebuilt != 5 || healed.Copied != tc.copied || healed.Settled != 1 || !slices.Equal(b.settled, want) {
@@ -97,13 +97,13 @@ func TestSlotArrivesFromAllThatHeldIt(t *testing.T) {
 	b.put(r, 1<<18)
 	b.move(2)
 	for _, s := range b.stores[3:] {
-		s.away.Store(true)
+		s.offline.Store(true)
 	}
 	if healed := b.sweep(2); healed.Copied != 2 || healed.Settled != 1 {
 		t.Errorf("healed %+v", healed)
 	}
 	for _, s := range b.stores[3:] {
-		s.away.Store(false)
+		s.offline.Store(false)
 	}
 	b.checkWhole(r)
 }
@@ -116,14 +116,14 @@ func TestSlotThatLacksAChunkStaysUnsettled(t *testing.T) {
 		b.put(r, 1<<18)
 	}
 	former := b.move(2)
-	for _, s := range []*sickStore{former, b.stores[0], b.stores[1]} {
-		s.away.Store(true)
+	for _, s := range []*faultyStore{former, b.stores[0], b.stores[1]} {
+		s.offline.Store(true)
 	}
 	if healed := b.sweep(2); healed.Left != 3 || healed.Settled != 0 || len(b.settled) != 0 {
 		t.Fatalf("healed %+v, settled %v", healed, b.settled)
 	}
-	b.stores[0].away.Store(false)
-	b.stores[1].away.Store(false)
+	b.stores[0].offline.Store(false)
+	b.stores[1].offline.Store(false)
 	b.crash = true // the chunks are written, but recording them fails
 	b.parts[0].Layout.Durable &^= 1 << slices.Index(b.parts[0].Layout.Slots, 2)
 	if healed := b.sweep(2); healed.Settled != 0 {
@@ -138,7 +138,7 @@ func TestSlotThatLacksAChunkStaysUnsettled(t *testing.T) {
 
 // The former drive of a slot deletes its chunks after the grace period, unless the registry has assigned the slot
 // to it again.
-func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
+func TestFormerHolderDeletesItsChunks(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
 	for range 4 {
@@ -146,15 +146,15 @@ func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
 	}
 	old := b.view.Groups
 	former := b.move(2)
-	h := b.healerOf(away, storeID(2), former)
-	letGo := func(want int, when string) {
+	h := b.healerOf(noSlot, storeID(2), former)
+	wantDeleted := func(want int, when string) {
 		t.Helper()
 		healed, err := h.Sweep(t.Context())
 		if err != nil || healed.LetGo != want {
 			t.Fatalf("%s: %+v, %v", when, healed, err)
 		}
 	}
-	letGo(0, "before the slot is settled")
+	wantDeleted(0, "before the slot is settled")
 	b.sweep(2)
 	g := b.view.Groups[0]
 	g.Moves = slices.Clone(g.Moves)
@@ -162,20 +162,20 @@ func TestFormerHolderLetsGoOfItsChunks(t *testing.T) {
 	b.view.Groups = []layout.Group{g}
 	clear(b.formers)
 	b.now = 1099
-	letGo(0, "within the grace period")
+	wantDeleted(0, "within the grace period")
 	b.now = 1100
 	b.actual = old
-	letGo(0, "when the slot is its own again")
+	wantDeleted(0, "when the slot is its own again")
 	b.actual = nil
-	b.stores[2].away.Store(true)
-	letGo(0, "when the holder cannot be asked")
-	b.stores[2].away.Store(false)
+	b.stores[2].offline.Store(true)
+	wantDeleted(0, "when the holder cannot be asked")
+	b.stores[2].offline.Store(false)
 	held := true
 	h.cfg.KeepsChunks = func() bool { return held }
-	letGo(0, "while a backup or restore holds the chunks")
-	held, former.letGo = false, true
-	letGo(4, "after the grace period")
-	letGo(0, "when they are gone")
+	wantDeleted(0, "while a backup or restore holds the chunks")
+	held, former.allowDelete = false, true
+	wantDeleted(4, "after the grace period")
+	wantDeleted(0, "when they are gone")
 	b.checkWhole(r)
 }
 
@@ -204,7 +204,7 @@ func TestSlotThatComesDuringAPassWaitsForNoPause(t *testing.T) {
 		for range 5 {
 			b.put(r, 1000)
 		}
-		b.move(2).away.Store(true)
+		b.move(2).offline.Store(true)
 		h := b.healer(2)
 		moved := Moved(b.parts[0].Layout, false)
 		h.cfg.Bandwidth = moved // so a pass takes five seconds

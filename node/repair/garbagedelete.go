@@ -10,30 +10,30 @@ import (
 // This file is the part of the Collector that deletes the chunks of garbage parts from the drives.
 
 // garbageChunk is a chunk to delete, with the layout of its part.
-type doomed struct {
+type garbageChunk struct {
 	Chunk
 	of layout.Layout
 }
 
 // dropAll deletes the chunks of a batch of parts on all reachable drives, and records in s.gone which chunks are
 // gone.
-func (s *sweep) dropAll(ctx context.Context, piece []claim) error {
-	byStore := map[layout.StoreID][]doomed{}
-	for _, c := range piece {
+func (s *sweep) dropAll(ctx context.Context, batch []garbagePart) error {
+	byStore := map[layout.StoreID][]garbageChunk{}
+	for _, c := range batch {
 		if c.part == nil {
 			continue
 		}
 		l := c.part.Layout
 		for i := range l.Slots {
 			store, known := s.cfg.Stores.Holder(l, i)
-			if !known || s.away[store] || s.gone[l.Attempt]&(1<<i) != 0 {
+			if !known || s.unreachable[store] || s.gone[l.Attempt]&(1<<i) != 0 {
 				continue
 			}
 			if store.IsZero() { // the slot has no drive, so the chunk was never written
 				s.gone[l.Attempt] |= 1 << i
 				continue
 			}
-			byStore[store] = append(byStore[store], doomed{Chunk{l.Chunk(i), l.Scheme.ChunkSize(l.Size)}, l})
+			byStore[store] = append(byStore[store], garbageChunk{Chunk{l.Chunk(i), l.Scheme.ChunkSize(l.Size)}, l})
 		}
 	}
 	var mu sync.Mutex // guards s
@@ -47,12 +47,12 @@ func (s *sweep) dropAll(ctx context.Context, piece []claim) error {
 		})
 	}
 	wg.Wait()
-	s.forgetSome(piece)
+	s.trimGone(batch)
 	return ctx.Err()
 }
 
 // dropOn deletes chunks on one drive. At the first error, it marks the drive as unreachable and stops.
-func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID, chunks []doomed) {
+func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID, chunks []garbageChunk) {
 	for len(chunks) > 0 {
 		call := chunks[:min(len(chunks), callChunks)]
 		chunks = chunks[len(call):]
@@ -63,7 +63,7 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 		gone, err := s.cfg.Stores.Drop(ctx, store, request)
 		mu.Lock()
 		if err != nil || len(gone) != len(call) {
-			s.away[store] = true
+			s.unreachable[store] = true
 			mu.Unlock()
 			s.cfg.Logger.Log(ctx, levelOf(err), "cannot delete garbage on a drive; will retry", "store", store, "err", err)
 			return
@@ -81,8 +81,8 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 
 // trimGone limits s.gone to maxRemembered parts, by forgetting parts of the batch that still have chunks. A later
 // sweep then only repeats some deletes.
-func (s *sweep) forgetSome(piece []claim) {
-	for _, c := range piece {
+func (s *sweep) trimGone(batch []garbagePart) {
+	for _, c := range batch {
 		if len(s.gone) <= maxRemembered {
 			return
 		}

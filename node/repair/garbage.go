@@ -91,7 +91,7 @@ func NewCollector(cfg CollectorConfig) *Collector {
 // Limits on what a sweep holds in memory or does concurrently.
 const (
 	pageEntries   = 4096                     // queue entries per read
-	pieceParts    = 2048                     // parts whose chunks are deleted before the registry is updated
+	batchParts    = 2048                     // parts whose chunks are deleted before the registry is updated
 	commitParts   = metadata.MaxFreedEntries // parts per registry command
 	callChunks    = 512                      // chunks per call of Stores.Drop
 	callsAtOnce   = 8                        // concurrent calls of Stores.Drop, each to a different drive
@@ -142,11 +142,11 @@ func (c *Collector) step(ctx context.Context) (Swept, error) {
 		clear(c.gone)
 		return Swept{}, nil
 	}
-	away, back := c.probe(ctx)
+	unreachable, back := c.probe(ctx)
 	if back || !c.stuck.backsOff() {
 		c.cursor = nil
 	}
-	return c.sweep(ctx, away)
+	return c.sweep(ctx, unreachable)
 }
 
 // Sweep goes through the whole queue once, and frees the entries whose grace period is over.
@@ -161,8 +161,8 @@ func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 
 // sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in
 // unreachable. The caller must hold c.turn.
-func (c *Collector) sweep(ctx context.Context, away map[layout.StoreID]bool) (Swept, error) {
-	s := sweep{Collector: c, away: away}
+func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bool) (Swept, error) {
+	s := sweep{Collector: c, unreachable: unreachable}
 	refused, fromHead := c.stuck.refused, c.cursor == nil
 	err := s.run(ctx)
 	c.stuck.note(&s, fromHead, c.cfg.Interval)
@@ -209,13 +209,13 @@ func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []meta
 type sweep struct {
 	*Collector
 	Swept
-	piece []claim
-	away  map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
+	batch       []garbagePart
+	unreachable map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
 }
 
 // garbagePart is a part to delete, together with its queue entry. An entry for an upload without parts is
 // represented by one garbagePart whose part is nil.
-type claim struct {
+type garbagePart struct {
 	entry metadata.Garbage
 	part  *metadata.Part
 }
@@ -233,39 +233,39 @@ func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
 			s.cfg.Logger.Error("not deleting data in the garbage queue that is still referenced; please report this bug", "upload", g.Upload, "since", g.Since, "sequence", g.Sequence)
 			continue
 		}
-		if err := s.claimEntry(ctx, g); err != nil {
+		if err := s.addEntry(ctx, g); err != nil {
 			return err
 		}
 	}
 	return s.flush(ctx)
 }
 
-func (s *sweep) claimEntry(ctx context.Context, g metadata.Garbage) error {
+func (s *sweep) addEntry(ctx context.Context, g metadata.Garbage) error {
 	if g.Part != nil {
-		return s.claim(ctx, claim{g, g.Part})
+		return s.addPart(ctx, garbagePart{g, g.Part})
 	}
 	for after := -1; ; {
-		parts, err := s.cfg.Queue.GarbageParts(g, after, pieceParts)
+		parts, err := s.cfg.Queue.GarbageParts(g, after, batchParts)
 		if err != nil {
 			return err
 		}
 		if len(parts) == 0 && after < 0 {
-			return s.claim(ctx, claim{entry: g})
+			return s.addPart(ctx, garbagePart{entry: g})
 		}
 		for i := range parts {
-			if err := s.claim(ctx, claim{g, &parts[i]}); err != nil {
+			if err := s.addPart(ctx, garbagePart{g, &parts[i]}); err != nil {
 				return err
 			}
 			after = int(parts[i].Number)
 		}
-		if len(parts) < pieceParts {
+		if len(parts) < batchParts {
 			return nil
 		}
 	}
 }
 
-func (s *sweep) claim(ctx context.Context, c claim) error {
-	if s.piece = append(s.piece, c); len(s.piece) < pieceParts {
+func (s *sweep) addPart(ctx context.Context, c garbagePart) error {
+	if s.batch = append(s.batch, c); len(s.batch) < batchParts {
 		return nil
 	}
 	return s.flush(ctx)
@@ -274,12 +274,12 @@ func (s *sweep) claim(ctx context.Context, c claim) error {
 // flush deletes the chunks of the current batch, and then removes the parts that have no chunks left from the
 // queue. A crash between the two steps is harmless: the next sweep finds that the chunks are already gone.
 func (s *sweep) flush(ctx context.Context) error {
-	piece := s.piece
-	s.piece = nil
-	if err := s.dropAll(ctx, piece); err != nil {
+	batch := s.batch
+	s.batch = nil
+	if err := s.dropAll(ctx, batch); err != nil {
 		return err
 	}
-	piece = slices.DeleteFunc(piece, func(c claim) bool {
+	batch = slices.DeleteFunc(batch, func(c garbagePart) bool {
 		waits := c.part != nil && !s.isGone(c.part.Layout)
 		if waits {
 			s.Waiting++
@@ -287,21 +287,21 @@ func (s *sweep) flush(ctx context.Context) error {
 		return waits
 	})
 	var commits errgroup.Group
-	commits.SetLimit(s.commitsAtOnce(piece))
+	commits.SetLimit(s.commitsAtOnce(batch))
 	var mu sync.Mutex // guards s
 	var failed atomic.Bool
-	for claims := range slices.Chunk(piece, commitParts) {
+	for parts := range slices.Chunk(batch, commitParts) {
 		commits.Go(func() error {
 			if failed.Load() {
 				return nil
 			}
-			if err := s.cfg.Queue.FreeGarbage(ctx, freedBy(claims)); err != nil {
+			if err := s.cfg.Queue.FreeGarbage(ctx, freedBy(parts)); err != nil {
 				failed.Store(true)
 				return err
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			for _, c := range claims {
+			for _, c := range parts {
 				if c.part != nil {
 					s.Parts++
 					delete(s.gone, c.part.Layout.Attempt)
@@ -319,17 +319,17 @@ const behindIntervals = 3
 
 // commitsAtOnce returns how many calls of FreeGarbage may run concurrently for a batch. Client requests wait while
 // the registry applies these commands, so the collector runs several only when it needs to catch up.
-func (c *Collector) commitsAtOnce(piece []claim) int {
+func (c *Collector) commitsAtOnce(batch []garbagePart) int {
 	allowed := layout.RegistryTime((c.cfg.Grace + behindIntervals*c.cfg.Interval).Milliseconds())
-	if len(piece) > 0 && piece[0].entry.Since+allowed < c.cfg.Queue.Now() {
+	if len(batch) > 0 && batch[0].entry.Since+allowed < c.cfg.Queue.Now() {
 		return max(1, c.cfg.CommitsAtOnce)
 	}
 	return 1
 }
 
 // freedBy converts parts whose chunks are gone into the argument of Queue.FreeGarbage.
-func freedBy(claims []claim) (freed []metadata.FreedGarbage) {
-	for _, c := range claims {
+func freedBy(parts []garbagePart) (freed []metadata.FreedGarbage) {
+	for _, c := range parts {
 		if n := len(freed); n == 0 || freed[n-1].Since != c.entry.Since || freed[n-1].Sequence != c.entry.Sequence {
 			freed = append(freed, metadata.FreedGarbage{Since: c.entry.Since, Sequence: c.entry.Sequence, Upload: c.entry.Upload})
 		}

@@ -14,7 +14,7 @@ import (
 
 // This file enforces the bandwidth limit and the operator's pause for healing. The "window", the number of
 // chunks that a node may work on at a time, is computed in window.go. A "turn" is the permission to work on
-// one chunk; see turn.go.
+// one chunk; see concurrency.go.
 
 // Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. Either
 // it is copied from another drive, or k other chunks are read to rebuild it.
@@ -24,7 +24,9 @@ func Moved(l layout.Layout, copied bool) int64 {
 
 // movedByReencoding returns how many bytes are read and written to re-encode a part of the given size with scheme
 // s.
-func movedAnew(size int64, s layout.Scheme) int64 { return size + int64(s.Total())*s.ChunkSize(size) }
+func movedByReencoding(size int64, s layout.Scheme) int64 {
+	return size + int64(s.Total())*s.ChunkSize(size)
+}
 
 func movedPerByte(s layout.Scheme, copied bool) int64 {
 	if copied {
@@ -63,7 +65,7 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 // waitForBandwidth waits until the bandwidth limit allows for a whole part of moved bytes, whose transfer started
 // at began. It reserves one second's worth at a time, so that chunks can be healed in between and a new limit
 // takes effect immediately.
-func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
+func (h *Healer) waitForBandwidth(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
 		if err := h.cfg.Pacer.rest(ctx, began, some, h.bandwidth); err != nil {
@@ -75,7 +77,7 @@ func (h *Healer) pay(ctx context.Context, began time.Time, moved int64) error {
 }
 
 // transferTime returns how long moving the bytes takes at the given bandwidth, or 0 if there is no limit.
-func takes(moved, bandwidth int64) time.Duration {
+func transferTime(moved, bandwidth int64) time.Duration {
 	if bandwidth == 0 {
 		return 0
 	}
@@ -173,7 +175,7 @@ func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
 	if p.busy.Before(began) || bandwidth != p.bandwidth {
 		p.busy, p.bandwidth = began, bandwidth
 	}
-	p.busy = p.busy.Add(takes(moved, bandwidth))
+	p.busy = p.busy.Add(transferTime(moved, bandwidth))
 	return p.busy
 }
 

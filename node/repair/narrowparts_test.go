@@ -15,7 +15,7 @@ import (
 )
 
 // rewrites records the re-encoding of parts in a healBench.
-type widenings struct {
+type rewrites struct {
 	allowed  bool
 	attempts int
 	fail     error // if set, the registry rejects proposals with this error
@@ -24,26 +24,26 @@ type widenings struct {
 }
 
 // newRewriteBench returns a healBench on which parts can be re-encoded. All its drives are writable.
-func newWidenBench(t *testing.T) *healBench {
+func newRewriteBench(t *testing.T) *healBench {
 	b := newHealBench(t)
-	b.widens.allowed = true
+	b.rewrites.allowed = true
 	for i := range b.stores {
 		b.up(i, true)
-		b.stores[i].letGo = true // the chunks of an unrecorded attempt may be deleted
+		b.stores[i].allowDelete = true // the chunks of an unrecorded attempt may be deleted
 	}
 	return b
 }
 
 func (b *healBench) up(i int, up bool) {
 	b.view.Stores[storeID(i)] = layout.StoreState{ID: storeID(i), Alive: up, Writable: up}
-	b.stores[i].away.Store(!up)
+	b.stores[i].offline.Store(!up)
 }
 
 func (b *healBench) attempt() (layout.AttemptID, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.widens.attempts++
-	return layout.NewAttemptID(2, b.now, uint64(b.widens.attempts)), nil
+	b.rewrites.attempts++
+	return layout.NewAttemptID(2, b.now, uint64(b.rewrites.attempts)), nil
 }
 
 func relabelled(label []byte, l layout.Layout) ([]byte, error) {
@@ -51,12 +51,12 @@ func relabelled(label []byte, l layout.Layout) ([]byte, error) {
 }
 
 func (b *healBench) Widen(ctx context.Context, x metadata.WidenedPart) error {
-	if b.fuse.Load().burn() != nil {
+	if b.crashCountdown.Load().tick() != nil {
 		return metadata.ErrUnavailable
 	}
-	b.widens.proposed = append(b.widens.proposed, x)
-	if b.widens.fail != nil {
-		return b.widens.fail
+	b.rewrites.proposed = append(b.rewrites.proposed, x)
+	if b.rewrites.fail != nil {
+		return b.rewrites.fail
 	}
 	i := slices.IndexFunc(b.parts, func(p metadata.OwnedPart) bool { return p.Upload == x.Upload && p.Layout.Attempt == x.Attempt })
 	if i < 0 {
@@ -67,10 +67,10 @@ func (b *healBench) Widen(ctx context.Context, x metadata.WidenedPart) error {
 			b.t.Errorf("chunk %d is recorded: %v", j, err)
 		}
 	}
-	b.widens.old = append(b.widens.old, b.parts[i].Layout)
+	b.rewrites.old = append(b.rewrites.old, b.parts[i].Layout)
 	b.bodies[x.Layout.Attempt] = b.bodies[x.Attempt]
 	b.parts[i].Layout = x.Layout
-	if b.fuse.Load().burn() != nil { // the command is applied, but the response is lost
+	if b.crashCountdown.Load().tick() != nil { // the command is applied, but the response is lost
 		return metadata.ErrUnavailable
 	}
 	return nil
@@ -102,9 +102,9 @@ func (b *healBench) chunks(id layout.AttemptID) (n int) {
 
 // A narrow part, one with a reduced scheme, is re-encoded only by the drive with its first chunk, from any chunks
 // that are intact. Its data is unchanged, and its old chunks are left for garbage collection.
-func TestNarrowPartsAreWidened(t *testing.T) {
+func TestNarrowPartsAreReencoded(t *testing.T) {
 	r := testrand.New(t)
-	b := newWidenBench(t)
+	b := newRewriteBench(t)
 	small := 0
 	for i := range 24 {
 		scheme := []layout.Scheme{{Data: 2, Parity: 2}, {Data: 3, Parity: 2}, {Data: 1, Parity: 1}, b.scheme}[i%4]
@@ -148,7 +148,7 @@ func TestNarrowPartsAreWidened(t *testing.T) {
 			t.Errorf("label %q, %v", info.Label, err)
 		}
 	}
-	for _, l := range b.widens.old {
+	for _, l := range b.rewrites.old {
 		if n := b.chunks(l.Attempt); n != len(l.Slots) {
 			t.Errorf("%d of %d chunks are left of what was replaced", n, len(l.Slots))
 		}
@@ -160,13 +160,13 @@ func TestNarrowPartsAreWidened(t *testing.T) {
 }
 
 // While every group has an offline drive, a part stays narrow and nothing is written.
-func TestNothingIsWidenedWithoutAWholeGroup(t *testing.T) {
+func TestNothingIsReencodedWithoutAWritableGroup(t *testing.T) {
 	r := testrand.New(t)
-	b := newWidenBench(t)
+	b := newRewriteBench(t)
 	b.putUnder(r, layout.Scheme{Data: 3, Parity: 2}, 300_000)
 	b.up(5, false)
-	if healed := b.sweep(0); healed.Narrow != 1 || healed.Widened != 0 || len(b.widens.proposed) != 0 {
-		t.Fatalf("%+v, %d proposals", healed, len(b.widens.proposed))
+	if healed := b.sweep(0); healed.Narrow != 1 || healed.Widened != 0 || len(b.rewrites.proposed) != 0 {
+		t.Fatalf("%+v, %d proposals", healed, len(b.rewrites.proposed))
 	}
 	b.up(5, true)
 	if n := b.chunks(layout.NewAttemptID(2, 0, 1)); n != 0 {
@@ -180,17 +180,17 @@ func TestNothingIsWidenedWithoutAWholeGroup(t *testing.T) {
 
 // If the registry permanently refuses a re-encoded attempt, its chunks are deleted immediately. The part's
 // original chunks stay.
-func TestARefusedWideningLeavesNothing(t *testing.T) {
+func TestARefusedReencodingLeavesNothing(t *testing.T) {
 	for _, refusal := range []error{metadata.ErrPartChanged, metadata.ErrSlotsMoved} {
 		r := testrand.New(t)
-		b := newWidenBench(t)
+		b := newRewriteBench(t)
 		p := b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, 300_000)
-		b.widens.fail = refusal
+		b.rewrites.fail = refusal
 		b.sweep(0)
-		if len(b.widens.proposed) != 1 {
-			t.Fatalf("%d proposals", len(b.widens.proposed))
+		if len(b.rewrites.proposed) != 1 {
+			t.Fatalf("%d proposals", len(b.rewrites.proposed))
 		}
-		if n := b.chunks(b.widens.proposed[0].Layout.Attempt); n != 0 {
+		if n := b.chunks(b.rewrites.proposed[0].Layout.Attempt); n != 0 {
 			t.Errorf("%v: %d chunks are left", refusal, n)
 		}
 		if n := b.chunks(p.Layout.Attempt); n != 4 {
@@ -200,9 +200,9 @@ func TestARefusedWideningLeavesNothing(t *testing.T) {
 }
 
 // An attempt that may have been recorded keeps its chunks, and is proposed again before another attempt is made.
-func TestAWideningOfUnknownOutcomeIsProposedAgain(t *testing.T) {
+func TestAReencodingOfUnknownOutcomeIsProposedAgain(t *testing.T) {
 	r := testrand.New(t)
-	b := newWidenBench(t)
+	b := newRewriteBench(t)
 	for range 7 {
 		b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, 300_000)
 	}
@@ -215,17 +215,17 @@ func TestAWideningOfUnknownOutcomeIsProposedAgain(t *testing.T) {
 		}
 		return healed
 	}
-	b.widens.fail = metadata.ErrUnavailable
+	b.rewrites.fail = metadata.ErrUnavailable
 	for n := range 3 {
 		sweep()
-		first := b.widens.proposed[0]
-		if len(b.widens.proposed) != 1+n || b.widens.proposed[n].Layout.Attempt != first.Layout.Attempt || b.chunks(first.Layout.Attempt) != 6 {
-			t.Fatalf("sweep %d: %d proposals, %d chunks", n, len(b.widens.proposed), b.chunks(first.Layout.Attempt))
+		first := b.rewrites.proposed[0]
+		if len(b.rewrites.proposed) != 1+n || b.rewrites.proposed[n].Layout.Attempt != first.Layout.Attempt || b.chunks(first.Layout.Attempt) != 6 {
+			t.Fatalf("sweep %d: %d proposals, %d chunks", n, len(b.rewrites.proposed), b.chunks(first.Layout.Attempt))
 		}
 	}
-	b.widens.fail = nil
-	if healed := sweep(); healed.Narrow != 0 || len(b.widens.old) != 2 {
-		t.Errorf("%+v, %d records changed", healed, len(b.widens.old))
+	b.rewrites.fail = nil
+	if healed := sweep(); healed.Narrow != 0 || len(b.rewrites.old) != 2 {
+		t.Errorf("%+v, %d records changed", healed, len(b.rewrites.old))
 	}
 	for i := range 6 {
 		b.sweep(i)
@@ -236,27 +236,27 @@ func TestAWideningOfUnknownOutcomeIsProposedAgain(t *testing.T) {
 // A re-encoded attempt is not proposed if it lacks a chunk or its data does not match the record.
 func TestOnlyAWholeAttemptIsProposed(t *testing.T) {
 	r := testrand.New(t)
-	b := newWidenBench(t)
+	b := newRewriteBench(t)
 	p := b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, 300_000)
-	b.stores[5].away.Store(true) // the view still shows the drive as up
-	if healed := b.sweep(0); healed.Narrow != 1 || len(b.widens.proposed) != 0 {
-		t.Errorf("a store is away: %+v, %d proposals", healed, len(b.widens.proposed))
+	b.stores[5].offline.Store(true) // the view still shows the drive as up
+	if healed := b.sweep(0); healed.Narrow != 1 || len(b.rewrites.proposed) != 0 {
+		t.Errorf("a drive is offline: %+v, %d proposals", healed, len(b.rewrites.proposed))
 	}
-	b.stores[5].away.Store(false)
+	b.stores[5].offline.Store(false)
 	etag := p.ETag
 	p.ETag[0]++
-	if healed := b.sweep(0); healed.Narrow != 1 || len(b.widens.proposed) != 0 {
-		t.Errorf("the MD5 is another: %+v, %d proposals", healed, len(b.widens.proposed))
+	if healed := b.sweep(0); healed.Narrow != 1 || len(b.rewrites.proposed) != 0 {
+		t.Errorf("the MD5 is another: %+v, %d proposals", healed, len(b.rewrites.proposed))
 	}
 	p.ETag = etag
-	for n := range b.widens.attempts {
+	for n := range b.rewrites.attempts {
 		if left := b.chunks(layout.NewAttemptID(2, 0, uint64(n+1))); left != 0 {
 			t.Errorf("attempt %d left %d chunks", n, left)
 		}
 	}
 	b.garbage = []metadata.Garbage{{Upload: p.Upload}}
-	if healed := b.sweep(0); healed.Narrow != 0 || len(b.widens.proposed) != 0 {
-		t.Errorf("the part is garbage: %+v, %d proposals", healed, len(b.widens.proposed))
+	if healed := b.sweep(0); healed.Narrow != 0 || len(b.rewrites.proposed) != 0 {
+		t.Errorf("the part is garbage: %+v, %d proposals", healed, len(b.rewrites.proposed))
 	}
 	b.garbage = nil
 	if healed := b.sweep(0); healed.Widened != 1 {

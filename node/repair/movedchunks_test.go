@@ -11,16 +11,16 @@ import (
 )
 
 // noSlot is the slot number for a Healer whose drive holds no slot.
-const away = 99
+const noSlot = 99
 
 // restore simulates restoring the registry from a backup that predates the last moves: the registry assigns the
 // slots to drives that are now empty. If moved is true, the backup also records an earlier, finished move for each
 // slot. It returns the drives that really have the chunks.
-func (b *healBench) restore(moved bool) (actual []*sickStore) {
+func (b *healBench) restore(moved bool) (actual []*faultyStore) {
 	actual = slices.Clone(b.stores)
 	g := b.view.Groups[0]
 	for i := range b.stores {
-		b.stores[i] = &sickStore{Replacer: chunkstore.NewMemory(), t: b.t, corrupt: map[layout.ChunkID]bool{}}
+		b.stores[i] = &faultyStore{Replacer: chunkstore.NewMemory(), t: b.t, corrupt: map[layout.ChunkID]bool{}}
 		if moved {
 			g.Moves = append(g.Moves, layout.Move{Epoch: 7, At: 1, Settled: 2})
 		}
@@ -41,10 +41,10 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 				b.put(r, 1<<18)
 			}
 			actual := b.restore(moved)
-			sweep := func(i, letGo int) {
+			sweep := func(i, wantDeleted int) {
 				t.Helper()
-				healed, err := b.healerOf(away, storeID(40+i), actual[i]).Sweep(t.Context())
-				if err != nil || healed.LetGo != letGo {
+				healed, err := b.healerOf(noSlot, storeID(40+i), actual[i]).Sweep(t.Context())
+				if err != nil || healed.LetGo != wantDeleted {
 					t.Fatalf("store %d: %+v, %v", i, healed, err)
 				}
 			}
@@ -70,7 +70,7 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 			g.Moves = nil
 			b.view.Groups = []layout.Group{g}
 			for i := range actual {
-				actual[i].letGo = true
+				actual[i].allowDelete = true
 				sweep(i, 4)
 			}
 			b.checkWhole(r)
@@ -80,12 +80,12 @@ func TestChunksOfWhichTheRegistryKnowsNothingReturn(t *testing.T) {
 
 // A drive does not report a chunk that is garbage, that was never recorded as durable, or whose slot is already
 // moving off another working drive.
-func TestChunksAreOfferedOnlyIfTheyAreMissed(t *testing.T) {
+func TestStraysAreReportedOnlyIfTheyAreNeeded(t *testing.T) {
 	r := testrand.New(t)
 	b := newHealBench(t)
 	p := b.put(r, 1000)
 	actual := b.restore(false)
-	h := b.healerOf(away, storeID(40), actual[0])
+	h := b.healerOf(noSlot, storeID(40), actual[0])
 	sweep := func(want int, when string) {
 		t.Helper()
 		if healed, err := h.Sweep(t.Context()); err != nil || healed.LetGo != 0 || len(b.unsettled) != want {

@@ -59,7 +59,7 @@ func (n *notes) returns() uint64 {
 
 // setMissingAtLeast raises the number of missing chunks. A pass calls it to report the chunks that it could not
 // heal before it has ended.
-func (n *notes) lacks(chunks int) {
+func (n *notes) setMissingAtLeast(chunks int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.check.missing = max(n.check.missing, chunks)

@@ -38,7 +38,7 @@ func TestChunksAreReadInShortStepsBesideClients(t *testing.T) {
 			for _, s := range b.stores {
 				s.Replacer = rangeStore{s.Replacer, &long}
 			}
-			b.move(2).away.Store(tc.copied == 0)
+			b.move(2).offline.Store(tc.copied == 0)
 			h := b.healer(2)
 			h.cfg.Clients = always(tc.clients)
 			healed, err := h.Sweep(t.Context())

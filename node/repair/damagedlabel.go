@@ -20,7 +20,7 @@ func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 		_, found := h.cfg.Store.Size(id)
 		return !found
 	})
-	if h.doubted[id] || len(h.doubted) >= maxSick { // the next scrub finds the chunks that do not fit
+	if h.doubted[id] || len(h.doubted) >= maxHealItems { // the next scrub finds the chunks that do not fit
 		return false
 	}
 	h.doubted[id] = true

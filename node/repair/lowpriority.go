@@ -27,7 +27,7 @@ func Slowdown(load float64, stores int) float64 {
 // canWait reports whether healing a chunk is low-priority work. That is the case if the chunk is only being copied
 // because its slot has moved, and every group with a slot that is moving to this drive has its full redundancy.
 // The second condition ensures that no urgent chunk is queued behind this one.
-func (h *Healer) canWait(s sick) bool {
+func (h *Healer) canWait(s healItem) bool {
 	view, moves := h.cfg.View(), false
 	for id := range h.unsettled() {
 		if g, known := view.Group(id.group); !known || view.Spare(g) < int(g.Scheme.Parity) {
@@ -38,7 +38,7 @@ func (h *Healer) canWait(s sick) bool {
 	return moves && s.part.Layout.IsDurable(s.index)
 }
 
-func (h *Healer) urgency(s sick) urgency {
+func (h *Healer) urgency(s healItem) urgency {
 	if h.canWait(s) {
 		return moving
 	}

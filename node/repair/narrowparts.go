@@ -20,13 +20,13 @@ import (
 const maxNarrow = 1 << 16
 
 // narrowParts collects the narrow parts that one healing pass finds.
-type widening struct {
+type narrowParts struct {
 	*Healer
 	narrow []metadata.OwnedPart
 }
 
 // examine collects a part if it is narrow and its first chunk belongs on this drive.
-func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
+func (w *narrowParts) examine(p metadata.OwnedPart, healed *Healed) {
 	view, l := w.cfg.View(), p.Layout
 	group, known := view.GroupOf(l)
 	if known && l.NarrowIn(group.Purpose) && group.Slots[l.Slots[0]] == w.cfg.Self {
@@ -39,7 +39,7 @@ func (w *widening) examine(p metadata.OwnedPart, healed *Healed) {
 
 // reencodeUrgency returns the urgency of re-encoding a narrow part. It is low, like that of a slot move, unless
 // the part will gain parity shards.
-func (w *widening) wideningUrgency(l layout.Layout) urgency {
+func (w *narrowParts) reencodeUrgency(l layout.Layout) urgency {
 	if l.Scheme.Parity < w.schemeNow(l).Parity {
 		return urgencyOf(int(l.Scheme.Parity))
 	}
@@ -48,18 +48,18 @@ func (w *widening) wideningUrgency(l layout.Layout) urgency {
 
 // reencodeAll re-encodes the collected parts, as far as that is possible now. It stops after
 // HealerConfig.Interval, so that the next pass can look for missing chunks, which are more urgent.
-func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
+func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
 	end := time.Now().Add(w.cfg.Interval)
 	for i, p := range w.narrow {
 		if i > 0 && time.Now().After(end) {
 			return nil
 		}
-		t, err := w.takeTurn(ctx, w.wideningUrgency(p.Layout), p.Layout)
+		t, err := w.takeTurn(ctx, w.reencodeUrgency(p.Layout), p.Layout)
 		if err != nil {
 			return err
 		}
 		began := time.Now()
-		moved, err := w.wide.store(ctx, p, w.recorded(p.Layout))
+		moved, err := w.narrowRewriter.store(ctx, p, w.recorded(p.Layout))
 		t.end()
 		switch {
 		case ctx.Err() != nil:
@@ -69,13 +69,13 @@ func (w *widening) widenAll(ctx context.Context, healed *Healed) error {
 			healed.Narrow--
 		case errors.Is(err, metadata.ErrPartChanged): // the part was replaced, deleted or already re-encoded
 			healed.Narrow--
-		case !errors.Is(err, errNoWholeGroup):
+		case !errors.Is(err, errNoWritableGroup):
 			w.cfg.Logger.Log(ctx, levelOf(err), "cannot re-encode a part to the full scheme; will retry", "upload", p.Upload, "part", p.Number, "err", err)
 		}
-		if w.wide.unrecorded != nil || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
+		if w.narrowRewriter.unrecorded != nil || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
 			return nil // the remaining parts would fail in the same way
 		}
-		if err := w.pay(ctx, began, moved); err != nil {
+		if err := w.waitForBandwidth(ctx, began, moved); err != nil {
 			return err
 		}
 	}

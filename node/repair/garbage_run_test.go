@@ -122,7 +122,7 @@ func TestTheCollectorDoesNotRestWhileGarbageIsDue(t *testing.T) {
 func TestTheCollectorCommitsInParallelOnlyToCatchUp(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 400*time.Millisecond)
-		for _, tc := range []struct{ entries, atOnce int }{{3 * commitParts, 1}, {pieceParts + 2*commitParts, 2}} {
+		for _, tc := range []struct{ entries, atOnce int }{{3 * commitParts, 1}, {batchParts + 2*commitParts, 2}} {
 			q.delete(tc.entries)
 			time.Sleep(time.Minute)
 			q.with(func() {
@@ -186,7 +186,7 @@ func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		q := runCollector(t, 0, 0, 0)
 		const entries, sweeps = 200, 100
-		q.with(func() { q.away[storeID(2)] = true })
+		q.with(func() { q.offline[storeID(2)] = true })
 		q.delete(entries)
 		time.Sleep(sweeps*time.Second + time.Second/2)
 		q.delete(1)
@@ -195,7 +195,7 @@ func TestGarbageOnAnOfflineDriveBacksOff(t *testing.T) {
 			if q.partReads > entries*sweeps/5 || q.left() != entries+1 {
 				t.Errorf("%d entries were read; %d chunks are left", q.partReads, q.left())
 			}
-			q.away[storeID(2)] = false
+			q.offline[storeID(2)] = false
 		})
 		time.Sleep(time.Second)
 		q.with(func() {
