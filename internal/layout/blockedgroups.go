@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// This file handles the case that no placement group accepts uploads, because each has too many drives that
-// are down or full. Plan.Rescue then moves slots of one group to writable drives. A "taker" is a drive in
+// This file handles the case that no placement group accepts uploads, because each has too many drives that are
+// down or full. Plan.Rescue then moves slots (positions) of one group to writable drives. A "taker" is a drive in
 // Fleet.Takers, which may be given slots.
 
 // FewestStores returns how many drives of a group with scheme s must be writable for the group to accept a part.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// This file estimates how much object data fits in a cluster. A "taker" is a drive in Fleet.Takers, that is,
-// a drive that may be given slots of placement groups.
+// This file estimates how much object data fits in a cluster. A "taker" is a drive in Fleet.Takers, that is, a
+// drive that may be given slots. A slot is one drive's position in a placement group.
 
 // Usable describes how much of the space on a set of drives uploads can use. The estimate assumes large objects.
 // Small objects take more space, because they are stored as full copies.

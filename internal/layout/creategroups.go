@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// This file creates placement groups: it chooses the initial drive for each slot.
+// This file creates placement groups: it chooses the initial drive for each slot (position) of a group.
 
 // Candidate describes a drive that may hold slots of placement groups.
 type Candidate struct {

@@ -2,8 +2,9 @@ package layout
 
 import "strings"
 
-// This file computes fault tolerance as a Level: the largest kind of failure domain (drive, node, rack or
-// zone) of which any one can be lost without losing data.
+// This file computes fault tolerance as a Level: the largest kind of failure domain (drive, node, rack or zone) of
+// which any one can be lost without losing data. A placement group has one drive in each of its slots, and can
+// lose as many slots as its scheme has parity shards.
 
 // place is the location of a drive, as numbers that a places value has assigned. A node's zone setting may be a
 // path, such as eu1/r12. Its first element is the zone, and the whole path is the rack.

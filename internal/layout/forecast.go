@@ -6,7 +6,8 @@ import (
 )
 
 // Forecast predicts the state of a Fleet after all necessary slot moves have finished, and lists the moves that
-// lead there. Status, the previews of partctl and the simulator take their estimates of capacity and time from it.
+// lead there. A slot is one drive's position in a placement group. Status, the previews of partctl and the
+// simulator take their estimates of capacity and time from it.
 type Forecast struct {
 	Groups []Group           // the groups after all moves have finished
 	Free   map[StoreID]int64 // free bytes of each drive in Fleet.Takers after the moves

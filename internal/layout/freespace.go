@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// This file decides whether a drive has enough free space to receive a slot of a placement group. See "Free
-// space" in DESIGN.md.
+// This file decides whether a drive has enough free space to receive a slot, that is, one position in a placement
+// group with all the chunks stored there. See "Free space" in DESIGN.md.
 //
 // A "taker" is a drive in Fleet.Takers, which may be given slots. A slot's "holder" is the drive that it is
 // assigned to. After a move, the slot is "unsettled" until the holder has all its chunks, and its "origin" is

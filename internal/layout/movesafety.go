@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// This file checks whether moving a slot to another drive would lower the fault tolerance of its placement
-// group. As elsewhere in Plan, an int32 identifies a drive by its index in Plan.places. A slot is "unsettled"
-// until its new drive has all its chunks, and "settled" afterwards.
+// This file checks whether moving a slot (one drive's position in a placement group) to another drive would lower
+// the group's fault tolerance. As elsewhere in Plan, an int32 identifies a drive by its index in Plan.places. A
+// slot is "unsettled" until its new drive has all its chunks, and "settled" afterwards.
 
 // Keeps reports whether a group keeps its fault tolerance if a slot moves to the drive to. The level to keep is
 // the group's recorded level (Survives) or its actual level, whichever is lower.

@@ -8,8 +8,9 @@ import (
 // This file estimates how long the slot moves of a Forecast take. Each move keeps drives and network links
 // busy for some time (see the cost type), and the busiest of them determines the result.
 //
-// A slot is "unsettled" from the time it is assigned to a new drive until that drive has all its chunks. A
-// slot is "lost" if its drive is marked out or dead, so that its chunks must be rebuilt.
+// A slot is one drive's position in a placement group. It is "unsettled" from the time it is assigned to a new
+// drive until that drive has all its chunks. A slot is "lost" if its drive is marked out or dead, so that its
+// chunks must be rebuilt.
 
 // LeastMoves is the value that nodes pass to MaxMoves as least.
 const LeastMoves = 16

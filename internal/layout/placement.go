@@ -18,7 +18,8 @@ var ErrNoRoom = fmt.Errorf("%w: drives are full", ErrNoMargin)
 // registry's state machine depends on this value. View.CopyLimit can lower the limit for new parts.
 const SmallPartSize = BlockSize
 
-// Placement says where the chunks of a new upload attempt are to be written.
+// Placement says where the chunks of a new upload attempt are to be written: in which placement group, with which
+// erasure coding scheme, and in which of the group's slots. Each slot stands for one drive.
 type Placement struct {
 	Group  Group
 	Scheme Scheme
@@ -95,7 +96,7 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 }
 
 // startAt rehashes seed until it selects a group that accepts new parts. Otherwise the first such group after a
-// run of old groups would be chosen more often than the rest.
+// run of groups that are Old would be chosen more often than the rest.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
 	for range tries {

@@ -9,10 +9,10 @@ import (
 // one at a time, and tracks the result of those passed to Apply. It updates its counters and rankings
 // incrementally, so choosing the next change is cheap. A Plan never modifies the cluster.
 //
-// The drive that a slot is assigned to is the slot's "holder". A "taker" is a drive in Fleet.Takers, which may be
-// given slots. A slot is "unsettled" until its holder has received all its chunks. Internally, an int32 identifies
-// a drive by its index in places. The takers come first, so the same index works for the slices that have one
-// element per taker.
+// A slot is one position in a group, and the drive that it is assigned to is its "holder". A "taker" is a drive in
+// Fleet.Takers, which may be given slots. A slot is "unsettled" until its holder has received all its chunks.
+// Internally, an int32 identifies a drive by its index in places. The takers come first, so the same index works
+// for the slices that have one element per taker.
 type Plan struct {
 	Groups []Group // the groups with all changes applied, indexed by ID
 
@@ -90,7 +90,7 @@ func number[K comparable](numbers map[K]int32, k K) int32 {
 	return n
 }
 
-// Held returns how many slots a taker holds, not counting old groups.
+// Held returns how many slots a taker holds, not counting groups that are Old.
 func (p *Plan) Held(s StoreID) int {
 	if i, ok := p.index[s]; ok && int(i) < len(p.held) {
 		return p.held[i]
@@ -107,8 +107,9 @@ func (p *Plan) load(i int32) float64 {
 	return float64(p.held[i]+1) / weight(p.takers[i])
 }
 
-// Balance minimizes the sum of slots²/capacity over all takers. removalGain is half the amount by which that sum
-// falls if a taker loses a slot. additionCost is half the amount by which it rises if a taker gains a slot.
+// Balance minimizes the sum of slots²/capacity over all takers. removalGain returns half the amount by which that
+// sum falls if a taker loses a slot. additionCost returns half the amount by which it rises if a taker gains a
+// slot.
 func (p *Plan) removalGain(i int32) float64  { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
 func (p *Plan) additionCost(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 

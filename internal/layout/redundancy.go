@@ -6,7 +6,7 @@ import (
 )
 
 // This file computes the redundancy that placement groups and parts have left, given the drives that a View
-// considers alive.
+// considers alive. Each chunk of a part is stored in one slot of a group, and each slot is assigned to one drive.
 
 // Spare returns how many more drives a group could lose and still be readable. It is negative if the group is
 // unreadable now.

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// This file plans all slot moves that a cluster needs. See "The schedule" in DESIGN.md.
+// This file plans all slot moves that a cluster needs. A slot is one drive's position in a placement group, and
+// moving it assigns it to another drive. See "The schedule" in DESIGN.md.
 //
 // A drive is "departing" if all its slots must leave it (see Fleet.Departures), and "lost" if the reason is
 // that it is marked out or dead. A slot is "unsettled" while its data is still moving to its new drive.

@@ -22,7 +22,7 @@ func (s Scheme) ValidateStored() error {
 	return s.Validate()
 }
 
-// IsSingleCopy reports whether new parts go to groups of SingleCopy.
+// IsSingleCopy reports whether the placement groups that accept new parts have the scheme SingleCopy.
 func IsSingleCopy(groups []Group) bool {
 	return slices.ContainsFunc(groups, func(g Group) bool { return g.Scheme == SingleCopy && !g.Old && !g.Ended })
 }

@@ -4,7 +4,7 @@ import "cmp"
 
 // A part of up to SmallPartSize bytes has two valid forms: m+1 full copies, where m is the parity of its group's
 // scheme, or erasure-coded like a larger part. View.CopyLimit chooses between them for new parts. Both forms count
-// as fully redundant (see Layout.NarrowIn), so changing the limit never causes a stored part to be re-encoded.
+// as fully redundant, so changing the limit never causes a stored part to be re-encoded.
 
 // DefaultCopyLimit is the default of View.CopyLimit in a cluster that accepts both forms.
 const DefaultCopyLimit = 16 << 10
@@ -16,8 +16,8 @@ func (v *View) copies(size int64) bool {
 
 func isSmall(size int64) bool { return size >= 0 && size <= SmallPartSize }
 
-// SchemeIn returns the scheme that Place gives a part of size bytes in a group with purpose p whose
-// drives are all writable.
+// SchemeIn returns the scheme that Place gives a part of size bytes in a group with the properties p, if all its
+// drives are writable.
 func (v *View) SchemeIn(p Purpose, size int64) Scheme {
 	full, _ := narrow(p.coded(size), p.Scheme.Total(), v.copies(size))
 	return full

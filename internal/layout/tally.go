@@ -2,8 +2,8 @@ package layout
 
 import "slices"
 
-// Tally counts parts that have the same group, scheme, slots and durable chunks, and are either
-// all small or all large. Such parts survive the same failures.
+// Tally counts parts that have the same group, scheme, slots and durable chunks, and are either all small or all
+// large. Small means at most SmallPartSize bytes. Such parts survive the same failures.
 type Tally struct {
 	// Layout is what the parts have in common. Its Attempt and Size are zero, and the order of its chunks is not
 	// significant. Its group may have been split since, so use Current to look the group up.
