@@ -9,10 +9,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A drive that is down keeps its slots for the grace period. If as a result no placement group accepts uploads,
-// although enough other drives are writable, the controller immediately reassigns slots of one group. The drive is
-// not marked out, and gets those slots back if it returns before they have finished moving. Slots are moved off
-// full drives in the same way.
+// A drive that is down keeps its slots (its positions in placement groups) until Config.Grace has passed. If as a
+// result no placement group accepts uploads, although enough other drives are writable, the controller immediately
+// reassigns slots of one group. The drive is not marked out, and gets those slots back if it returns before they
+// have finished moving. Slots are moved off full drives in the same way.
 
 // unwritableDelay is how long a drive on a responsive node must refuse chunks before the controller treats it as
 // down or full. The delay keeps a single slow write from causing a move.

@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives,
-// and when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead.
+// This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives, and
+// when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead. A "fenced" drive
+// permanently refuses writes after an I/O failure.
 
 // nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
 // is due.

@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file builds the events that tell operators about slot moves. A drain or rebalance can move thousands
-// of slots, so the controller records one event for a whole series of moves, before the first move.
+// This file builds the events that tell operators about slot moves. A slot is one drive's position in a placement
+// group. A drain or rebalance can move thousands of slots, so the controller records one event for a whole series
+// of moves, before the first move.
 
 // The reasons that are recorded for moves other than those off a draining, out or dead drive.
 const (

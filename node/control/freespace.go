@@ -9,10 +9,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file keeps the controller's figures for free space accurate between polls of the nodes. A slot that
-// moves to a drive is "unsettled" until the drive has all its chunks, and the planner reserves space for it
-// during that time. Once the slot has settled, the planner no longer does, but the node's last report may
-// predate the data. The controller corrects for that until the next report.
+// This file keeps the controller's figures for free space accurate between polls of the nodes. A slot (a position
+// in a placement group) that moves to a drive is "unsettled" until the drive has all its chunks, and the planner
+// reserves space for it during that time. Once the slot has settled, the planner no longer does, but the node's
+// last report may predate the data. The controller corrects for that until the next report.
 
 // arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
 // free space.

@@ -7,9 +7,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file limits how many slots move at the same time, and decides which planned move may start next. A
-// moving slot is "unsettled" until its new drive has all its chunks, and is then "settled". A drive is "lost"
-// if it is marked out or dead.
+// This file limits how many slots move at the same time, and decides which planned move may start next. A slot is
+// one drive's position in a placement group. A moving slot is "unsettled" until its new drive has all its chunks,
+// and is then "settled". A drive is "lost" if it is marked out or dead.
 
 // arrivingShare limits how much data a drive receives at a time: it gets no further slot while more than 1/32 of
 // its capacity is on the way. The reason is that a drive settles all its arriving slots together, and a slot's

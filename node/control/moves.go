@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file chooses the next slot move, starting from Controller.move. It also assigns empty slots, which
-// exist in a cluster that started with one drive, and updates the recorded fault tolerance of groups.
+// This file chooses the next slot move, starting from Controller.move. A slot is one drive's position in a
+// placement group. The file also assigns empty slots, which exist in a cluster that started with one drive, and
+// updates the recorded fault tolerance of groups.
 
 // fleet describes the drives of t for planning. Its Takers, the drives that may be given slots, are those that are
 // not draining, out or dead, whose node responds, and that are neither missing nor fenced.

@@ -10,9 +10,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file keeps the list of planned slot moves, the schedule, and picks the next move from it.
-// layout.Plan.Schedule computes the list. Planning is expensive, so the controller reuses a schedule until
-// the cluster changes.
+// This file keeps the list of planned slot moves, the schedule, and picks the next move from it. A slot is one
+// drive's position in a placement group. layout.Plan.Schedule computes the list. Planning is expensive, so the
+// controller reuses a schedule until the cluster changes.
 
 // schedule holds the planned moves that have not started, and the inputs from which they were planned.
 type schedule struct {

@@ -8,10 +8,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file reverses or redirects slot moves that have not finished. Such a slot is "unsettled": its new drive,
-// the holder, does not have all its chunks yet. The drive that it came from, the origin, keeps its chunks until
-// the slot is settled, so moving the slot back costs only the data that was written to it in the meantime. Moving
-// back is an ordinary move: the interim holder keeps its chunks until the origin has copied them.
+// This file reverses or redirects slot moves that have not finished. A slot is one drive's position in a placement
+// group. While it moves, it is "unsettled": its new drive, the holder, does not have all its chunks yet. The drive
+// that it came from, the origin, keeps its chunks until the slot is settled, so moving the slot back costs only
+// the data that was written to it in the meantime. Moving back is an ordinary move: the interim holder keeps its
+// chunks until the origin has copied them.
 
 // stuckAfter is how long a drive must have had no free space at all before the slots that are moving to it are
 // sent elsewhere.
