@@ -46,9 +46,9 @@ type discardIndex interface {
 
 var _ discardIndex = (*metadata.Raft)(nil)
 
-// DiscardFilter removes the parts that are garbage from a worker's list. It looks each one up in
-// the registry's index, so ask only about parts that need work. While the index is incomplete, it
-// reads the whole queue once instead. Use one filter per pass, from one goroutine at a time.
+// DiscardFilter removes the parts that are garbage from a worker's list. It looks each part up in the registry's
+// index, so callers should ask only about parts that need work. While the index is incomplete, it reads the whole
+// queue once instead. Use one filter per pass, from one goroutine at a time.
 type DiscardFilter struct {
 	records GarbageLister
 	queue   Discards // nil until the queue has been read

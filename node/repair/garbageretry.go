@@ -18,8 +18,8 @@ import (
 const (
 	// maxRetryIntervals bounds the doubling of the back-off, in sweep intervals.
 	maxRetryIntervals = 8
-	// retryPausePerPart lengthens the back-off if many parts are waiting. It is about 20 times as long as it takes
-	// to examine one part.
+	// retryPausePerPart lengthens the back-off if many parts are waiting. It is about 20 times the time needed to
+	// examine one part.
 	retryPausePerPart = time.Millisecond
 )
 

@@ -103,6 +103,8 @@ type HealerConfig struct {
 
 // Healer restores the missing and damaged chunks that the part records place on one drive. It also re-encodes the
 // narrow parts, those written with a reduced scheme while drives were offline, whose first chunk is on that drive.
+// When a slot (a position in a placement group) is reassigned to the drive, the Healer fetches the slot's chunks
+// in the same way.
 //
 // Each drive has exactly one Healer, on its own node, so two healers never work on the same chunk. The work can be
 // interrupted at any point, because the next pass derives what is left from the records and the drive. A Healer is

@@ -11,10 +11,10 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// A "narrow" part was written with a reduced scheme because drives of its placement group were offline. Once a
-// group has all its drives again, the Healer of the drive with the part's first chunk re-encodes the part as a new
-// attempt. One registry command then switches the record to the new layout and turns the old chunks into garbage.
-// If two nodes both re-encode a part, the registry accepts only one result.
+// A "narrow" part was written with fewer erasure coding shards than usual because drives of its placement group
+// were offline. Once a group has all its drives again, the Healer of the drive with the part's first chunk
+// re-encodes the part as a new attempt. One registry command then switches the record to the new layout and turns
+// the old chunks into garbage. If two nodes both re-encode a part, the registry accepts only one result.
 
 // maxNarrow is the most narrow parts that a pass holds in memory.
 const maxNarrow = 1 << 16

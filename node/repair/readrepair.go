@@ -34,8 +34,8 @@ type Suspects struct {
 }
 
 // NewSuspects returns an empty queue for up to limit chunks. After a chunk has been checked, it cannot be queued
-// for the duration again. Otherwise every read of a chunk that cannot be healed now would cause the whole chunk to
-// be read once more.
+// until the time given by the parameter named again has passed. Otherwise every read of a chunk that cannot be
+// healed now would cause the whole chunk to be read once more.
 func NewSuspects(limit int, again time.Duration) *Suspects {
 	return &Suspects{limit: limit, again: again, now: time.Now, wake: make(chan struct{}, 1), known: map[Suspect]time.Time{}}
 }

@@ -13,9 +13,10 @@ import (
 )
 
 // A Healer that has a Walker does not scan all part records periodically. Its routine pass reads only the parts
-// that the registry's index lists as needing work in its slots, and those in its in-memory notes (see notes.go).
-// Such a pass never declares a moved slot complete (settled). Only a Sweep, which reads all records, can prove
-// that no chunk is missing. See "Finding work on the drives" in DESIGN.md.
+// that the registry's index lists as needing work in the drive's slots (its positions in placement groups), and
+// those in its in-memory notes (see notes.go). Such a pass never declares a moved slot complete (settled). Only a
+// Sweep, which reads all records, can prove that no chunk is missing. See "Finding work on the drives" in
+// DESIGN.md.
 
 var errNoIndex = errors.New("the registry's index is incomplete")
 
