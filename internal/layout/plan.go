@@ -5,39 +5,44 @@ import (
 	"slices"
 )
 
-// Plan is what a fleet and its groups come to when changes are applied one after
-// the other. What it takes to choose the next is brought up to date by each, not
-// counted anew.
+// Plan chooses drives for the slots of placement groups. It starts from a Fleet and its groups, proposes changes
+// one at a time, and tracks the result of those passed to Apply. It updates its counters and rankings
+// incrementally, so choosing the next change is cheap. A Plan never modifies the cluster.
+//
+// A slot is one position in a group, and the drive that it is assigned to is its "holder". A "taker" is a drive in
+// Fleet.Takers, which may be given slots. A slot is "unsettled" until its holder has received all its chunks.
+// Internally, an int32 identifies a drive by its index in places. The takers come first, so the same index works
+// for the slices that have one element per taker.
 type Plan struct {
-	Groups []Group // as changed so far; ascending ID, dense from 0
+	Groups []Group // the groups with all changes applied, indexed by ID
 
-	fleet     *Fleet
-	before    []Group // without the changes
-	takers    []Candidate
-	places    []place // takers first, in their order, then the other stores
-	index     map[StoreID]int32
-	where     places
-	slots     [][]int32      // of each group, the places of its holders
-	held      []int          // slots of groups that are not old, by taker
-	bytes     SlotBytes      // nil: room does not matter
-	room      []int64        // by taker, at its spaceAt; nil without bytes
-	spaceAt   []int32        // by taker, the first one that shares its space
-	firstSlot []RegistryTime // by taker; nil until it is needed
-	groups    [][]int32      // by taker, in no order; nil until Balance needs them
-	successor ranking        // made when Successor needs it
-	richest   ranking        // these two with groups
-	poorest   ranking
+	fleet       *Fleet
+	before      []Group // the groups before any change
+	takers      []Candidate
+	places      []place // location of each drive; the takers come first
+	index       map[StoreID]int32
+	where       places
+	slots       [][]int32      // the holder of each slot, by group and slot
+	held        []int          // by taker: its number of slots, not counting old groups
+	bytes       SlotBytes      // size of each slot; nil if free space is ignored
+	available   []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
+	spaceAt     []int32        // by taker: the first taker that shares its free space
+	firstSlot   []RegistryTime // by taker: when it got its oldest slot; nil until needed
+	groups      [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
+	byLoad      ranking        // takers by ascending load; built by bestTaker
+	mostLoaded  ranking        // this ranking and the next are built by initBalance
+	leastLoaded ranking
 
-	schedule *Schedule       // nil unless one is being made; unsettled slots then count as settled
-	lastStep map[GroupID]int // of each group in the schedule
+	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
+	lastStep map[GroupID]int // by group: the index of its last step in schedule
 }
 
-// Plan begins a plan.
+// Plan returns a new Plan that starts from the given groups.
 func (f *Fleet) Plan(groups []Group) *Plan {
 	p := &Plan{
 		Groups: slices.Clone(groups), fleet: f, before: groups, takers: f.Takers,
 		held: make([]int, len(f.Takers)), bytes: f.Bytes,
-		where: newPlaces(), index: map[StoreID]int32{{}: nobody},
+		where: newPlaces(), index: map[StoreID]int32{{}: emptySlot},
 	}
 	add := func(s StoreID, c Candidate) int32 {
 		i := int32(len(p.places))
@@ -70,12 +75,12 @@ func (f *Fleet) Plan(groups []Group) *Plan {
 		}
 	}
 	if p.bytes != nil {
-		p.countRoom()
+		p.countAvailable()
 	}
 	return p
 }
 
-// number numbers keys in the order in which they come.
+// number returns the number of key k in numbers. A new key gets the next free number.
 func number[K comparable](numbers map[K]int32, k K) int32 {
 	n, ok := numbers[k]
 	if !ok {
@@ -85,7 +90,7 @@ func number[K comparable](numbers map[K]int32, k K) int32 {
 	return n
 }
 
-// Held is how many slots a taker has.
+// Held returns how many slots a taker holds, not counting groups that are Old.
 func (p *Plan) Held(s StoreID) int {
 	if i, ok := p.index[s]; ok && int(i) < len(p.held) {
 		return p.held[i]
@@ -93,7 +98,7 @@ func (p *Plan) Held(s StoreID) int {
 	return 0
 }
 
-// load is what a taker would have for its capacity with one slot more. It is infinite for one that
+// load returns a taker's slots per unit of capacity if it were given one more slot. It is infinite if the taker
 // refuses chunks.
 func (p *Plan) load(i int32) float64 {
 	if p.takers[i].Refuses {
@@ -102,20 +107,21 @@ func (p *Plan) load(i int32) float64 {
 	return float64(p.held[i]+1) / weight(p.takers[i])
 }
 
-// gives and takes are how much the sum of slots² / capacity falls by one slot
-// less, and rises by one more, halved.
-func (p *Plan) gives(i int32) float64 { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
-func (p *Plan) takes(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
+// Balance minimizes the sum of slots²/capacity over all takers. removalGain returns half the amount by which that
+// sum falls if a taker loses a slot. additionCost returns half the amount by which it rises if a taker gains a
+// slot.
+func (p *Plan) removalGain(i int32) float64  { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
+func (p *Plan) additionCost(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 
-// Apply makes a change, of which only group, slot and receiver count.
+// Apply applies a change to the plan. Of c.Group, it uses only the ID.
 func (p *Plan) Apply(c Change) {
 	g := &p.Groups[c.Group.ID]
 	from, to := p.slots[g.ID][c.Slot], p.index[c.To]
 	g.Slots = slices.Clone(g.Slots)
 	g.Slots[c.Slot] = c.To
 	p.slots[g.ID][c.Slot] = to
-	if p.room != nil {
-		p.room[p.spaceAt[to]] -= p.bytes[g.ID][c.Slot]
+	if p.available != nil {
+		p.available[p.spaceAt[to]] -= p.bytes[g.ID][c.Slot]
 	}
 	if g.Old {
 		return
@@ -137,44 +143,48 @@ func (p *Plan) hold(i int32, more int) {
 		return
 	}
 	p.held[i] += more
-	if p.successor.order != nil {
-		p.successor.set(i, p.load(i))
+	if p.byLoad.order != nil {
+		p.byLoad.set(i, p.load(i))
 	}
 	if p.groups != nil {
-		p.richest.set(i, -p.gives(i))
-		p.poorest.set(i, p.takes(i))
+		p.mostLoaded.set(i, -p.removalGain(i))
+		p.leastLoaded.set(i, p.additionCost(i))
 	}
 }
 
-// Successor chooses the store that takes over a slot: none of the group's, with as few
-// other slots of the group on its node as can be, if possible on none that still has the
-// chunks of another slot, in the zone and the rack the group uses least, and of those one
-// with the fewest slots for its capacity; none without room for it. ok is false if there is
-// none.
+// Successor chooses the drive that should take over a slot. It considers the takers that hold no slot of the
+// group and have enough free space, and prefers, in this order:
+//
+//   - a node with the fewest other slots of the group;
+//   - a node with the fewest drives from which other slots of the group are still moving;
+//   - the zone, and then the rack, with the fewest other slots of the group;
+//   - the drive with the fewest slots for its capacity.
+//
+// ok is false if no drive qualifies.
 func (p *Plan) Successor(group GroupID, slot uint8) (to StoreID, ok bool) {
-	i, ok := p.successorOf(group, slot)
+	i, ok := p.nextHolderOf(group, slot)
 	if !ok {
 		return StoreID{}, false
 	}
 	return p.takers[i].Store, true
 }
 
-func (p *Plan) successorOf(group GroupID, slot uint8) (to int32, ok bool) {
+func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
-// bestTaker is Successor among the takers that accept approves, whatever their free space.
+// bestTaker is like Successor, but calls accept on each taker instead of checking its free space.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
-	if p.successor.order == nil {
-		p.successor = newRanking(len(p.takers), p.load)
+	if p.byLoad.order == nil {
+		p.byLoad = newRanking(len(p.takers), p.load)
 	}
 	if p.Groups[group].Scheme == SingleCopy {
-		if to, ok := p.homeSuccessor(group, accept); ok {
+		if to, ok := p.singleCopyTaker(group, accept); ok {
 			return to, true
 		}
 	}
 	g, u := p.Groups[group], p.usage(group, slot)
-	formers, most := map[int32]int{}, 0 // by node, stores that may be the only ones with chunks of another slot
+	formers, most := map[int32]int{}, 0 // by node: how many of its drives other slots are still moving from
 	for i := range g.Moves {
 		if i == int(slot) {
 			continue
@@ -192,7 +202,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 					if r > z || r < z && len(p.where.racks) == len(p.where.zones) {
 						continue
 					}
-					to, ok = p.successor.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
+					to, ok = p.byLoad.first(mix(uint64(group), uint64(slot)), func(i int32) bool {
 						at := p.places[i]
 						return u.zones[at.zone] == z && u.racks[at.rack] == r && u.nodes[at.node] == n && formers[at.node] == f &&
 							!slices.Contains(p.slots[group], i) && accept(i)
@@ -207,13 +217,13 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 	return 0, false
 }
 
-// usage is how many slots of a group, but for one, are where.
+// usage counts the slots of a group in each node, rack and zone, leaving out the slot that is to move.
 type usage struct{ nodes, racks, zones map[int32]int }
 
 func (p *Plan) usage(group GroupID, slot uint8) usage {
 	u := usage{map[int32]int{}, map[int32]int{}, map[int32]int{}}
 	for i, s := range p.slots[group] {
-		if i != int(slot) && s != nobody {
+		if i != int(slot) && s != emptySlot {
 			at := p.places[s]
 			u.nodes[at.node]++
 			u.racks[at.rack]++
@@ -223,7 +233,8 @@ func (p *Plan) usage(group GroupID, slot uint8) usage {
 	return u
 }
 
-// counts are the different numbers of slots that so many places have, the fewest first.
+// counts returns the distinct values of the map in ascending order. places is the total number of nodes, racks or
+// zones. If the map lacks some of them, the result includes 0.
 func counts(of map[int32]int, places int) (all []int) {
 	if len(of) < places {
 		all = append(all, 0)
@@ -235,29 +246,29 @@ func counts(of map[int32]int, places int) (all []int) {
 	return slices.Compact(all)
 }
 
-// others is how many slots of a group, but for one, are where a store is.
-func (p *Plan) others(group GroupID, slot int, store int32) (c crowd) {
+// others counts the slots of a group, except slot, that are in the same node, rack and zone as the given drive.
+func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 	for i, s := range p.slots[group] {
-		if i != slot && s != nobody {
+		if i != slot && s != emptySlot {
 			c.add(p.places[store], p.places[s])
 		}
 	}
 	return c
 }
 
-// Fill returns one change that gives a store a slot that nobody has; ok is false if there is
-// none. It skips groups whose only copy is offline: there is nothing to copy, and the store may
-// be needed to replace that holder.
+// Fill returns a change that assigns an empty slot to a drive. ok is false if there is no such change. It skips
+// groups whose only copy is offline, because there is nothing to copy from, and the receiving drive may be needed
+// to replace the offline one.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
 		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
 			continue
 		}
 		for slot, s := range p.slots[g.ID] {
-			if s != nobody {
+			if s != emptySlot {
 				continue
 			}
-			if to, ok := p.successorOf(g.ID, uint8(slot)); ok {
+			if to, ok := p.nextHolderOf(g.ID, uint8(slot)); ok {
 				return Change{Group: g, Slot: uint8(slot), To: p.takers[to].Store}, true
 			}
 		}
@@ -265,22 +276,22 @@ func (p *Plan) Fill() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// Widen returns one change that spreads a group wider: a slot leaves a node for one with
-// fewer of the group, or a rack or a zone that has more than may be lost for one that then
-// has no more; ok is false if there is none. It leaves groups alone that have an unsettled
+// Spread returns a change that spreads a group over more failure domains. Either a slot moves to a node with fewer
+// slots of the group, or it leaves a rack or zone that has more slots than the group can lose and enters one that
+// stays within that limit. ok is false if there is no such change. Spread skips groups that have an unsettled
 // slot.
-func (p *Plan) Widen() (c Change, ok bool) {
+func (p *Plan) Spread() (c Change, ok bool) {
 	for id := range p.Groups {
-		if c, ok := p.widen(GroupID(id)); ok {
+		if c, ok := p.spreadGroup(GroupID(id)); ok {
 			return c, true
 		}
 	}
 	return Change{}, false
 }
 
-// widen takes the slot from the fullest of the stores that qualify, or Balance would have to
-// move more slots afterwards.
-func (p *Plan) widen(id GroupID) (c Change, ok bool) {
+// spreadGroup is Spread for one group. If several slots qualify, it moves the slot on the most loaded drive, so
+// that Balance has fewer slots to move afterwards.
+func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 	g, most := p.Groups[id], 0.0
 	if !p.mayImprove(g) {
 		return c, false
@@ -288,9 +299,9 @@ func (p *Plan) widen(id GroupID) (c Change, ok bool) {
 	for i, s := range p.slots[id] {
 		slot, load := uint8(i), 0.0
 		if int(s) < len(p.takers) {
-			load = p.gives(s)
+			load = p.removalGain(s)
 		}
-		if s == nobody || ok && load <= most || !p.isCrowded(g, i, s) {
+		if s == emptySlot || ok && load <= most || !p.isCrowded(g, i, s) {
 			continue
 		}
 		to, found := p.bestTaker(id, slot, func(to int32) bool { return p.fits(id, slot, to) && p.levelWith(id, slot, to) >= p.level(id) })
@@ -301,8 +312,9 @@ func (p *Plan) widen(id GroupID) (c Change, ok bool) {
 	return c, ok
 }
 
-// mayImprove reports whether a group may be spread wider or balanced now. A plan made without a store
-// that is only offline would have to be corrected when it returns.
+// mayImprove reports whether a group may be spread or balanced now. A group must wait while one of its drives is
+// offline but not marked out, because the plan would have to be corrected when the drive returns. Unless a
+// schedule is being built, it must also wait while it has an unsettled slot.
 func (p *Plan) mayImprove(g Group) bool {
 	for slot, at := range p.slots[g.ID] {
 		if s := g.Slots[slot]; int(at) >= len(p.takers) && p.fleet.Offline[s] && !p.fleet.Departures[s].Lost {
@@ -312,7 +324,9 @@ func (p *Plan) mayImprove(g Group) bool {
 	return p.schedule != nil || !g.AnyUnsettled()
 }
 
-// isCrowded reports whether a slot may be better off elsewhere.
+// isCrowded reports whether moving a slot off the given drive might spread the group more widely. That is the case
+// if the slot shares its node with another slot, or if its rack or zone has more slots than the group can lose
+// while another rack or zone could take one more.
 func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	c, mayLose := p.others(g.ID, slot, store), int(g.Scheme.Parity)
 	if c.node > 0 || c.zone < mayLose {
@@ -322,17 +336,17 @@ func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	return fullZones < len(p.where.zones) || c.rack >= mayLose && fullRacks < len(p.where.racks)
 }
 
-// fullDomains counts the racks and zones in which the other slots of a group are already as many as
-// it may lose. If all are, searching for a better store is futile.
+// fullDomains counts the racks and zones that already have as many slots of the group as it can lose, not counting
+// slot. If that is true of all of them, there is no point in searching for a better drive.
 func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
 	for i, s := range slots {
-		if i == slot || s == nobody {
+		if i == slot || s == emptySlot {
 			continue
 		}
-		var upToHere crowd
+		var upToHere domainCounts
 		for j, other := range slots[:i+1] {
-			if j != slot && other != nobody {
+			if j != slot && other != emptySlot {
 				upToHere.add(p.places[s], p.places[other])
 			}
 		}
@@ -357,32 +371,31 @@ func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
 	return is.rack >= mayLose && would.rack < mayLose
 }
 
-// Balance returns one change that brings the takers nearer to holding slots in
-// the proportion of their capacities, from one that has too many to one that has
-// too few; ok is false if there is none. Each change lowers the sum of slots² /
-// capacity, so changes come to an end, and what the spread over nodes and zones
-// gives a node is shared by its stores in proportion. It leaves groups alone that
-// have an unsettled slot, spreads none less wide, and counts no old ones: these empty
-// themselves.
+// Balance returns a change that moves a slot from a taker with too many slots for its capacity to a taker with too
+// few. ok is false if there is no such change. Each change lowers the sum of slots²/capacity, so repeated calls
+// terminate. If spreading forces extra slots onto a node, its drives share them in proportion to their capacities.
+//
+// Balance skips groups that have an unsettled slot, and never lowers a group's fault tolerance. It ignores old
+// groups (see Group.Old), because re-encoding empties them.
 func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
-		p.ready()
+		p.initBalance()
 	}
-	var closed []int32 // zones that no slot of the rich store may enter
-	for _, rich := range p.richest.order {
+	var closed []int32 // zones to which no slot of the overloaded drive may move
+	for _, from := range p.mostLoaded.order {
 		closed = closed[:0]
-		for _, poor := range p.poorest.order {
-			if p.gives(rich) <= p.takes(poor)*(1+1e-9) { // the change would not bring them nearer
+		for _, to := range p.leastLoaded.order {
+			if p.removalGain(from) <= p.additionCost(to)*(1+1e-9) { // the move would not improve the balance
 				break
 			}
-			zone := p.places[poor].zone
+			zone := p.places[to].zone
 			if slices.Contains(closed, zone) {
 				continue
 			}
-			if c, ok := p.change(rich, poor); ok {
+			if c, ok := p.change(from, to); ok {
 				return c, true
 			}
-			if !p.mayEnterZone(rich, poor) {
+			if !p.mayEnterZone(from, to) {
 				closed = append(closed, zone)
 			}
 		}
@@ -390,8 +403,9 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// mayEnterZone reports whether any slot of one store could go to the zone of another. Zones of
-// different sizes never even out, and Balance would otherwise try all pairs of their stores each time.
+// mayEnterZone reports whether any slot of the drive from could move to the zone of the drive to without
+// concentrating its group there. This is an optimization: zones of different sizes never even out, so Balance
+// would otherwise try all pairs of their drives on every call.
 func (p *Plan) mayEnterZone(from, to int32) bool {
 	return slices.ContainsFunc(p.groups[from], func(id int32) bool {
 		slot := slices.Index(p.slots[id], from)
@@ -399,8 +413,8 @@ func (p *Plan) mayEnterZone(from, to int32) bool {
 	})
 }
 
-// ready makes what only Balance needs.
-func (p *Plan) ready() {
+// initBalance builds the indexes that only Balance needs.
+func (p *Plan) initBalance() {
 	p.groups = make([][]int32, len(p.takers))
 	for i := range p.groups {
 		p.groups[i] = make([]int32, 0, p.held[i])
@@ -412,12 +426,13 @@ func (p *Plan) ready() {
 			}
 		}
 	}
-	p.richest = newRanking(len(p.takers), func(i int32) float64 { return -p.gives(i) })
-	p.poorest = newRanking(len(p.takers), p.takes)
+	p.mostLoaded = newRanking(len(p.takers), func(i int32) float64 { return -p.removalGain(i) })
+	p.leastLoaded = newRanking(len(p.takers), p.additionCost)
 }
 
-// change finds a slot that one store can give to another: of the groups where that is possible, one
-// whose slot has not arrived yet, and then the one whose draw favours the receiver most.
+// change finds a slot that can move from one drive to another. While a schedule is being built, it prefers a slot
+// whose data has not reached the first drive yet (see Plan.saving). Among the remaining choices, it picks the
+// group that has the highest rendezvous hash with the receiving drive.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	receiver, most := p.takers[to].Store, uint64(0)
 	for _, id := range p.groups[from] {
@@ -430,7 +445,7 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
-			continue // a node that joins never gets the only copy of anything
+			continue // without redundancy, each additional node is another way to lose data
 		}
 		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
 			continue
@@ -442,8 +457,8 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	return best, ok
 }
 
-// crowds reports whether the other slots use the receiver's node, rack or zone more than
-// the giver's.
+// crowds reports whether the node, rack or zone of the drive to has more of the group's other slots than the
+// corresponding domain of the drive from.
 func (p *Plan) crowds(group GroupID, slot int, from, to int32) bool {
 	is, would := p.others(group, slot, from), p.others(group, slot, to)
 	return would.node > is.node || would.rack > is.rack || would.zone > is.zone

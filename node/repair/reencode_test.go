@@ -14,10 +14,10 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// newSchemeBench has parts of 2+1 in a group that is old, and a group of 4+2 on the same
-// stores.
+// newSchemeBench returns a bench in the middle of a scheme change. It has 2+1 parts in an old group, and a new 4+2
+// group on the same drives.
 func newSchemeBench(t *testing.T, r *rand.Rand, parts int) *restoredBench {
-	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
+	b := &restoredBench{healBench: newRewriteBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	current := b.view.Groups[0]
 	current.ID = 1
 	old := current
@@ -40,7 +40,7 @@ func (b *restoredBench) reencoder(i int, from ReencoderState, save func(Reencode
 
 func unsaved(ReencoderState) error { return nil }
 
-// reencodeAll has every store look for old parts once.
+// reencodeAll runs one re-encoding pass on every drive.
 func (b *restoredBench) reencodeAll() (sum ReencoderState) {
 	b.t.Helper()
 	for i := range b.stores {
@@ -54,18 +54,18 @@ func (b *restoredBench) reencodeAll() (sum ReencoderState) {
 	return sum
 }
 
-// free deletes the chunks that the garbage queue would have.
+// free deletes the replaced chunks, as garbage collection would.
 func (b *restoredBench) free() {
 	b.t.Helper()
-	for _, l := range b.widens.old {
+	for _, l := range b.rewrites.old {
 		b.drop(l, 0)
 	}
-	b.widens.old = nil
+	b.rewrites.old = nil
 }
 
-// Every old part is stored anew once, whoever holds its first chunk, and no more bytes are
-// moved than that takes.
-func TestOldPartsAreStoredAnew(t *testing.T) {
+// Every part of the old group is re-encoded exactly once, whichever drive has its first chunk, and no more bytes
+// are moved than necessary.
+func TestOldPartsAreReencoded(t *testing.T) {
 	r := testrand.New(t)
 	b := newSchemeBench(t, r, 20)
 	must := int64(0)
@@ -83,41 +83,40 @@ func TestOldPartsAreStoredAnew(t *testing.T) {
 	}
 	b.checkWhole(r)
 	if sum := b.reencodeAll(); sum.Parts != 0 || b.left() != 0 {
-		t.Errorf("a second look: %+v; %d chunks are left that no record names", sum, b.left())
+		t.Errorf("a second look: %+v; %d chunks are left that no record references", sum, b.left())
 	}
 }
 
-// A node may be killed after any call: later passes find what is left to do, and nothing
-// is left over.
+// A node may be killed after any call. Later passes finish the work and leave no unreferenced chunks.
 func TestReencodingEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
 		b := newSchemeBench(t, r, 1)
-		f := &fuse{}
+		f := &crashCountdown{}
 		f.left.Store(calls)
-		b.light(f)
+		b.setCountdown(f)
 		_, _ = b.reencoder(int(b.parts[0].Layout.Slots[0]), ReencoderState{}, unsaved).Sweep(t.Context())
 		killed = f.left.Load() < 0
-		b.light(nil)
+		b.setCountdown(nil)
 		b.reencodeAll()
 		b.free()
 		b.settle()
 		b.checkWhole(r)
 		if n := b.left(); n != 0 || b.parts[0].Layout.Group != 1 {
-			t.Fatalf("killed after %d calls: the part is in group %d, and %d chunks are left that no record names", calls, b.parts[0].Layout.Group, n)
+			t.Fatalf("killed after %d calls: the part is in group %d, and %d chunks are left that no record references", calls, b.parts[0].Layout.Group, n)
 		}
 	}
 }
 
-// A restart costs no part being looked at twice, and who goes back to the old scheme in
-// between has the others brought back.
+// After a restart, a pass does not examine parts again. If the scheme change is reverted, the parts that were
+// already re-encoded return to the original group.
 func TestReencodingGoesOnAfterARestart(t *testing.T) {
 	r := testrand.New(t)
 	b := newSchemeBench(t, r, healPage+10)
 	var saved ReencoderState
 	first := b.reencoder(0, saved, func(s ReencoderState) error {
 		if saved.Upload == (layout.UploadID{}) {
-			saved = s // and then the node is killed
+			saved = s // keep only the first save, as if the node were killed after it
 		}
 		return nil
 	})
@@ -157,7 +156,8 @@ func TestAReencodingPassEndsUnderSteadyUploads(t *testing.T) {
 	}
 }
 
-// A change of scheme begins at once, however long the pauses after the one before have become.
+// Re-encoding starts promptly after a scheme change, however long the pauses between passes have become since the
+// previous change.
 func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {
@@ -174,12 +174,12 @@ func TestAnotherChangeOfSchemeWaitsForNoPause(t *testing.T) {
 		b.mu.Unlock()
 		time.Sleep(3 * policyPoll)
 		if s := x.State(); s.Parts != 1 {
-			t.Errorf("%+v, want the part stored anew", s)
+			t.Errorf("%+v, want the part re-encoded", s)
 		}
 	})
 }
 
-// A store that is much slower than the others has no part stored twice.
+// Re-encoding waits for a drive that is much slower than the others, so that no part has to be written twice.
 func TestReencodingWaitsForASlowStore(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {
@@ -191,8 +191,8 @@ func TestReencodingWaitsForASlowStore(t *testing.T) {
 	})
 }
 
-// A node without clients stores many parts at a time, but not more than its bandwidth allows. What a
-// part is yet to pay holds up neither healing nor a greater bandwidth.
+// Re-encoding observes the bandwidth limit. While it waits for bandwidth, it does not delay healing, and a raised
+// limit takes effect promptly.
 func TestReencodingKeepsToTheBandwidth(t *testing.T) {
 	r := testrand.New(t)
 	testbubble.Run(t, func(t *testing.T) {

@@ -16,20 +16,20 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// restoredBench is a healBench whose registry was made of a backup: parts were stored
-// anew since, and the chunks that it names are gone.
+// restoredBench is a healBench whose registry was restored from a backup. Parts were re-encoded after the backup,
+// so the chunks that the records reference are gone.
 type restoredBench struct {
 	*healBench
-	attempts map[layout.AttemptID]metadata.OwnedPart // what the labels say
-	orphans  []*Orphans                              // by store
-	fence    layout.AttemptID                        // later attempts may still be recorded
-	paused   bool                                    // old parts stay where they are
+	attempts map[layout.AttemptID]metadata.OwnedPart // the part that each attempt's chunk labels describe
+	orphans  []*Orphans                              // one per drive
+	fence    layout.AttemptID                        // the last attempt that can no longer be committed
+	paused   bool                                    // re-encoding is paused
 }
 
-// newRestoredBench has parts with all chunks of their later attempts, and so many of those
-// that the registry names.
+// newRestoredBench returns a bench with the given number of parts. Each has all chunks of its re-encoded attempt,
+// but only left of the chunks that the registry references.
 func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBench {
-	b := &restoredBench{healBench: newWidenBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
+	b := &restoredBench{healBench: newRewriteBench(t), attempts: map[layout.AttemptID]metadata.OwnedPart{}}
 	for range parts {
 		b.putUnder(r, layout.Scheme{Data: 2, Parity: 2}, layout.SmallPartSize+1000)
 	}
@@ -39,7 +39,7 @@ func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBenc
 	}
 	for i, p := range backup {
 		if b.parts[i].Layout.Attempt == p.Layout.Attempt {
-			t.Fatal("a part was not stored anew")
+			t.Fatal("a part was not re-encoded")
 		}
 		b.attempts[p.Layout.Attempt], b.attempts[b.parts[i].Layout.Attempt] = p, b.parts[i]
 		b.drop(p.Layout, left)
@@ -49,7 +49,7 @@ func newRestoredBench(t *testing.T, r *rand.Rand, parts, left int) *restoredBenc
 	return b
 }
 
-// drop deletes the chunks of a layout from one on.
+// drop deletes the chunks of a layout whose index is at least from.
 func (b *healBench) drop(l layout.Layout, from int) {
 	b.t.Helper()
 	for i := from; i < len(l.Slots); i++ {
@@ -59,10 +59,9 @@ func (b *healBench) drop(l layout.Layout, from int) {
 	}
 }
 
-// restart has every store look for orphans with a memory of nothing. Whatever was under
-// way is fenced.
+// restart gives every drive a new Orphans without saved state. All attempts so far can no longer be committed.
 func (b *restoredBench) restart() {
-	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.widens.attempts))
+	b.orphans, b.fence = nil, layout.NewAttemptID(2, b.now, uint64(b.rewrites.attempts))
 	for i, store := range b.stores {
 		s := NewSalvage(SalvageConfig{
 			Healer: b.healer(i), PartOf: b.partOf,
@@ -79,8 +78,8 @@ func (b *restoredBench) restart() {
 
 func (b *restoredBench) partOf(info chunkstore.Info) (metadata.OwnedPart, error) {
 	p, known := b.attempts[info.ID.Attempt]
-	if !known { // stored anew here: its label is that of what it was read from
-		for _, x := range b.widens.proposed {
+	if !known { // re-encoded by this test, so look it up in the proposals
+		for _, x := range b.rewrites.proposed {
 			if x.Layout.Attempt == info.ID.Attempt {
 				return metadata.OwnedPart{Upload: x.Upload, Part: metadata.Part{Number: x.Number, Layout: x.Layout}}, nil
 			}
@@ -116,7 +115,7 @@ func (b *restoredBench) Collectable(_ context.Context, attempts []layout.Attempt
 	return free, nil
 }
 
-// pass has one store look for orphans.
+// pass runs one orphan scan on drive i.
 func (b *restoredBench) pass(i int) Pass {
 	b.t.Helper()
 	pass, err := b.orphans[i].Sweep(b.t.Context())
@@ -126,22 +125,22 @@ func (b *restoredBench) pass(i int) Pass {
 	return pass
 }
 
-// settle has every store look for orphans and heal until nothing changes.
+// settle runs orphan scans and healing passes on all drives until nothing changes.
 func (b *restoredBench) settle() {
 	b.t.Helper()
 	for changed := true; changed; {
-		before := len(b.widens.proposed)
+		before := len(b.rewrites.proposed)
 		b.restart()
 		changed = false
 		for i := range b.stores {
 			pass, healed := b.pass(i), b.sweep(i)
 			changed = changed || pass.Freed+healed.Rebuilt > 0
 		}
-		changed = changed || len(b.widens.proposed) > before
+		changed = changed || len(b.rewrites.proposed) > before
 	}
 }
 
-// left is how many chunks there are that no record names.
+// left returns the number of orphans: chunks that no record references or ever can.
 func (b *restoredBench) left() (n int) {
 	b.t.Helper()
 	for _, s := range b.stores {
@@ -154,10 +153,9 @@ func (b *restoredBench) left() (n int) {
 	return n
 }
 
-// Whatever is left of the chunks that a restored registry names, and with all stores
-// looking for orphans at once: no part is lost that was stored anew since the backup, and
-// nothing stays that nobody needs.
-func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
+// No part that was re-encoded after the backup is lost, and no unneeded chunk remains. This holds however many of
+// the recorded chunks are left, and with all drives scanning for orphans at once.
+func TestPartsSurviveARestoreFromBeforeTheirReencoding(t *testing.T) {
 	for left := range 5 {
 		t.Run(fmt.Sprint(left, " of 4 chunks are left"), func(t *testing.T) {
 			r := testrand.New(t)
@@ -174,15 +172,14 @@ func TestPartsOutliveABackupFromBeforeTheyWereStoredAnew(t *testing.T) {
 			b.settle()
 			b.checkWhole(r)
 			if n := b.left(); n != 0 {
-				t.Errorf("%d chunks are left that no record names", n)
+				t.Errorf("%d chunks are left that no record references", n)
 			}
 		})
 	}
 }
 
-// Orphans whose bytes are not those of the part, or that are of a part that is garbage, go
-// as others do. A cluster with older members keeps what it needs, and so does one in which
-// healing is paused.
+// Orphans are deleted as usual if their data does not match the part, or if the part is garbage. Needed orphans
+// are kept while they cannot be used yet, for example because the cluster version is too low or healing is paused.
 func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 	for _, tc := range []struct {
 		name       string
@@ -201,25 +198,25 @@ func TestOnlyWhatAPartNeedsIsKept(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newRestoredBench(t, testrand.New(t), 1, 0)
-			before := len(b.widens.proposed)
+			before := len(b.rewrites.proposed)
 			tc.change(b)
-			for range 8 { // each may free one chunk of an attempt
+			for range 8 { // a round may free only one chunk of an attempt
 				b.restart()
 				for i := range b.stores {
 					b.pass(i)
 				}
 			}
-			if kept, made := b.left(), len(b.widens.proposed)-before; kept != tc.kept || made != tc.made {
-				t.Errorf("%d chunks are kept, want %d; %d parts were stored anew, want %d", kept, tc.kept, made, tc.made)
+			if kept, made := b.left(), len(b.rewrites.proposed)-before; kept != tc.kept || made != tc.made {
+				t.Errorf("%d chunks are kept, want %d; %d parts were re-encoded, want %d", kept, tc.kept, made, tc.made)
 			}
 		})
 	}
 }
 
-// loseOrphans takes the first chunks of the attempt away that no record names.
+// loseOrphans deletes the first n chunks of the unreferenced attempt.
 func (b *restoredBench) loseOrphans(n int) {
 	b.t.Helper()
-	l := b.widens.proposed[0].Layout
+	l := b.rewrites.proposed[0].Layout
 	for i := range n {
 		if err := b.stores[l.Slots[i]].Replacer.Delete(b.t.Context(), l.Chunk(i)); err != nil {
 			b.t.Fatal(err)
@@ -227,28 +224,28 @@ func (b *restoredBench) loseOrphans(n int) {
 	}
 }
 
-// A node may be killed after any call: what is left to do is found by later passes.
+// A node may be killed after any call, and later passes finish the work.
 func TestARescueEndsAnywhere(t *testing.T) {
 	r := testrand.New(t)
 	for calls, killed := int64(0), true; killed; calls++ {
 		b := newRestoredBench(t, r, 1, 1)
-		f := &fuse{}
+		f := &crashCountdown{}
 		f.left.Store(calls)
-		b.light(f)
-		_, _ = b.orphans[b.widens.proposed[0].Layout.Slots[0]].Sweep(t.Context())
+		b.setCountdown(f)
+		_, _ = b.orphans[b.rewrites.proposed[0].Layout.Slots[0]].Sweep(t.Context())
 		killed = f.left.Load() < 0
-		b.light(nil)
+		b.setCountdown(nil)
 		b.settle()
 		b.checkWhole(r)
 		if n := b.left(); n != 0 {
-			t.Fatalf("killed after %d calls: %d chunks are left that no record names", calls, n)
+			t.Fatalf("killed after %d calls: %d chunks are left that no record references", calls, n)
 		}
 	}
 }
 
-func (b *healBench) light(f *fuse) {
-	b.fuse.Store(f)
+func (b *healBench) setCountdown(f *crashCountdown) {
+	b.crashCountdown.Store(f)
 	for _, s := range b.stores {
-		s.fuse.Store(f)
+		s.crashCountdown.Store(f)
 	}
 }

@@ -1,0 +1,138 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file handles the case that no placement group accepts uploads, because each has too many drives that are
+// down or full. Plan.Rescue then moves slots (positions) of one group to writable drives. A "taker" is a drive in
+// Fleet.Takers, which may be given slots.
+
+// FewestStores returns how many drives of a group with scheme s must be writable for the group to accept a part.
+func (s Scheme) FewestStores() int { return min(max(int(s.Data), 2), s.Total()) }
+
+// StoreUse says whether a drive accepts chunks now, and if not, why.
+type StoreUse uint8
+
+// The values of StoreUse.
+const (
+	UseWritable StoreUse = iota
+	UseFull              // the drive has no free space, but its chunks are readable
+	UseDown              // the drive is offline or missing, or refuses writes after an I/O failure
+)
+
+// Blocked reports whether no group accepts new parts, because each has too few writable drives.
+func Blocked(groups []Group, use func(StoreID) StoreUse) bool {
+	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g Group) bool {
+		return !g.Old && writableSlots(g, use) >= g.Scheme.FewestStores()
+	})
+}
+
+// writableSlots counts the slots of g that are on a writable drive. Like Place, it also counts empty slots.
+func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
+	for _, s := range g.Slots {
+		if s.IsZero() || use(s) == UseWritable {
+			n++
+		}
+	}
+	return n
+}
+
+// Rescue returns the next slot move towards making one group accept new parts again. Call it when Blocked is true.
+// It chooses the group with the most writable slots, and among equal groups the slot with the least data. A slot
+// leaves a full drive only if the group keeps its fault tolerance. That condition does not apply to a drive that
+// is down.
+//
+// ok is false if no group can be made writable, or if the chosen group must first finish another move. Fleet.Bytes
+// must be set.
+func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
+	open := map[int32]int{} // by node: the number of takers that accept chunks
+	for i, c := range p.takers {
+		if !c.Refuses {
+			open[p.places[i].node]++
+		}
+	}
+	most, least := 0, int64(0)
+	for _, g := range p.Groups {
+		writable := writableSlots(g, use)
+		if g.Old || g.Scheme == SingleCopy || writable < most || !p.mayOpen(g, use, open) {
+			continue
+		}
+		c, found := p.rescue(g, use, g.Scheme.FewestStores()-writable)
+		if bytes := p.bytes[g.ID][c.Slot]; found && (!ok || writable > most || bytes < least) {
+			best, ok, most, least = c, true, writable, bytes
+		}
+	}
+	return best, ok && (use(best.Group.Slots[best.Slot]) == UseDown || p.Keeps(best.Group.ID, best.Slot, best.To))
+}
+
+// mayOpen is a cheap test of whether g could get enough writable drives. It rules out most groups of a full
+// cluster. It assumes that a node may hold only as many slots as the group has parity shards, unless a drive of
+// the group is down or a node already holds more.
+func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) bool {
+	perNode, slots := int(g.Scheme.Parity), 0
+	for slot, s := range g.Slots {
+		if !s.IsZero() && (use(s) == UseDown || p.others(g.ID, slot, p.slots[g.ID][slot]).node >= int(g.Scheme.Parity)) {
+			perNode = len(g.Slots)
+		}
+	}
+	for _, takers := range open {
+		slots += min(takers, perNode)
+	}
+	return slots+writableSlots(g, use) >= g.Scheme.FewestStores()
+}
+
+// rescue looks for the given number of changes that each move a slot of g to a writable drive, and returns the
+// first. ok is true only if all of them are possible, because moves that leave the group blocked would only delay
+// other moves that free space.
+func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
+	holders := p.slots[g.ID]
+	p.slots[g.ID] = slices.Clone(holders)
+	defer func() { p.slots[g.ID] = holders }()
+	var slots []uint8
+	for i, s := range g.Slots {
+		if !s.IsZero() && use(s) != UseWritable {
+			slots = append(slots, uint8(i))
+		}
+	}
+	slices.SortStableFunc(slots, func(a, b uint8) int { return cmp.Compare(p.bytes[g.ID][a], p.bytes[g.ID][b]) })
+	for i, slot := range slots {
+		if len(slots)-i < changes {
+			break
+		}
+		down, now := use(g.Slots[slot]) == UseDown, p.tolerance(g.ID, slot, holders[slot])
+		to, found := p.bestTaker(g.ID, slot, func(to int32) bool {
+			return p.fits(g.ID, slot, to) && (down || p.tolerance(g.ID, slot, to).covers(now))
+		})
+		if !found {
+			continue
+		}
+		if p.slots[g.ID][slot] = to; first.To.IsZero() {
+			first = Change{Group: g, Slot: slot, To: p.takers[to].Store}
+		}
+		if changes--; changes <= 0 {
+			return first, true
+		}
+	}
+	return first, false
+}
+
+// Rewriter returns the drive whose node is responsible for re-encoding the part with layout l in group g. This is
+// the first writable drive in chunk order, so that an offline or full drive does not delay the part. If no drive
+// is writable, it is the first drive. If two nodes have different views and both re-encode the part, the registry
+// accepts only one result.
+func (v *View) Rewriter(g Group, l Layout) StoreID {
+	var first StoreID
+	for _, slot := range l.Slots {
+		if int(slot) >= len(g.Slots) {
+			break
+		}
+		if s := g.Slots[slot]; v.Writable(s) {
+			return s
+		} else if first.IsZero() {
+			first = s
+		}
+	}
+	return first
+}

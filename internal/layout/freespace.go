@@ -1,0 +1,189 @@
+package layout
+
+import (
+	"math"
+	"slices"
+)
+
+// This file decides whether a drive has enough free space to receive a slot, that is, one position in a placement
+// group with all the chunks stored there. See "Free space" in DESIGN.md.
+//
+// A "taker" is a drive in Fleet.Takers, which may be given slots. A slot's "holder" is the drive that it is
+// assigned to. After a move, the slot is "unsettled" until the holder has all its chunks, and its "origin" is
+// the drive that held it when it was last settled.
+
+// SlotBytes is the space that the chunks in each slot take up, indexed by group ID and slot.
+type SlotBytes [][]int64
+
+// NewSlotBytes returns a SlotBytes for the groups in which all slots are 0.
+func NewSlotBytes(groups []Group) SlotBytes {
+	b := make(SlotBytes, len(groups))
+	for i, g := range groups {
+		b[i] = make([]int64, len(g.Slots))
+	}
+	return b
+}
+
+// Add adds the chunks of the parts that t counts. The groups must be those that b was created for.
+func (b SlotBytes) Add(groups []Group, t Tally) {
+	t.Current(groups, func(g Group, share Tally) {
+		for _, slot := range t.Layout.Slots {
+			b[g.ID][slot] += share.ChunkBytes
+		}
+	})
+}
+
+func (b SlotBytes) addAll(more SlotBytes) {
+	for g, slots := range more {
+		for slot, bytes := range slots {
+			b[g][slot] += bytes
+		}
+	}
+}
+
+// chunkOverhead is the approximate space that a chunk takes up on a drive in addition to its payload.
+const chunkOverhead = 4096
+
+// Footprint returns the space that the tallied parts take up in each of their slots, including the overhead per
+// chunk. For small parts, that is several times their size.
+func (t Tally) Footprint() int64 { return t.ChunkBytes + t.Parts*chunkOverhead }
+
+// Footprints returns the Footprint of each slot.
+func Footprints(groups []Group, tallies []Tally) SlotBytes {
+	b := NewSlotBytes(groups)
+	for _, t := range tallies {
+		t.ChunkBytes = t.Footprint()
+		b.Add(groups, t)
+	}
+	return b
+}
+
+// FixedReserve returns the space on a drive that chunks never use. It is left for the registry and for deletes,
+// and is not included in a drive's free bytes.
+func FixedReserve(capacityBytes int64) int64 { return min(384<<20, capacityBytes/10) }
+
+// HealReserve returns the free space that uploads leave for healing: 1% of a large drive, and up to 2.5% of a
+// small one. Without it, the chunks that uploads skipped while a drive was filling up could never be added.
+func HealReserve(capacityBytes int64) int64 {
+	return max(capacityBytes/100, min(capacityBytes/40, 1<<30))
+}
+
+// Heals reports whether a cluster with these groups and this number of drives has redundancy to heal from. Only
+// such a cluster keeps a HealReserve.
+func Heals(groups []Group, drives int) bool { return drives > 1 && !IsSingleCopy(groups) }
+
+// ClientShare returns the space, 5% of a drive, that slot moves leave free for uploads. Without it, rebuilding a
+// lost drive could fill the other drives and stop all writes to them.
+func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
+
+// countAvailable computes p.available, the space that each taker has for further slots. That is its free space
+// minus the ClientShare and minus the data that is still moving to it. If Fleet.Pending is nil, the whole size of
+// each unsettled slot is subtracted, so chunks that have already arrived count twice until the slot is settled.
+func (p *Plan) countAvailable() {
+	p.available, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
+	for i, c := range p.takers {
+		if int(p.spaceAt[i]) == i {
+			p.available[i] = c.FreeBytes - ClientShare(c.CapacityBytes)
+		}
+		p.available[p.spaceAt[i]] -= p.fleet.Pending[c.Store]
+	}
+	if p.fleet.Pending != nil {
+		return
+	}
+	for _, g := range p.Groups {
+		for slot, s := range p.slots[g.ID] {
+			if g.Unsettled(uint8(slot)) && int(s) < len(p.available) {
+				p.available[p.spaceAt[s]] -= p.bytes[g.ID][slot]
+			}
+		}
+	}
+}
+
+// Room returns the total space, in bytes, that the takers have available for further slots. Fleet.Bytes must be
+// set.
+func (p *Plan) Room() (bytes int64) {
+	for _, available := range p.available {
+		bytes += max(available, 0)
+	}
+	return bytes
+}
+
+// fits reports whether a taker accepts chunks and has enough available space for a slot.
+func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
+	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))
+}
+
+// fitsReplacement reports whether a taker is a replacement for the lost holder of a slot, and has enough space for
+// the slot. A taker counts as a replacement if it got all its slots after the holder was marked out or dead. It
+// may use its ClientShare, except for half the HealReserve, because the lost drive may have been full and the
+// replacement must hold just as much.
+func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
+	c, lost := p.takers[taker], p.fleet.Departures[p.Groups[group].Slots[slot]]
+	if !lost.Lost || c.Refuses || p.bytes == nil {
+		return false
+	}
+	if p.firstSlot == nil {
+		p.findFirstSlots()
+	}
+	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.available[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
+}
+
+// findFirstSlots computes p.firstSlot: the time at which each taker got the oldest of the slots that it held
+// before this plan.
+func (p *Plan) findFirstSlots() {
+	p.firstSlot = slices.Repeat([]RegistryTime{math.MaxUint64}, len(p.takers))
+	for _, g := range p.before {
+		for slot, s := range g.Slots {
+			if at := p.index[s]; int(at) < len(p.takers) {
+				p.firstSlot[at] = min(p.firstSlot[at], g.Move(uint8(slot)).At)
+			}
+		}
+	}
+}
+
+// MayReturn reports whether an unsettled slot can move back to its origin. The origin must be a taker that holds
+// no slot of the group, and must have enough free space for the data that was written to the slot since it moved.
+func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
+	origin := p.Groups[group].Origin(slot)
+	at := p.index[origin]
+	if int(at) >= len(p.takers) || slices.Contains(p.slots[group], at) {
+		return false
+	}
+	missed, moving, arriving := p.missed(at)
+	need := float64(missed) * float64(arriving+p.bytes[group][slot]) / float64(max(moving, 1))
+	return int64(need) <= max(p.takers[at].FreeBytes-HealReserve(p.takers[at].CapacityBytes)/2, 0)
+}
+
+// Lacks reports whether a taker's used space is less than the size of its slots, which means that it has yet to
+// receive data for unsettled slots.
+func (p *Plan) Lacks(s StoreID) bool {
+	at, known := p.index[s]
+	if !known || int(at) >= len(p.takers) {
+		return false
+	}
+	missed, _, _ := p.missed(at)
+	return missed > 0
+}
+
+// missed estimates from a taker's used space how many bytes it lacks of the slots whose holder or origin it is.
+// moving is the total size of those slots that are unsettled, and arriving is the part of moving for which the
+// taker is the holder.
+func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
+	c, all := p.takers[taker], int64(0)
+	for _, g := range p.Groups {
+		for i, holder := range p.slots[g.ID] {
+			bytes, unsettled := p.bytes[g.ID][i], g.Unsettled(uint8(i))
+			if holder != taker && (!unsettled || g.Origin(uint8(i)) != c.Store) {
+				continue
+			}
+			if all += bytes; unsettled {
+				moving += bytes
+			}
+			if unsettled && holder == taker {
+				arriving += bytes
+			}
+		}
+	}
+	used := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes
+	return min(max(all-used, 0), moving), moving, arriving
+}

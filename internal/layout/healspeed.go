@@ -1,0 +1,97 @@
+package layout
+
+import "cmp"
+
+// Speed holds the limits on each node's healing speed, from which Forecast.Seconds estimates how long moves take.
+// All rates are in bytes per second.
+type Speed struct {
+	// Rebuild and Copy limit the sum of a node's reads and writes when it rebuilds chunks, and when it copies them
+	// from another drive. +Inf means no limit. They differ because copying also yields to client requests.
+	Rebuild, Copy float64
+	// Link is the speed of a node's network link in each direction. Zero means 10 Gbit/s.
+	Link float64
+	// Measured is the rate at which each node has recently written healed chunks, where that is known.
+	Measured map[NodeID]float64
+}
+
+// Until a node's speed has been measured, healing is assumed to get 70% of the speed of its network link and of a
+// spinning drive (180 MB/s).
+const usedShare, driveSpeed, linkSpeed = 0.7, 180e6, 10e9 / 8
+
+// NodeRate returns how many bytes per second the hardware of an average node can read and write, in a cluster with
+// the given numbers of drives and nodes.
+func (s Speed) NodeRate(drives, nodes int) float64 {
+	rate := usedShare * driveSpeed * float64(max(drives, 1)) / float64(max(nodes, 1))
+	if nodes <= 1 {
+		return rate
+	}
+	return min(rate, 2*s.linkRate())
+}
+
+func (s Speed) linkRate() float64 { return usedShare * cmp.Or(s.Link, linkSpeed) }
+
+// resource is something that concurrent transfers share: a drive, one direction of a node's link, or a node's
+// bandwidth limit.
+type resource struct {
+	kind  resourceKind
+	drive StoreID // set if kind is driveTransfer
+	node  NodeID  // set for all other kinds
+}
+
+type resourceKind uint8
+
+const (
+	driveTransfer resourceKind = iota
+	linkReceiving
+	linkSending
+	bandwidthLimit
+)
+
+// cost is how many seconds some work keeps each resource busy.
+type cost map[resource]float64
+
+func (c cost) add(other cost, factor float64) {
+	for r, seconds := range other {
+		c[r] += factor * seconds
+	}
+}
+
+func (c cost) longest() float64 { return c.longestOf(c) }
+
+// longestOf returns the longest time in c among the resources that appear in other.
+func (c cost) longestOf(other cost) (seconds float64) {
+	for r := range other {
+		seconds = max(seconds, c[r])
+	}
+	return seconds
+}
+
+// addTransfer adds to c the cost of bringing the given number of bytes of a slot to the drive to. The bytes are
+// copied from the drive from if it is online. Otherwise they are rebuilt from the other slots of the group.
+func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
+	node := w.fleet.Places[to].Node
+	read := func(source StoreID, bytes float64) {
+		c[resource{kind: driveTransfer, drive: source}] += bytes / (usedShare * driveSpeed)
+		if other := w.fleet.Places[source].Node; other != node {
+			c[resource{kind: linkSending, node: other}] += bytes / w.speed.linkRate()
+			c[resource{kind: linkReceiving, node: node}] += bytes / w.speed.linkRate()
+		}
+	}
+	online := func(s StoreID) bool { return !s.IsZero() && !w.fleet.Offline[s] }
+	c[resource{kind: driveTransfer, drive: to}] += bytes / (usedShare * driveSpeed)
+	if online(from) {
+		c[resource{kind: bandwidthLimit, node: node}] += 2 * bytes / w.speed.Copy
+		read(from, bytes)
+		return
+	}
+	c[resource{kind: bandwidthLimit, node: node}] += float64(g.Scheme.Data+1) * bytes / w.speed.Rebuild
+	var sources []StoreID
+	for other := range uint8(len(g.Slots)) {
+		if s := g.Origin(other); other != slot && online(s) {
+			sources = append(sources, s)
+		}
+	}
+	for _, s := range sources {
+		read(s, bytes*float64(g.Scheme.Data)/float64(max(len(sources), int(g.Scheme.Data))))
+	}
+}

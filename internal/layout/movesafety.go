@@ -1,0 +1,117 @@
+package layout
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// This file checks whether moving a slot (one drive's position in a placement group) to another drive would lower
+// the group's fault tolerance. As elsewhere in Plan, an int32 identifies a drive by its index in Plan.places. A
+// slot is "unsettled" until its new drive has all its chunks, and "settled" afterwards.
+
+// Keeps reports whether a group keeps its fault tolerance if a slot moves to the drive to. The level to keep is
+// the group's recorded level (Survives) or its actual level, whichever is lower.
+//
+// If the group already has unsettled slots, the level must also hold while the moves are in progress. Until a slot
+// is settled, the failure of any drive that has held it can lose some of its chunks.
+func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
+	return p.keeps(group, slot, p.index[to])
+}
+
+func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
+	g := p.Groups[group]
+	if p.levelWith(group, slot, to) < min(g.Survives, p.level(group)) {
+		return false
+	}
+	if p.schedule != nil || !g.AnyUnsettled() {
+		return true
+	}
+	var all []slotAt
+	for i, holder := range p.slots[group] {
+		if holder != emptySlot {
+			all = append(all, slotAt{uint8(i), p.places[holder]})
+		}
+		for _, former := range g.Formers(uint8(i)) {
+			all = append(all, slotAt{uint8(i), p.places[p.index[former]]})
+		}
+	}
+	mayLose := int(g.Scheme.Parity)
+	return levelInTransit(append(all, slotAt{slot, p.places[to]}), mayLose) >= min(g.Survives, levelInTransit(all, mayLose))
+}
+
+// tolerance describes the failures that a group survives: the largest failure domain of which it can lose one, and
+// the number of nodes that it can lose.
+type tolerance struct {
+	level Level
+	nodes int
+}
+
+func (t tolerance) covers(other tolerance) bool {
+	return t.level >= other.level && t.nodes >= other.nodes
+}
+
+// tolerance returns the tolerance that a group would have with slot on the drive holder, once all its slots are
+// settled.
+func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
+	places, byNode := p.placesWith(make([]place, 0, 16), group, slot, holder), make([]int, 0, 16)
+	slices.SortFunc(places, func(a, b place) int { return int(a.node - b.node) })
+	for i, at := range places {
+		if i == 0 || at.node != places[i-1].node {
+			byNode = append(byNode, 0)
+		}
+		byNode[len(byNode)-1]++
+	}
+	mayLose := int(p.Groups[group].Scheme.Parity)
+	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose)}
+}
+
+// keepsTolerance reports whether moving a slot to the drive to lowers neither the group's level nor the number of
+// node failures that it survives.
+func (p *Plan) keepsTolerance(group GroupID, slot uint8, to int32) bool {
+	return p.tolerance(group, slot, to).covers(p.tolerance(group, slot, p.slots[group][slot]))
+}
+
+// level returns the largest failure domain whose loss a group survives once its slots are settled.
+func (p *Plan) level(group GroupID) Level { return p.levelWith(group, 0, p.slots[group][0]) }
+
+// levelWith is like level, but assumes that slot is on the drive holder.
+func (p *Plan) levelWith(group GroupID, slot uint8, holder int32) Level {
+	return level(p.placesWith(make([]place, 0, 16), group, slot, holder), int(p.Groups[group].Scheme.Parity))
+}
+
+// placesWith appends the node, rack and zone of each non-empty slot of a group to places, assuming that slot is on
+// the drive holder.
+func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int32) []place {
+	for i, s := range p.slots[group] {
+		if s == emptySlot {
+			continue
+		}
+		if i == int(slot) {
+			s = holder
+		}
+		places = append(places, p.places[s])
+	}
+	return places
+}
+
+// slotAt records that some chunks of a slot are at a place.
+type slotAt struct {
+	slot uint8
+	at   place
+}
+
+// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. A moving slot has
+// several entries in all, and the loss of any of those places affects it.
+func levelInTransit(all []slotAt, mayLose int) Level {
+	var most domainCounts
+	for _, one := range all {
+		var node, rack, zone uint64 // bit sets of the slots that share a node, rack or zone with this entry
+		for _, other := range all {
+			var shared domainCounts
+			shared.add(one.at, other.at)
+			node, rack, zone = node|uint64(shared.node)<<other.slot, rack|uint64(shared.rack)<<other.slot, zone|uint64(shared.zone)<<other.slot
+		}
+		most = domainCounts{max(most.node, bits.OnesCount64(node)), max(most.rack, bits.OnesCount64(rack)), max(most.zone, bits.OnesCount64(zone))}
+	}
+	return most.level(mayLose)
+}

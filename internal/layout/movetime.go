@@ -1,0 +1,203 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file estimates how long the slot moves of a Forecast take. Each move keeps drives and network links
+// busy for some time (see the cost type), and the busiest of them determines the result.
+//
+// A slot is one drive's position in a placement group. It is "unsettled" from the time it is assigned to a new
+// drive until that drive has all its chunks. A slot is "lost" if its drive is marked out or dead, so that its
+// chunks must be rebuilt.
+
+// LeastMoves is the value that nodes pass to MaxMoves as least.
+const LeastMoves = 16
+
+// MaxMoves returns how many slots may be moving off working drives at the same time: one for every four drives,
+// but no fewer than least.
+func MaxMoves(least, drives int) int { return max(least, drives/4) }
+
+// Seconds estimates how long all moves and rebuilds of the forecast take. The result is the time at which the
+// busiest drive, link or bandwidth limit finishes. It includes the time that a move waits for earlier moves in the
+// same group.
+func (v Forecast) Seconds(speed Speed) float64 {
+	w := &workload{Forecast: v, speed: speed, busy: cost{}, factors: map[NodeID]float64{}}
+	w.addPending()
+	ready, rebuilt := w.addRebuilds()
+	longest := 0.0
+	for i, steps := range v.rounds {
+		longest = w.addRound(steps, i == 0, ready, rebuilt, longest)
+	}
+	return longest
+}
+
+// workload accumulates the time for which each drive, link and bandwidth limit is busy.
+type workload struct {
+	Forecast
+	speed   Speed
+	busy    cost
+	begun   map[StoreID]cost   // remaining cost of the transfers in progress, by receiving drive
+	factors map[NodeID]float64 // actual time divided by modelled time, for nodes with a measured speed
+}
+
+// addRound adds the steps of one planning round, and returns the time at which all work added so far ends. All
+// times are seconds from now. No step starts before the time after, or before ready[group], which addRound
+// advances. Steps that only spread or balance also wait until the time rebuilt. If first is true, addRound skips
+// the steps for lost slots, which addRebuilds has already added.
+func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
+	type job struct {
+		start float64
+		cost  cost
+	}
+	var jobs []job
+	sum := 0.0
+	for _, s := range steps {
+		if first && s.Cause == CauseLost {
+			continue
+		}
+		j := job{max(ready[s.Group], after), w.stepCost(s)}
+		if s.Cause >= CauseSpread {
+			j.start = max(j.start, rebuilt)
+		}
+		seconds := j.cost.longest()
+		jobs, ready[s.Group], sum = append(jobs, j), j.start+seconds, sum+seconds
+	}
+	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(a.start, b.start) })
+	for _, j := range jobs {
+		for r, seconds := range j.cost {
+			w.busy[r] = max(w.busy[r], j.start) + seconds
+		}
+	}
+	return max(after+sum/float64(MaxMoves(LeastMoves, len(w.fleet.Takers))), w.busy.longest())
+}
+
+func (w *workload) stepCost(s Step) cost {
+	c := cost{}
+	w.addTransfer(c, w.before[s.Group], s.Slot, s.From, s.To, float64(w.fleet.Bytes[s.Group][s.Slot]))
+	factor := cmp.Or(w.factors[w.fleet.Places[s.To].Node], 1)
+	for r := range c {
+		if factor > 1 || r.kind != bandwidthLimit { // even a fast node cannot exceed its bandwidth limit
+			c[r] *= factor
+		}
+	}
+	return c
+}
+
+// addPending adds the transfers that are in progress. It also computes w.factors by comparing the modelled speed
+// of each node with its measured speed.
+func (w *workload) addPending() {
+	w.findPending()
+	perByte := cost{} // the cost of writing one byte to each receiving drive
+	for s, c := range w.begun {
+		perByte.add(c, 1/float64(w.fleet.Pending[s]))
+	}
+	for s, c := range w.begun {
+		node := w.fleet.Places[s].Node
+		if measured := w.speed.Measured[node]; measured > 0 {
+			w.factors[node] += 1 / perByte.longestOf(c) / measured
+		}
+	}
+	for s, c := range w.begun {
+		w.busy.add(c, cmp.Or(w.factors[w.fleet.Places[s].Node], 1))
+	}
+}
+
+// findPending computes w.begun. It divides the bytes that each drive still lacks among the drive's unsettled
+// slots, in proportion to their sizes. If the drive has no unsettled slot, it lacks chunks that must be rebuilt,
+// and findPending divides the bytes among all its slots.
+func (w *workload) findPending() {
+	arriving, held := map[StoreID][]Step{}, map[StoreID][]Step{}
+	for _, g := range w.before {
+		for i, to := range g.Slots {
+			if slot := uint8(i); w.fleet.Pending[to] > 0 && g.Unsettled(slot) {
+				arriving[to] = append(arriving[to], Step{Group: g.ID, Slot: slot, From: g.Origin(slot)})
+			} else if w.fleet.Pending[to] > 0 {
+				held[to] = append(held[to], Step{Group: g.ID, Slot: slot})
+			}
+		}
+	}
+	w.begun = map[StoreID]cost{}
+	progress := w.rebuildProgress()
+	for to, pending := range w.fleet.Pending {
+		steps, total := arriving[to], 0.0
+		if len(steps) == 0 {
+			steps = held[to]
+		}
+		size := func(s Step) float64 { return float64(w.fleet.Bytes[s.Group][s.Slot] + 1) }
+		for _, s := range steps {
+			total += size(s)
+		}
+		if len(steps) > 0 {
+			w.begun[to] = cost{}
+		}
+		for _, s := range steps {
+			g, bytes := w.before[s.Group], float64(pending)*size(s)/total
+			if helper, ok := w.rebuiltBy(g, s.Slot); ok {
+				w.addTransfer(w.begun[to], g, s.Slot, helper, to, bytes*progress[helper])
+				bytes *= 1 - progress[helper]
+			}
+			w.addTransfer(w.begun[to], g, s.Slot, s.From, to, bytes)
+		}
+	}
+}
+
+// rebuiltBy returns the drive that was rebuilding a lost slot until the slot moved again, to a replacement drive.
+// It returns false if there is no such drive online.
+func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
+	former := g.Move(slot).Former
+	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
+}
+
+// rebuildProgress estimates, for each drive that rebuiltBy returns, what fraction of those slots the drive had
+// rebuilt before they moved on. The estimate is the drive's used space minus the data of the slots that it still
+// holds.
+func (w *workload) rebuildProgress() map[StoreID]float64 {
+	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
+	for _, g := range w.before {
+		for slot, s := range g.Slots {
+			own[s] += w.fleet.Bytes[g.ID][slot]
+			if helper, ok := w.rebuiltBy(g, uint8(slot)); ok {
+				handedOver[helper] += w.fleet.Bytes[g.ID][slot]
+			}
+		}
+	}
+	for _, c := range w.fleet.Takers {
+		if bytes := handedOver[c.Store]; bytes > 0 {
+			extra := c.CapacityBytes - FixedReserve(c.CapacityBytes) - c.FreeBytes - own[c.Store] + w.fleet.Pending[c.Store]
+			progress[c.Store] = min(max(float64(extra)/float64(bytes), 0), 1)
+		}
+	}
+	return progress
+}
+
+// addRebuilds adds the first round's steps for lost slots, which all start immediately. ready is the time at which
+// each group has no unsettled slot left. rebuilt is the time at which the slots of all drives that are marked out,
+// and so may still return, have been rebuilt.
+func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
+	var begun []Step
+	for _, s := range w.rounds[0] {
+		if s.Cause == CauseLost {
+			c := w.stepCost(s)
+			w.busy.add(c, 1)
+			c.add(w.begun[s.To], 1)
+			w.begun[s.To], begun = c, append(begun, s)
+		}
+	}
+	for _, g := range w.before {
+		for slot := range uint8(len(g.Moves)) {
+			if g.Unsettled(slot) {
+				begun = append(begun, Step{Group: g.ID, From: g.Origin(slot), To: g.Slots[slot]})
+			}
+		}
+	}
+	ready = map[GroupID]float64{}
+	for _, s := range begun {
+		end := w.busy.longestOf(w.begun[s.To])
+		if ready[s.Group] = max(ready[s.Group], end); w.fleet.Departures[s.From].MayReturn {
+			rebuilt = max(rebuilt, end)
+		}
+	}
+	return ready, rebuilt
+}

@@ -1,0 +1,115 @@
+package layout
+
+import (
+	"math"
+	"math/bits"
+)
+
+// This file computes the redundancy that placement groups and parts have left, given the drives that a View
+// considers alive. Each chunk of a part is stored in one slot of a group, and each slot is assigned to one drive.
+
+// Spare returns how many more drives a group could lose and still be readable. It is negative if the group is
+// unreadable now.
+func (v *View) Spare(g Group) int {
+	spare := -int(g.Scheme.Data)
+	for slot := range uint8(len(g.Slots)) {
+		if v.reaches(g, slot) && !g.Filling(slot) {
+			spare++
+		}
+	}
+	return spare
+}
+
+// reaches reports whether all drives that may have chunks of a slot are alive: its current drive and, if the slot
+// is still moving, its former drives.
+func (v *View) reaches(g Group, slot uint8) bool {
+	for _, former := range g.Formers(slot) {
+		if !v.Stores[former].Alive {
+			return false
+		}
+	}
+	return v.Stores[g.Slots[slot]].Alive
+}
+
+// Unreached counts the drives that may have chunks and are not alive.
+func (v *View) Unreached() int {
+	unreached := map[StoreID]bool{}
+	for _, g := range v.Groups {
+		for slot, holder := range g.Slots {
+			for _, s := range append([]StoreID{holder}, g.Formers(uint8(slot))...) {
+				if !s.IsZero() && !v.Stores[s].Alive {
+					unreached[s] = true
+				}
+			}
+		}
+	}
+	return len(unreached)
+}
+
+// GroupsBySpare returns the number of groups for each value of Spare. All unreadable groups are counted under -1.
+func (v *View) GroupsBySpare() map[int]int64 {
+	counts := map[int]int64{}
+	for _, g := range v.Groups {
+		if !g.Ended {
+			counts[max(v.Spare(g), -1)]++
+		}
+	}
+	return counts
+}
+
+// Census counts parts by the slots in which they have durable chunks. It does not refer to drives, so it stays
+// valid when drives fail and slots move. Its size grows with the number of groups, not with the number of parts.
+type Census map[censusKey]int64
+
+// censusKey identifies a set of parts that survive the same drive failures.
+type censusKey struct {
+	group GroupID
+	slots uint32 // bit set of the slots that have a durable chunk
+	data  uint8  // number of chunks needed to read a part
+}
+
+// Add adds the parts that t counts. It ignores empty parts, which have no chunks.
+func (c Census) Add(t Tally) {
+	l := t.Layout
+	if len(l.Slots) == 0 {
+		return
+	}
+	f := censusKey{group: l.Group, data: l.Scheme.Data}
+	for i, slot := range l.Slots {
+		if l.IsDurable(i) {
+			f.slots |= 1 << slot
+		}
+	}
+	c[f] += t.Parts
+}
+
+// BySpare counts the parts by how many more chunks they could lose. All unreadable parts are counted under -1. If
+// a group has ended since the census was taken, its parts have been deleted or re-encoded, and are left out. The
+// parts of a split group are divided evenly among the groups that replaced it, and the least redundant of those
+// gets the remainder.
+func (c Census) BySpare(v *View) map[int]int64 {
+	reached := make([]uint32, len(v.Groups))
+	for i, g := range v.Groups {
+		for slot := range uint8(len(g.Slots)) {
+			if v.reaches(g, slot) {
+				reached[i] |= 1 << slot
+			}
+		}
+	}
+	counts := map[int]int64{}
+	for f, parts := range c {
+		worst, left := math.MaxInt, parts
+		for g, splits := range Successors(v.Groups, f.group) {
+			spare := max(bits.OnesCount32(f.slots&reached[g.ID])-int(f.data), -1)
+			if share := parts >> splits; share > 0 {
+				counts[spare] += share
+				left -= share
+			}
+			worst = min(worst, spare)
+		}
+		if left > 0 && worst != math.MaxInt {
+			counts[worst] += left
+		}
+	}
+	return counts
+}

@@ -1,0 +1,202 @@
+package layout
+
+import (
+	"maps"
+	"slices"
+)
+
+// This file evaluates candidate schemes for wideScheme. It builds sample placement groups for a scheme, and
+// measures their fault tolerance and how much of the drives they can fill. A "domain" is a failure domain: a
+// node, rack or zone.
+
+// cluster is the set of drives for which a scheme is being chosen.
+type cluster struct {
+	drives  []Candidate
+	places  map[StoreID]place
+	nodes   []nodeDrives // indexed by place.node
+	domains [domainKinds]map[int32][]Candidate
+}
+
+type nodeDrives struct {
+	place
+	drives int
+}
+
+// The kinds of failure domains above a drive.
+const (
+	nodeDomain = iota
+	rackDomain
+	zoneDomain
+	domainKinds
+)
+
+func (p place) domains() [domainKinds]int32 { return [...]int32{p.node, p.rack, p.zone} }
+
+func newCluster(drives []Candidate) cluster {
+	c, all := cluster{drives: drives, places: map[StoreID]place{}, domains: [...]map[int32][]Candidate{{}, {}, {}}}, newPlaces()
+	for _, d := range drives {
+		at := all.of(d)
+		if c.places[d.Store] = at; int(at.node) == len(c.nodes) {
+			c.nodes = append(c.nodes, nodeDrives{place: at})
+		}
+		c.nodes[at.node].drives++
+		for kind, domain := range at.domains() {
+			c.domains[kind][domain] = append(c.domains[kind][domain], d)
+		}
+	}
+	return c
+}
+
+func (c cluster) largestNode() (drives int) {
+	for _, n := range c.nodes {
+		drives = max(drives, n.drives)
+	}
+	return drives
+}
+
+// trial describes the sample groups of one scheme.
+type trial struct {
+	scheme    Scheme
+	groups    [][]place
+	tolerance [domainKinds]int // by kind: how many domains can fail in the worst case
+	most      [domainKinds]int // by kind: the most slots that a group has in one domain
+	fillable  float64          // how much of the drives' total weight (capacity) the groups can fill
+}
+
+// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. It does not
+// balance the groups, because balancing would not change their spread and can take minutes on thousands of unequal
+// drives.
+func (c cluster) try(s Scheme) trial {
+	groups, _ := NewGroups(s, c.drives, 32)
+	t := trial{scheme: s, tolerance: [...]int{MaxShards, MaxShards, MaxShards}}
+	for _, g := range groups {
+		slots := make([]place, len(g.Slots))
+		for i, d := range g.Slots {
+			slots[i] = c.places[d]
+		}
+		for kind, failures := range toleranceOf(slots, s) {
+			t.tolerance[kind] = min(t.tolerance[kind], failures)
+			t.most[kind] = max(t.most[kind], slices.Max(slices.Collect(maps.Values(slotsPer(slots, kind)))))
+		}
+		t.groups = append(t.groups, slots)
+	}
+	t.fillable = c.fillable(t)
+	return t
+}
+
+// fillable estimates how much of the drives' capacity the trial's scheme can use. Let x be the amount of data in
+// one slot position, summed over all groups, so that the drives hold width*x in total. The function finds the
+// largest feasible x by binary search, under these constraints:
+//
+//   - A drive holds at most x, because it has at most one slot of each group, and at most its capacity.
+//   - A domain holds at most x times the most slots that a group has in one domain of that kind.
+//   - A domain must be able to hold x times the number of slots that leastShares gives it.
+func (c cluster) fillable(t trial) float64 {
+	width, low, high := float64(t.scheme.Total()), 0.0, 0.0
+	for _, d := range c.drives {
+		high += weight(d) / width
+	}
+	zones, shares := newPicker(c.drives).zones, c.leastShares(t)
+	for range 20 {
+		x := (low + high) / 2
+		ofDrive := func(d Candidate) float64 { return min(x, weight(d)) }
+		lacks := func(slots, taken float64) bool { return taken < slots*x*(1-1e-9) }
+		taken := sumUpTo(width*x, zones, func(z zoneStores) float64 {
+			return sumUpTo(float64(t.most[zoneDomain])*x, z.racks, func(r rackStores) float64 {
+				return sumUpTo(float64(t.most[rackDomain])*x, r.nodes, func(n nodeStores) float64 {
+					return sumUpTo(float64(t.most[nodeDomain])*x, n.stores, ofDrive)
+				})
+			})
+		})
+		if lacks(width, taken) || slices.ContainsFunc(shares, func(s share) bool { return lacks(s.slots, sumUpTo(width*x, s.drives, ofDrive)) }) {
+			high = x
+		} else {
+			low = x
+		}
+	}
+	return width * low
+}
+
+// share says that the given drives together must hold this many slots of every group.
+type share struct {
+	drives []Candidate
+	slots  float64
+}
+
+// leastShares returns the minimum number of slots that each domain holds of every group. Groups are spread evenly,
+// so this is the fewest slots that any sample group has in a domain of the same kind, not counting domains in
+// which the group uses every drive.
+func (c cluster) leastShares(t trial) (shares []share) {
+	for kind, domains := range c.domains {
+		least := MaxShards
+		for _, slots := range t.groups {
+			counts := slotsPer(slots, kind)
+			for domain, drives := range domains {
+				if counts[domain] < len(drives) {
+					least = min(least, counts[domain])
+				}
+			}
+		}
+		for _, drives := range domains {
+			shares = append(shares, share{drives, float64(min(least, len(drives)))})
+		}
+	}
+	return shares
+}
+
+func sumUpTo[T any](limit float64, items []T, of func(T) float64) (sum float64) {
+	for _, item := range items {
+		sum += of(item)
+	}
+	return min(sum, limit)
+}
+
+// toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. If base has at most
+// one slot per node, it requires the same of t. The write quorum lets an upload continue without one chunk, so a
+// running upload survives a node failure only if that node has a single slot.
+func (t trial) toleratesAsMuchAs(base trial) bool {
+	return atLeast(t.tolerance, base.tolerance) && (t.most[nodeDomain] == 1 || base.most[nodeDomain] > 1)
+}
+
+// usesSpaceOf reports whether the groups can fill unequal drives as well as those of base, within 2%.
+func (t trial) usesSpaceOf(base trial) bool { return t.fillable >= 0.98*base.fillable }
+
+// rebuildsEveryDrive reports whether every slot of the sample groups could be rebuilt on another drive without
+// lowering the trial's fault tolerance.
+func (c cluster) rebuildsEveryDrive(t trial) bool {
+	for _, slots := range t.groups {
+		used, after := slotsPer(slots, nodeDomain), slices.Clone(slots)
+		hasSpare := func(n nodeDrives) bool { return used[n.node] < n.drives }
+		for i, lost := range slots {
+			takes := func(n nodeDrives) bool {
+				after[i] = n.place
+				return hasSpare(n) && atLeast(toleranceOf(after, t.scheme), t.tolerance)
+			}
+			if !hasSpare(c.nodes[lost.node]) && !slices.ContainsFunc(c.nodes, takes) {
+				return false
+			}
+			after[i] = lost
+		}
+	}
+	return true
+}
+
+func toleranceOf(slots []place, s Scheme) (failures [domainKinds]int) {
+	for kind := range failures {
+		failures[kind] = FailuresTolerated(slices.Collect(maps.Values(slotsPer(slots, kind))), int(s.Parity))
+	}
+	return failures
+}
+
+func atLeast(a, b [domainKinds]int) bool {
+	return a[nodeDomain] >= b[nodeDomain] && a[rackDomain] >= b[rackDomain] && a[zoneDomain] >= b[zoneDomain]
+}
+
+// slotsPer counts the slots in each domain of a kind that has any.
+func slotsPer(slots []place, kind int) map[int32]int {
+	counts := make(map[int32]int, len(slots))
+	for _, p := range slots {
+		counts[p.domains()[kind]]++
+	}
+	return counts
+}

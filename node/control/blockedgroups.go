@@ -1,0 +1,99 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// A drive that is down keeps its slots (its positions in placement groups) until Config.Grace has passed. If as a
+// result no placement group accepts uploads, although enough other drives are writable, the controller immediately
+// reassigns slots of one group. The drive is not marked out, and gets those slots back if it returns before they
+// have finished moving. Slots are moved off full drives in the same way.
+
+// unwritableDelay is how long a drive on a responsive node must refuse chunks before the controller treats it as
+// down or full. The delay keeps a single slow write from causing a move.
+const unwritableDelay = 2 * time.Second
+
+// noteUnwritable records since when each drive has refused chunks.
+func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
+	if c.cfg.View == nil {
+		return
+	}
+	view := c.cfg.View()
+	for _, s := range t.Stores {
+		state, known := view.Stores[s.ID]
+		if !known || state.Writable {
+			delete(c.unwritable, s.ID)
+			continue
+		}
+		r, noted := c.unwritable[s.ID]
+		if !noted {
+			r.since = now
+		}
+		r.full = state.Full
+		c.unwritable[s.ID] = r
+	}
+}
+
+// refusal describes a drive that is not writable in this node's view.
+type refusal struct {
+	since time.Time
+	full  bool
+}
+
+// use returns whether a drive is writable, full or down, as far as this leader knows.
+func (c *Controller) use(s metadata.Store) layout.StoreUse {
+	node := c.seen[s.Node]
+	r, refuses := c.unwritable[s.ID]
+	switch {
+	case node == nil: // the node has just joined and has not been polled yet
+		return layout.UseWritable
+	case !node.answers || node.lacks(s.ID):
+		return layout.UseDown
+	case !refuses || c.since(r.since) < unwritableDelay:
+		return layout.UseWritable
+	case r.full:
+		return layout.UseFull
+	}
+	return layout.UseDown
+}
+
+// rescue returns the next move towards making a group accept uploads again, with the event to record first. It
+// returns nil if some group accepts uploads or no move would help.
+func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
+	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
+	for _, s := range t.Stores {
+		uses[s.ID] = c.use(s)
+	}
+	use := func(s layout.StoreID) layout.StoreUse { return uses[s] }
+	if !layout.Blocked(t.Groups, use) {
+		return nil, nil, nil
+	}
+	fleet.Bytes = layout.NewSlotBytes(t.Groups)
+	change, ok := fleet.Plan(t.Groups).Rescue(use)
+	if ok { // repeat with the real slot sizes, which can take a scan of all records
+		if err := c.measure(ctx, t, &fleet); err != nil {
+			return nil, nil, err
+		}
+		change, ok = fleet.Plan(t.Groups).Rescue(use)
+	}
+	if !ok {
+		return nil, nil, nil
+	}
+	if use(change.Group.Slots[change.Slot]) == layout.UseDown {
+		c.rescued[slotID{change.Group.ID, change.Slot}] = change.Group.Epoch + 1
+	}
+	b := &announcement{
+		subject: subject{store: change.Group.Slots[change.Slot], kind: metadata.EventSlotsMove, reason: reasonRescue},
+		trigger: trigger{decisions: version},
+	}
+	if c.announced[b.subject] == b.trigger {
+		return moveOf(change, reasonRescue), nil, nil
+	}
+	b.setEvent(t, fmt.Sprintf("%s: 1 slot to %s", reasonRescue, change.To))
+	return moveOf(change, reasonRescue), b, nil
+}

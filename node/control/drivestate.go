@@ -1,0 +1,102 @@
+package control
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file decides when a drive is automatically marked out, so that its data is rebuilt on other drives, and
+// when it is marked in again. metadata.Duty is the state of a drive: in, draining, out or dead. A "fenced" drive
+// permanently refuses writes after an I/O failure.
+
+// nextDriveState returns the new state of the first drive whose state should change. It returns false if no change
+// is due.
+func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadata.Duty, bool) {
+	for _, s := range t.Stores {
+		d := t.Duty(s.ID)
+		state, reason := c.desiredState(t, s, d, now)
+		if state != d.State && (state != metadata.DutyOut || c.mayMarkOut(t, s)) {
+			d.State, d.Reason, d.Auto = state, reason, true
+			return d, true
+		}
+	}
+	return metadata.Duty{}, false
+}
+
+// desiredState returns the state that drive s should have, based on the polls of its node, and the reason for a
+// change. d is the current state. It never overrides an operator who has drained the drive or marked it out. It
+// never marks a drive dead either, because a node that runs without the drive may find it again.
+func (c *Controller) desiredState(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
+	node := c.seen[s.Node]
+	if node == nil || d.State == metadata.DutyDead {
+		return d.State, ""
+	}
+	byOperator := d.Version > 0 && !d.Auto && d.State != metadata.DutyIn
+	fenced := node.answers && slices.Contains(node.report.Fenced, s.ID)
+	since, missing := node.missing[s.ID]
+	absent := !node.answers && !c.cfg.Gossips(s.Node)
+	switch {
+	case byOperator:
+		return d.State, ""
+	case fenced:
+		return metadata.DutyOut, "the drive failed and was fenced"
+	case (missing || absent) && inMaintenance(t, s.Node, now):
+		return d.State, ""
+	case missing && now.Sub(since) < c.cfg.Grace:
+		return d.State, ""
+	case missing:
+		return metadata.DutyOut, fmt.Sprintf("the drive has been missing for %s", c.cfg.Grace)
+	case absent && now.Sub(node.asked) >= c.cfg.Grace:
+		return metadata.DutyOut, fmt.Sprintf("the node has been offline for %s", c.cfg.Grace)
+	case node.answers && d.State == metadata.DutyOut && !node.report.Starting:
+		return metadata.DutyIn, "the drive is back online"
+	}
+	return d.State, ""
+}
+
+// inMaintenance reports whether an operator has announced that a node may be offline now. The grace period keeps
+// running during maintenance, so the drives of a node that stays offline are marked out as soon as the maintenance
+// ends.
+func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool {
+	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
+}
+
+// mayMarkOut reports whether the drive lost may be marked out without an operator. All of these must hold:
+//
+//   - At least as many responsive drives remain as a group has slots.
+//   - Fewer other nodes are unresponsive than a group's scheme has parity shards.
+//   - The drive's zone has another responsive drive, or consists of a single node.
+//
+// Otherwise the data could not be rebuilt elsewhere, or a network failure is the more likely cause.
+func (c *Controller) mayMarkOut(t metadata.Topology, lost metadata.Store) bool {
+	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
+	for _, s := range t.Stores {
+		if s.Zone == lost.Zone {
+			zoneNodes[s.Node] = true
+		}
+		node := c.seen[s.Node]
+		answers := node != nil && node.answers
+		switch state := t.Duty(s.ID).State; {
+		case state >= metadata.DutyOut || s.ID == lost.ID:
+		case answers:
+			zones[s.Zone] = true
+			left++
+		default:
+			silent[s.Node] = true
+		}
+	}
+	delete(silent, lost.Node)
+	for _, g := range t.Groups {
+		if g.Ended {
+			continue
+		}
+		if left < len(g.Slots) || len(silent) >= int(g.Scheme.Parity) {
+			return false
+		}
+	}
+	return zones[lost.Zone] || len(zoneNodes) == 1
+}

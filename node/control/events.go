@@ -1,0 +1,180 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file builds the events that tell operators about slot moves. A slot is one drive's position in a placement
+// group. A drain or rebalance can move thousands of slots, so the controller records one event for a whole series
+// of moves, before the first move.
+
+// The reasons that are recorded for moves other than those off a draining, out or dead drive.
+const (
+	reasonFill      = "adding a second copy"
+	reasonSpread    = "improving fault tolerance"
+	reasonRebalance = "rebalance"
+	reasonRescue    = "no group accepts uploads"
+	reasonReturn    = "returning to the drive that has the data"
+	reasonStuck     = "the receiving drive is full"
+)
+
+// announcement is an event that has yet to be recorded. It describes a series of moves with the same reason, such
+// as all moves off a draining drive, or a drive's slots that cannot move. The event shows the plan at the time of
+// the first move. A new leader records another event for the moves that are left.
+//
+// Controller.announced keeps the last trigger for each subject, so that the same event is not recorded twice.
+type announcement struct {
+	subject subject
+	trigger trigger
+	event   metadata.Event
+}
+
+// subject identifies what an announcement is about.
+type subject struct {
+	store  layout.StoreID // the drive concerned; zero if the moves concern several drives
+	kind   string         // the kind of event
+	reason string         // one of the reason constants, or "" for a draining, out or dead drive
+}
+
+// trigger identifies the cluster state that caused an announcement. A subject is announced again only when its
+// trigger changes. Typically, stores is the number of drives and decisions is the sum of the versions of the
+// relevant drive states. Some callers use other values that change when a new event is due.
+type trigger struct {
+	stores    int
+	decisions uint64
+}
+
+// announceDeparture returns the announcement that all slots move off a draining, out or dead drive. It returns nil
+// if that has already been announced.
+func (c *Controller) announceDeparture(t metadata.Topology, store layout.StoreID, steps []layout.Step) *announcement {
+	state := t.Duty(store)
+	b := &announcement{subject: subject{store: store, kind: metadata.EventSlotsMove}, trigger: trigger{decisions: state.Version}}
+	if c.announced[b.subject] == b.trigger {
+		return nil
+	}
+	to := map[layout.StoreID]int{}
+	for _, s := range steps {
+		if s.From == store {
+			to[s.To]++
+		}
+	}
+	b.setEvent(t, fmt.Sprintf("%s: %s to %s", state.State, slots(sum(to)), shares(to)))
+	return b
+}
+
+// announceWaiting returns an announcement for a drive whose slots must move but cannot, because no other drive is
+// eligible or has enough free space. It returns nil if all such drives have already been announced.
+func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announcement {
+	count, bytes := map[layout.StoreID]int{}, map[layout.StoreID]int64{}
+	for _, w := range s.Waiting {
+		count[w.From]++
+		bytes[w.From] += s.bytes[w.Group][w.Slot]
+	}
+	for _, w := range s.Waiting {
+		state := t.Duty(w.From)
+		b := &announcement{subject: subject{store: w.From, kind: metadata.EventSlotsWait}, trigger: trigger{decisions: state.Version}}
+		if c.announced[b.subject] != b.trigger {
+			b.setEvent(t, fmt.Sprintf("%s: no eligible drive for %s with %d bytes; free space is %d bytes",
+				state.State, slots(count[w.From]), bytes[w.From], s.available))
+			return b
+		}
+	}
+	return nil
+}
+
+// setEvent builds the event with the given text.
+func (b *announcement) setEvent(t metadata.Topology, reason string) {
+	s, _ := t.Store(b.subject.store) // if the subject has no drive, the event has no node
+	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
+}
+
+// announceSeries returns the announcement for the moves that steps returns, which all have the given reason. It
+// returns nil if they have already been announced.
+func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
+	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{stores: len(t.Stores)}}
+	for _, d := range t.Duties {
+		b.trigger.decisions += d.Version
+	}
+	if c.announced[b.subject] == b.trigger {
+		return nil
+	}
+	from, to := map[layout.StoreID]int{}, map[layout.StoreID]int{}
+	for _, s := range steps() {
+		if !s.From.IsZero() {
+			from[s.From]++
+		}
+		to[s.To]++
+	}
+	empty := maps.Clone(to)
+	for _, g := range t.Groups {
+		for _, s := range g.Slots {
+			if !g.Old {
+				delete(empty, s)
+			}
+		}
+	}
+	fresh := len(empty)
+	if fresh > 0 {
+		reason += fmt.Sprintf(", new drives: %d", fresh)
+	}
+	source := ""
+	if len(from) > 0 {
+		source = " from " + shares(from)
+	}
+	b.setEvent(t, fmt.Sprintf("%s: %s%s to %s", reason, slots(sum(to)), source, shares(to)))
+	return b
+}
+
+// record writes the event of an announcement to the registry. It does nothing if b is nil. The caller must not
+// start the move if record fails, so that every move is covered by an event.
+func (c *Controller) record(ctx context.Context, b *announcement) error {
+	if b == nil {
+		return nil
+	}
+	if err := c.cfg.Registry.RecordEvents(ctx, layout.NewRequestID(), []metadata.Event{b.event}); err != nil {
+		return err
+	}
+	c.announced[b.subject] = b.trigger
+	return nil
+}
+
+func sum(counts map[layout.StoreID]int) (n int) {
+	for _, more := range counts {
+		n += more
+	}
+	return n
+}
+
+func slots(n int) string {
+	if n == 1 {
+		return "1 slot"
+	}
+	return fmt.Sprintf("%d slots", n)
+}
+
+// maxShares is the most drives that shares lists by ID.
+const maxShares = 8
+
+// shares formats the number of slots of each drive as a list, the largest number first.
+func shares(counts map[layout.StoreID]int) string {
+	stores := slices.SortedFunc(maps.Keys(counts), func(a, b layout.StoreID) int {
+		return cmp.Or(-cmp.Compare(counts[a], counts[b]), slices.Compare(a[:], b[:]))
+	})
+	var list []string
+	for i, s := range stores {
+		if i == maxShares {
+			list = append(list, fmt.Sprintf("%d more drives", len(stores)-i))
+			break
+		}
+		list = append(list, fmt.Sprintf("%s (%d)", s, counts[s]))
+	}
+	return strings.Join(list, ", ")
+}

@@ -1,0 +1,88 @@
+package control
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file keeps the controller's figures for free space accurate between polls of the nodes. A slot (a position
+// in a placement group) that moves to a drive is "unsettled" until the drive has all its chunks, and the planner
+// reserves space for it during that time. Once the slot has settled, the planner no longer does, but the node's
+// last report may predate the data. The controller corrects for that until the next report.
+
+// arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
+// free space.
+type arrival struct {
+	store   layout.StoreID
+	settled time.Time // when the controller first saw the slot settled; zero until then
+}
+
+// noteArrivals updates c.arrivals. It adds every unsettled slot, and removes a slot once its node has been polled
+// after the slot settled.
+func (c *Controller) noteArrivals(t metadata.Topology) {
+	for id, a := range c.arrivals {
+		store, _ := t.Store(a.store)
+		switch node := c.seen[store.Node]; {
+		case int(id.group) >= len(t.Groups) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != a.store:
+			delete(c.arrivals, id)
+		case t.Groups[id.group].Unsettled(id.slot):
+		case a.settled.IsZero():
+			c.arrivals[id] = arrival{a.store, c.cfg.Now()}
+		case node == nil || node.at.After(a.settled):
+			delete(c.arrivals, id)
+		}
+	}
+	for _, g := range t.Groups {
+		for slot := range uint8(len(g.Moves)) {
+			if g.Unsettled(slot) {
+				c.arrivals[slotID{g.ID, slot}] = arrival{store: g.Slots[slot]}
+			}
+		}
+	}
+}
+
+// awaitsReport reports whether a slot has settled on the drive since its node was last polled. measure may then
+// underestimate the drive's free space by up to that slot's size, so the caller should wait for the next report
+// instead of discarding its schedule.
+func (c *Controller) awaitsReport(store layout.StoreID) bool {
+	for _, a := range c.arrivals {
+		if a.store == store && !a.settled.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// Slot sizes are cached for cacheFactor times as long as it took to count them, but for at least minCountAge and
+// at most maxCountAge.
+const (
+	minCountAge, maxCountAge = time.Second, 10 * time.Minute
+	cacheFactor              = 50
+)
+
+// measure sets f.Bytes to the sizes of the slots. It also subtracts from each drive's free space the slots that
+// have settled on it since its node was last polled.
+func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout.Fleet) error {
+	if began := c.cfg.Now(); len(c.bytes) != len(t.Groups) || !began.Before(c.recount) {
+		bytes, err := c.cfg.SlotBytes(ctx, t)
+		if err != nil {
+			return err
+		}
+		c.bytes, c.recount = bytes, c.cfg.Now().Add(min(max(cacheFactor*c.since(began), minCountAge), maxCountAge))
+	}
+	unreported := map[layout.StoreID]int64{}
+	for id, a := range c.arrivals {
+		if !a.settled.IsZero() {
+			unreported[a.store] += c.bytes[id.group][id.slot]
+		}
+	}
+	f.Bytes, f.Takers, unreported = c.bytes, slices.Clone(f.Takers), f.BySpace(unreported)
+	for i, taker := range f.Takers {
+		f.Takers[i].FreeBytes -= unreported[taker.Store]
+	}
+	return nil
+}

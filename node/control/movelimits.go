@@ -1,0 +1,85 @@
+package control
+
+import (
+	"sync"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file limits how many slots move at the same time, and decides which planned move may start next. A slot is
+// one drive's position in a placement group. A moving slot is "unsettled" until its new drive has all its chunks,
+// and is then "settled". A drive is "lost" if it is marked out or dead.
+
+// arrivingShare limits how much data a drive receives at a time: it gets no further slot while more than 1/32 of
+// its capacity is on the way. The reason is that a drive settles all its arriving slots together, and a slot's
+// former drive frees the space only after that.
+const arrivingShare = 32
+
+// transit summarizes the moves in progress, and decides which other moves may start.
+type transit struct {
+	groups []layout.Group
+	fleet  *layout.Fleet
+	plan   func() *layout.Plan
+
+	count, limit int                      // current and maximum number of slots moving off drives that are not lost
+	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
+	undoable     bool                     // slots are being rebuilt from a drive that is marked out, and so may still return
+}
+
+func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
+	m := &transit{
+		groups: t.Groups, fleet: f, plan: sync.OnceValue(func() *layout.Plan { return f.Plan(t.Groups) }),
+		limit: layout.MaxMoves(c.cfg.Moves, len(f.Takers)), arriving: map[layout.StoreID]int64{},
+	}
+	for _, g := range t.Groups {
+		for slot := range uint8(len(g.Moves)) {
+			if !g.Unsettled(slot) {
+				continue
+			}
+			holder, origin := g.Slots[slot], f.Departures[g.Origin(slot)]
+			if f.Bytes != nil {
+				m.arriving[holder] += f.Bytes[g.ID][slot]
+			}
+			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // a move that cannot progress must not block the others
+				continue
+			}
+			if m.undoable = m.undoable || origin.MayReturn; !origin.Lost {
+				m.count++
+			}
+		}
+	}
+	return m
+}
+
+// next returns the index of the first step that may start, or -1. Steps of the same group start in order.
+func (m *transit) next(steps []layout.Step) int {
+	waits := map[layout.GroupID]bool{}
+	for i, s := range steps {
+		if !waits[s.Group] && m.mayBegin(s) {
+			return i
+		}
+		waits[s.Group] = true
+	}
+	return -1
+}
+
+func (m *transit) mayBegin(s layout.Step) bool {
+	g := m.groups[s.Group]
+	switch {
+	case s.Cause == layout.CauseLost:
+		return true
+	case s.Cause >= layout.CauseSpread && m.undoable: // the move may become unnecessary if the drive returns
+		return false
+	case s.Cause >= layout.CauseSpread && m.fleet.Redirects(g, s.Slot, s.To):
+		return true
+	case m.count >= m.limit || m.arriving[s.To] > m.fleet.Places[s.To].CapacityBytes/arrivingShare:
+		return false
+	}
+	for slot := range uint8(len(g.Moves)) {
+		if g.Unsettled(slot) && (slot != s.Slot || s.Cause != layout.CauseDrain) {
+			return false
+		}
+	}
+	return !g.Unsettled(s.Slot) || m.plan().Keeps(s.Group, s.Slot, s.To)
+}

@@ -1,0 +1,233 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+)
+
+// This file enforces the bandwidth limit and the operator's pause for healing. The "window", the number of
+// chunks that a node may work on at a time, is computed in window.go. A "turn" is the permission to work on
+// one chunk; see concurrency.go.
+
+// Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. Either
+// it is copied from another drive, or k other chunks are read to rebuild it.
+func Moved(l layout.Layout, copied bool) int64 {
+	return movedPerByte(l.Scheme, copied) * l.Scheme.ChunkSize(l.Size)
+}
+
+// movedByReencoding returns how many bytes are read and written to re-encode a part of the given size with scheme
+// s.
+func movedByReencoding(size int64, s layout.Scheme) int64 {
+	return size + int64(s.Total())*s.ChunkSize(size)
+}
+
+func movedPerByte(s layout.Scheme, copied bool) int64 {
+	if copied {
+		return 2
+	}
+	return int64(s.Data) + 1
+}
+
+// pacedWriter writes the blocks of a chunk no faster than the bandwidth limit and the window allow.
+type pacedWriter struct {
+	chunkstore.Writer
+	turn  *turn
+	ctx   context.Context // the context of the work on this chunk
+	moved int64           // bytes that count against the limit for each byte written
+	began time.Time       // when work on the next block began
+}
+
+// paced wraps w in a pacedWriter that counts moved bytes for each byte written.
+func (t *turn) paced(ctx context.Context, w chunkstore.Writer, moved int64) *pacedWriter {
+	return &pacedWriter{Writer: w, turn: t, ctx: ctx, moved: moved, began: time.Now()}
+}
+
+func (w *pacedWriter) WriteBlock(block []byte) error {
+	if err := w.Writer.WriteBlock(block); err != nil {
+		return err
+	}
+	t, written := w.turn, time.Now()
+	defer func() { w.began = time.Now() }()
+	if err := t.h.cfg.Pacer.rest(w.ctx, w.began, w.moved*int64(len(block)), t.h.bandwidth); err != nil {
+		return err
+	}
+	t.since = t.since.Add(time.Since(written)) // time spent waiting for bandwidth does not count as work
+	return t.yield(w.ctx)
+}
+
+// waitForBandwidth waits until the bandwidth limit allows for a whole part of moved bytes, whose transfer started
+// at began. It reserves one second's worth at a time, so that chunks can be healed in between and a new limit
+// takes effect immediately.
+func (h *Healer) waitForBandwidth(ctx context.Context, began time.Time, moved int64) error {
+	for moved > 0 {
+		some := min(moved, cmp.Or(h.bandwidth(), moved))
+		if err := h.cfg.Pacer.rest(ctx, began, some, h.bandwidth); err != nil {
+			return err
+		}
+		moved -= some
+	}
+	return nil
+}
+
+// transferTime returns how long moving the bytes takes at the given bandwidth, or 0 if there is no limit.
+func transferTime(moved, bandwidth int64) time.Duration {
+	if bandwidth == 0 {
+		return 0
+	}
+	return time.Duration(float64(moved) / float64(bandwidth) * float64(time.Second))
+}
+
+// bandwidth returns how many bytes per second the node may move, or 0 if there is no limit.
+func (h *Healer) bandwidth() int64 {
+	p, err := h.cfg.Records.RepairPolicy()
+	if err != nil {
+		return h.cfg.Bandwidth
+	}
+	nodes := 1
+	if p.Total > 0 {
+		nodes = h.cfg.Pacer.sharers(h.cfg.View())
+	}
+	return p.BandwidthOr(h.cfg.Bandwidth, nodes)
+}
+
+// atOnce returns the operator's limit on how many chunks the node heals at a time, or 0 if there is none.
+func (h *Healer) atOnce() (int, error) {
+	p, err := h.cfg.Records.RepairPolicy()
+	if err != nil || p.AtOnce == 0 {
+		return 0, err
+	}
+	return p.AtOnceOf(h.cfg.Pacer.sharers(h.cfg.View())), nil
+}
+
+// Pacer makes the healers of a node's drives share one bandwidth limit and one window.
+type Pacer struct {
+	passes atomic.Int32 // number of passes that are healing chunks
+
+	mu        sync.Mutex
+	busy      time.Time // the time until which the bandwidth is reserved
+	bandwidth int64     // the limit with which busy was computed
+
+	window   float64   // see window.go
+	adjusted time.Time // when the window was last updated
+	peak     int       // the most concurrent turns since that update
+
+	demand   [critical + 1]int // turns that are waiting or in progress, by urgency
+	first    chan struct{}     // a lock held by the turn at the head of the queue
+	changed  chan struct{}     // wakes the turn at the head of the queue
+	making   int               // turns in progress
+	memory   int64             // buffer memory of the turns in progress
+	ended    time.Time         // when the last turn ended
+	unrested time.Duration     // how long that turn had worked since its last rest
+
+	waited [LimitHardware]time.Time // when work last waited for each reason
+
+	view    *layout.View // the view for which holding was computed
+	holding int
+}
+
+// sharers returns how many nodes share a cluster-wide limit: those that hold slots. It caches the result for each
+// view, because counting visits all groups and the number is needed for every block.
+func (p *Pacer) sharers(v *layout.View) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if v != p.view {
+		p.view, p.holding = v, v.Holding()
+	}
+	return p.holding
+}
+
+// Making returns how many chunks are being healed now. A part that is being re-encoded counts as one.
+func (p *Pacer) Making() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.making
+}
+
+// rest waits until the bandwidth limit allows for moved bytes whose transfer started at began, after all earlier
+// reservations. If the limit changes meanwhile, the wait starts over with the new limit.
+func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
+	limit := bandwidth()
+	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {
+		p.mu.Lock()
+		p.limited(LimitBandwidth, time.Now())
+		p.mu.Unlock()
+		if err := tick.Sleep(ctx, min(time.Until(until), policyPoll)); err != nil {
+			return err
+		}
+		if now := bandwidth(); now != limit {
+			limit, until = now, p.reserve(began, moved, now)
+		}
+	}
+	return ctx.Err()
+}
+
+// reserve reserves bandwidth for moved bytes, and returns the time at which the reservation ends.
+func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.busy.Before(began) || bandwidth != p.bandwidth {
+		p.busy, p.bandwidth = began, bandwidth
+	}
+	p.busy = p.busy.Add(transferTime(moved, bandwidth))
+	return p.busy
+}
+
+// policyPoll is how often waiting work checks whether the operator's repair policy has changed.
+const policyPoll = time.Second
+
+// whilePaused blocks while the operator has paused healing.
+func (h *Healer) whilePaused(ctx context.Context) error {
+	for {
+		p, err := h.cfg.Records.RepairPolicy()
+		if err != nil || !p.Paused {
+			return err
+		}
+		h.cfg.Pacer.mu.Lock()
+		h.cfg.Pacer.limited(LimitPaused, time.Now())
+		h.cfg.Pacer.mu.Unlock()
+		if err := tick.Sleep(ctx, policyPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// stopwatch measures the total time during which at least one activity is running.
+type stopwatch struct {
+	mu      sync.Mutex
+	running int
+	since   time.Time // when running last became positive
+	sum     time.Duration
+}
+
+// start begins an activity, and returns the function that ends it.
+func (s *stopwatch) start() (stop func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running++; s.running == 1 {
+		s.since = time.Now()
+	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.running--; s.running == 0 {
+			s.sum += time.Since(s.since)
+		}
+	}
+}
+
+func (s *stopwatch) elapsed() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sum
+}
+
+// Spent returns the total time during which chunks were being rebuilt or copied, including waits for the bandwidth
+// limit.
+func (h *Healer) Spent() time.Duration { return h.restoring.elapsed() }

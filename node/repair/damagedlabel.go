@@ -1,0 +1,41 @@
+package repair
+
+import (
+	"maps"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// Doubt reports a chunk whose label is damaged. The label is the metadata stored with a chunk that says which part
+// it belongs to, so without it only a scan of all part records can find the part. Doubt requests such a scan. When
+// the scan reaches the part, it reads the chunk in full and heals it.
+func (h *Healer) Doubt(id layout.ChunkID) { h.notes.wantSweep(h.doubt(id)) }
+
+// doubt marks a chunk as possibly damaged, so that healing passes read it in full when they reach its part. It
+// reports whether it added the mark.
+func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.doubted, func(id layout.ChunkID, _ bool) bool {
+		_, found := h.cfg.Store.Size(id)
+		return !found
+	})
+	if h.doubted[id] || len(h.doubted) >= maxHealItems { // the next scrub finds the chunks that do not fit
+		return false
+	}
+	h.doubted[id] = true
+	return true
+}
+
+func (h *Healer) doubts(id layout.ChunkID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.doubted[id]
+}
+
+// trust removes the mark that doubt set, once the chunk is known to be intact.
+func (h *Healer) trust(id layout.ChunkID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.doubted, id)
+}

@@ -1,0 +1,346 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Queue is the registry's garbage queue. An entry stands for one discarded part, or for the parts of a discarded
+// upload. StillNamed reports which entries a record still references.
+type Queue interface {
+	Now() layout.RegistryTime
+	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
+	GarbageParts(g metadata.Garbage, after, limit int) ([]metadata.Part, error)
+	StillNamed(ctx context.Context, entries []metadata.Garbage) ([]bool, error)
+	FreeGarbage(ctx context.Context, freed []metadata.FreedGarbage) error
+}
+
+// Stores gives access to the chunks on all drives of the cluster.
+type Stores interface {
+	// Holder returns the drive that holds chunk i of a layout, or false if this node does not know it. The ID is
+	// zero if the chunk's slot has no drive yet.
+	Holder(l layout.Layout, i int) (layout.StoreID, bool)
+	// Drop deletes chunks on one drive, and reports for each whether it is permanently gone. An error means that
+	// the drive is unreachable.
+	Drop(ctx context.Context, store layout.StoreID, chunks []Chunk) (gone []bool, err error)
+}
+
+// Chunk is a chunk to delete, with its payload size.
+type Chunk struct {
+	ID    layout.ChunkID
+	Bytes int64
+}
+
+// CollectorConfig configures a Collector. Grace and Interval are required.
+type CollectorConfig struct {
+	Queue  Queue
+	Stores Stores
+	// Leads reports whether this node should collect garbage. It is only a hint: if two nodes collect at once,
+	// they duplicate the work but do no harm.
+	Leads func() bool
+	// Grace is how long garbage stays in the queue before it is deleted, measured in registry time. It lets reads
+	// that are in progress finish.
+	Grace time.Duration
+	// Interval is the time between the starts of two sweeps through the queue. If a sweep takes longer, the next
+	// starts immediately.
+	Interval time.Duration
+	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind. At
+	// other times, or if it is 0, the limit is 1.
+	CommitsAtOnce int
+	// Tell, if not nil, records an event for operators. It must not block.
+	Tell   func(kind, reason string)
+	Logger *slog.Logger
+}
+
+// Collector is the garbage collector. It deletes the chunks of the entries in the garbage queue, and removes an
+// entry from the queue once all its chunks are gone. It is safe for concurrent use.
+type Collector struct {
+	cfg  CollectorConfig
+	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
+
+	// gone has a bit mask of the deleted chunks of each part that is still in the queue. It keeps later sweeps
+	// from deleting them again while the part waits for an unreachable drive. Guarded by turn.
+	gone map[layout.AttemptID]uint32
+
+	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by turn
+	checked checked           // guarded by turn
+	stuck   stuck             // guarded by turn
+
+	surveys  sync.Mutex // guards the fields below
+	survey   Survey
+	surveyed time.Time
+}
+
+// NewCollector returns a Collector. It does nothing until Run or Sweep is called.
+func NewCollector(cfg CollectorConfig) *Collector {
+	return &Collector{cfg: cfg, turn: semaphore.NewWeighted(1), gone: map[layout.AttemptID]uint32{}}
+}
+
+// Limits on what a sweep holds in memory or does concurrently.
+const (
+	pageEntries   = 4096                     // queue entries per read
+	batchParts    = 2048                     // parts whose chunks are deleted before the registry is updated
+	commitParts   = metadata.MaxFreedEntries // parts per registry command
+	callChunks    = 512                      // chunks per call of Stores.Drop
+	callsAtOnce   = 8                        // concurrent calls of Stores.Drop, each to a different drive
+	maxRemembered = 100_000                  // parts in Collector.gone
+
+	// restFactor limits background scans to 5% of one core: after each piece of work, a scan sleeps this many
+	// times as long as the work took.
+	restFactor = 19
+)
+
+// Swept is the result of one sweep.
+type Swept struct {
+	Parts   int   `json:"parts"`   // parts removed from the queue
+	Chunks  int   `json:"chunks"`  // chunks that were deleted or already gone
+	Bytes   int64 `json:"bytes"`   // payload bytes of those chunks
+	Waiting int   `json:"waiting"` // parts that are due, but have a chunk on an unreachable drive
+	Refused int   `json:"refused"` // entries that a record still references, which indicates a bug
+}
+
+// Run sweeps the queue periodically until ctx is done.
+func (c *Collector) Run(ctx context.Context) error {
+	for pause := c.cfg.Interval; tick.Sleep(ctx, pause) == nil; {
+		began := time.Now()
+		swept, err := c.step(ctx)
+		pause = c.cfg.Interval - time.Since(began)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			pause = c.cfg.Interval
+			c.cfg.Logger.Log(ctx, levelOf(err), "garbage collection failed; will retry", "err", err)
+		case swept != Swept{}:
+			c.cfg.Logger.Info("garbage collection pass finished", "parts", swept.Parts, "chunks", swept.Chunks, "bytes", swept.Bytes, "waiting", swept.Waiting)
+		}
+	}
+	return nil
+}
+
+// step performs one sweep for Run. Earlier sweeps may have left entries in the queue that they could not free.
+// While those are not due for a retry, the sweep skips them by starting at the cursor. Otherwise it starts at the
+// head of the queue.
+func (c *Collector) step(ctx context.Context) (Swept, error) {
+	if err := c.turn.Acquire(ctx, 1); err != nil {
+		return Swept{}, err
+	}
+	defer c.turn.Release(1)
+	if !c.cfg.Leads() {
+		c.cursor, c.checked, c.stuck = nil, checked{}, stuck{}
+		clear(c.gone)
+		return Swept{}, nil
+	}
+	unreachable, back := c.probe(ctx)
+	if back || !c.stuck.backsOff() {
+		c.cursor = nil
+	}
+	return c.sweep(ctx, unreachable)
+}
+
+// Sweep goes through the whole queue once, and frees the entries whose grace period is over.
+func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
+	if err := c.turn.Acquire(ctx, 1); err != nil {
+		return Swept{}, err
+	}
+	defer c.turn.Release(1)
+	c.cursor = nil
+	return c.sweep(ctx, map[layout.StoreID]bool{})
+}
+
+// sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in
+// unreachable. The caller must hold c.turn.
+func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bool) (Swept, error) {
+	s := sweep{Collector: c, unreachable: unreachable}
+	refused, fromHead := c.stuck.refused, c.cursor == nil
+	err := s.run(ctx)
+	c.stuck.note(&s, fromHead, c.cfg.Interval)
+	if c.stuck.refused > refused && c.cfg.Tell != nil {
+		c.cfg.Tell(metadata.EventGarbageNamed, fmt.Sprintf("%d entries of the garbage queue are still referenced and were not deleted", c.stuck.refused))
+	}
+	return s.Swept, err
+}
+
+// run moves the cursor through the queue a page at a time.
+func (s *sweep) run(ctx context.Context) error {
+	now := s.cfg.Queue.Now() // fixed at the start, so that the sweep ends even if entries keep becoming due
+	for {
+		page, err := s.cfg.Queue.Garbage(s.cursor, pageEntries)
+		if err != nil {
+			return err
+		}
+		due := s.due(page, now)
+		if len(due) == 0 {
+			return nil
+		}
+		if err := s.free(ctx, due); err != nil {
+			return err
+		}
+		s.cursor = new(due[len(due)-1])
+		if len(due) < len(page) {
+			return nil
+		}
+	}
+}
+
+// due returns the entries at the start of a page whose grace period is over.
+func (c *Collector) due(page []metadata.Garbage, now layout.RegistryTime) []metadata.Garbage {
+	grace := layout.RegistryTime(c.cfg.Grace.Milliseconds())
+	for i, g := range page {
+		if g.Since+grace > now {
+			return page[:i]
+		}
+	}
+	return page
+}
+
+// sweep is the state of one pass through the queue.
+type sweep struct {
+	*Collector
+	Swept
+	batch       []garbagePart
+	unreachable map[layout.StoreID]bool // drives that did not respond; this sweep does not contact them again
+}
+
+// garbagePart is a part to delete, together with its queue entry. An entry for an upload without parts is
+// represented by one garbagePart whose part is nil.
+type garbagePart struct {
+	entry metadata.Garbage
+	part  *metadata.Part
+}
+
+// free deletes the chunks of the given entries in batches, and removes the entries from the queue. It first has
+// the registry confirm that no record references them (safety rule 3: a referenced chunk is never deleted).
+func (s *sweep) free(ctx context.Context, entries []metadata.Garbage) error {
+	named, err := s.checked.stillNamed(ctx, s.cfg.Queue, entries)
+	if err != nil {
+		return err
+	}
+	for i, g := range entries {
+		if named[i] {
+			s.Refused++
+			s.cfg.Logger.Error("not deleting data in the garbage queue that is still referenced; please report this bug", "upload", g.Upload, "since", g.Since, "sequence", g.Sequence)
+			continue
+		}
+		if err := s.addEntry(ctx, g); err != nil {
+			return err
+		}
+	}
+	return s.flush(ctx)
+}
+
+func (s *sweep) addEntry(ctx context.Context, g metadata.Garbage) error {
+	if g.Part != nil {
+		return s.addPart(ctx, garbagePart{g, g.Part})
+	}
+	for after := -1; ; {
+		parts, err := s.cfg.Queue.GarbageParts(g, after, batchParts)
+		if err != nil {
+			return err
+		}
+		if len(parts) == 0 && after < 0 {
+			return s.addPart(ctx, garbagePart{entry: g})
+		}
+		for i := range parts {
+			if err := s.addPart(ctx, garbagePart{g, &parts[i]}); err != nil {
+				return err
+			}
+			after = int(parts[i].Number)
+		}
+		if len(parts) < batchParts {
+			return nil
+		}
+	}
+}
+
+func (s *sweep) addPart(ctx context.Context, c garbagePart) error {
+	if s.batch = append(s.batch, c); len(s.batch) < batchParts {
+		return nil
+	}
+	return s.flush(ctx)
+}
+
+// flush deletes the chunks of the current batch, and then removes the parts that have no chunks left from the
+// queue. A crash between the two steps is harmless: the next sweep finds that the chunks are already gone.
+func (s *sweep) flush(ctx context.Context) error {
+	batch := s.batch
+	s.batch = nil
+	if err := s.dropAll(ctx, batch); err != nil {
+		return err
+	}
+	batch = slices.DeleteFunc(batch, func(c garbagePart) bool {
+		waits := c.part != nil && !s.isGone(c.part.Layout)
+		if waits {
+			s.Waiting++
+		}
+		return waits
+	})
+	var commits errgroup.Group
+	commits.SetLimit(s.commitsAtOnce(batch))
+	var mu sync.Mutex // guards s
+	var failed atomic.Bool
+	for parts := range slices.Chunk(batch, commitParts) {
+		commits.Go(func() error {
+			if failed.Load() {
+				return nil
+			}
+			if err := s.cfg.Queue.FreeGarbage(ctx, freedBy(parts)); err != nil {
+				failed.Store(true)
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for _, c := range parts {
+				if c.part != nil {
+					s.Parts++
+					delete(s.gone, c.part.Layout.Attempt)
+				}
+			}
+			return nil
+		})
+	}
+	return commits.Wait()
+}
+
+// behindIntervals is how many sweep intervals an entry may be overdue before the collector counts as behind. A
+// collector that keeps up frees every entry within two intervals.
+const behindIntervals = 3
+
+// commitsAtOnce returns how many calls of FreeGarbage may run concurrently for a batch. Client requests wait while
+// the registry applies these commands, so the collector runs several only when it needs to catch up.
+func (c *Collector) commitsAtOnce(batch []garbagePart) int {
+	allowed := layout.RegistryTime((c.cfg.Grace + behindIntervals*c.cfg.Interval).Milliseconds())
+	if len(batch) > 0 && batch[0].entry.Since+allowed < c.cfg.Queue.Now() {
+		return max(1, c.cfg.CommitsAtOnce)
+	}
+	return 1
+}
+
+// freedBy converts parts whose chunks are gone into the argument of Queue.FreeGarbage.
+func freedBy(parts []garbagePart) (freed []metadata.FreedGarbage) {
+	for _, c := range parts {
+		if n := len(freed); n == 0 || freed[n-1].Since != c.entry.Since || freed[n-1].Sequence != c.entry.Sequence {
+			freed = append(freed, metadata.FreedGarbage{Since: c.entry.Since, Sequence: c.entry.Sequence, Upload: c.entry.Upload})
+		}
+		if c.part != nil && c.entry.Part == nil {
+			f := &freed[len(freed)-1]
+			f.Parts = append(f.Parts, metadata.FreedPart{Number: c.part.Number, Attempt: c.part.Layout.Attempt})
+		}
+	}
+	return freed
+}
+
+func (c *Collector) isGone(l layout.Layout) bool {
+	return c.gone[l.Attempt] == 1<<len(l.Slots)-1
+}

@@ -1,0 +1,106 @@
+package repair
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// Before the Collector frees an entry of the garbage queue, the registry checks that no record references its
+// chunks (safety rule 3: a referenced chunk is never deleted). If the registry's index is complete, the check
+// costs one seek per entry, and each page of entries is checked just before it is freed. Those results are not
+// cached, because an audit may find later that the index was wrong.
+//
+// Without the index, the check reads every object, however few entries it covers. The collector then checks as
+// much of the queue as it can at once, including entries whose grace period is not over, and caches the result. An
+// unreferenced entry stays unreferenced, because only an upload that is still referenced can gain references. The
+// cost is one scan per grace period, or one per checkEntries entries if they arrive faster.
+
+// indexedQueue is a Queue that may have an index.
+type indexedQueue interface {
+	Queue
+	IndexStatus() (metadata.IndexStatus, error)
+}
+
+var _ indexedQueue = (*metadata.Raft)(nil)
+
+// checkEntries is how many entries of the queue are checked by one scan.
+const checkEntries = 1 << 17
+
+// entryID identifies an entry of the garbage queue. New entries have higher IDs.
+type entryID struct {
+	since    layout.RegistryTime
+	sequence uint64
+}
+
+func idOf(g metadata.Garbage) entryID { return entryID{g.Since, g.Sequence} }
+
+func (a entryID) after(b entryID) bool {
+	return a.since > b.since || a.since == b.since && a.sequence > b.sequence
+}
+
+// checked caches the results of earlier checks. The zero value is an empty cache.
+type checked struct {
+	through *entryID         // all entries up to and including this ID have been checked
+	named   map[entryID]bool // the checked entries that a record still referenced
+}
+
+// stillNamed reports, for each entry of a page that is due to be freed, whether a record still references it. It
+// calls Queue.StillNamed even if all results are cached, because that call fails while the registry forbids all
+// freeing.
+func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
+	if q, ok := q.(indexedQueue); ok {
+		if index, err := q.IndexStatus(); err != nil {
+			return nil, err
+		} else if index.Complete {
+			*c = checked{}
+			return q.StillNamed(ctx, page)
+		}
+	}
+	return c.checkAhead(ctx, q, page)
+}
+
+// checkAhead implements stillNamed without an index. It asks the registry about the entries of the page that have
+// not passed the check yet. If the page reaches beyond the cache, it also asks about the entries that follow.
+func (c *checked) checkAhead(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
+	var ask []metadata.Garbage
+	for _, g := range page {
+		if c.isNew(g) || c.named[idOf(g)] {
+			ask = append(ask, g)
+		}
+	}
+	if last := page[len(page)-1]; c.isNew(last) {
+		ahead, err := q.Garbage(&last, checkEntries-len(ask))
+		if err != nil {
+			return nil, err
+		}
+		ask = append(ask, ahead...)
+	}
+	answers, err := q.StillNamed(ctx, ask)
+	if err != nil {
+		return nil, err
+	}
+	if c.named == nil {
+		c.named = map[entryID]bool{}
+	}
+	for i, g := range ask {
+		if answers[i] {
+			c.named[idOf(g)] = true
+		} else {
+			delete(c.named, idOf(g))
+		}
+	}
+	if n := len(ask); n > 0 && c.isNew(ask[n-1]) {
+		c.through = new(idOf(ask[n-1]))
+	}
+	named := make([]bool, len(page))
+	for i, g := range page {
+		named[i] = c.named[idOf(g)]
+	}
+	return named, nil
+}
+
+func (c *checked) isNew(g metadata.Garbage) bool {
+	return c.through == nil || idOf(g).after(*c.through)
+}

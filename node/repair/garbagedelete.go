@@ -1,0 +1,93 @@
+package repair
+
+import (
+	"context"
+	"sync"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// This file is the part of the Collector that deletes the chunks of garbage parts from the drives.
+
+// garbageChunk is a chunk to delete, with the layout of its part.
+type garbageChunk struct {
+	Chunk
+	of layout.Layout
+}
+
+// dropAll deletes the chunks of a batch of parts on all reachable drives, and records in s.gone which chunks are
+// gone.
+func (s *sweep) dropAll(ctx context.Context, batch []garbagePart) error {
+	byStore := map[layout.StoreID][]garbageChunk{}
+	for _, c := range batch {
+		if c.part == nil {
+			continue
+		}
+		l := c.part.Layout
+		for i := range l.Slots {
+			store, known := s.cfg.Stores.Holder(l, i)
+			if !known || s.unreachable[store] || s.gone[l.Attempt]&(1<<i) != 0 {
+				continue
+			}
+			if store.IsZero() { // the slot has no drive, so the chunk was never written
+				s.gone[l.Attempt] |= 1 << i
+				continue
+			}
+			byStore[store] = append(byStore[store], garbageChunk{Chunk{l.Chunk(i), l.Scheme.ChunkSize(l.Size)}, l})
+		}
+	}
+	var mu sync.Mutex // guards s
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, callsAtOnce)
+	for store, chunks := range byStore {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			s.dropOn(ctx, &mu, store, chunks)
+		})
+	}
+	wg.Wait()
+	s.trimGone(batch)
+	return ctx.Err()
+}
+
+// dropOn deletes chunks on one drive. At the first error, it marks the drive as unreachable and stops.
+func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID, chunks []garbageChunk) {
+	for len(chunks) > 0 {
+		call := chunks[:min(len(chunks), callChunks)]
+		chunks = chunks[len(call):]
+		request := make([]Chunk, len(call))
+		for i, d := range call {
+			request[i] = d.Chunk
+		}
+		gone, err := s.cfg.Stores.Drop(ctx, store, request)
+		mu.Lock()
+		if err != nil || len(gone) != len(call) {
+			s.unreachable[store] = true
+			mu.Unlock()
+			s.cfg.Logger.Log(ctx, levelOf(err), "cannot delete garbage on a drive; will retry", "store", store, "err", err)
+			return
+		}
+		for i, d := range call {
+			if gone[i] {
+				s.gone[d.of.Attempt] |= 1 << d.ID.Index
+				s.Chunks++
+				s.Bytes += d.Bytes
+			}
+		}
+		mu.Unlock()
+	}
+}
+
+// trimGone limits s.gone to maxRemembered parts, by forgetting parts of the batch that still have chunks. A later
+// sweep then only repeats some deletes.
+func (s *sweep) trimGone(batch []garbagePart) {
+	for _, c := range batch {
+		if len(s.gone) <= maxRemembered {
+			return
+		}
+		if c.part != nil && !s.isGone(c.part.Layout) {
+			delete(s.gone, c.part.Layout.Attempt)
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package repair
+
+import (
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// This file covers low-priority work, such as copying chunks for a rebalance. Such work restores no
+// redundancy, so it can wait for clients.
+
+const (
+	yieldShare = 5 // at full client load, low-priority work gets 1/yieldShare of a drive's time
+	maxYield   = 10 * time.Second
+
+	// CopyStores is how many drives are busy while a chunk is copied.
+	CopyStores = 2
+)
+
+// Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. stores is how
+// many drives each piece of the work keeps busy. The load is squared, because it is both the probability that a
+// request collides with the work and the share of the time that clients need.
+func Slowdown(load float64, stores int) float64 {
+	return 1 + load*load*float64(yieldShare*max(stores, 1)-1)
+}
+
+// canWait reports whether healing a chunk is low-priority work. That is the case if the chunk is only being copied
+// because its slot has moved, and every group with a slot that is moving to this drive has its full redundancy.
+// The second condition ensures that no urgent chunk is queued behind this one.
+func (h *Healer) canWait(s healItem) bool {
+	view, moves := h.cfg.View(), false
+	for id := range h.unsettled() {
+		if g, known := view.Group(id.group); !known || view.Spare(g) < int(g.Scheme.Parity) {
+			return false
+		}
+		moves = moves || id == s.slot()
+	}
+	return moves && s.part.Layout.IsDurable(s.index)
+}
+
+func (h *Healer) urgency(s healItem) urgency {
+	if h.canWait(s) {
+		return moving
+	}
+	return urgencyOf(s.spare())
+}
+
+// ReencodeStores returns how many drives are busy while a part is re-encoded from one scheme to another, in a
+// cluster with the given number of drives.
+func ReencodeStores(from, to layout.Scheme, stores int) int {
+	return min(int(from.Data)+to.Total(), stores)
+}

@@ -1,0 +1,188 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file deletes strays: chunks on this drive that the records place on another drive. A stray is normally left
+// when a slot of a placement group moves to a new drive, its "holder". The move is "settled" once the holder has
+// all the chunks. The old copy is deleted only after that, after a grace period, and after the holder has
+// confirmed that it has the chunk.
+//
+// A registry that was restored from a backup does not know about later moves, so a stray can be the only copy. In
+// that case this drive reports it, and the holder fetches it.
+
+// stray is a chunk on this drive that belongs on another.
+type stray struct {
+	part   metadata.OwnedPart
+	index  int
+	in     layout.GroupID // the group that has the part, after any splits
+	holder layout.StoreID
+}
+
+func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
+func (s stray) slot() slotID       { return slotID{s.in, s.part.Layout.Slots[s.index]} }
+
+// group returns the stray's group in topology t. same is false if the group has ended or was split, or if the slot
+// has a different holder than when the stray was found.
+func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
+	id := s.slot()
+	if int64(id.group) >= int64(len(t.Groups)) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != s.holder {
+		return group, false
+	}
+	return t.Groups[id.group], true
+}
+
+// examine collects the strays of a part. It skips chunks whose slot is still moving off this drive, because the
+// holder has yet to copy them.
+func (a *arrivals) examine(p metadata.OwnedPart) {
+	group, known := a.cfg.View().GroupOf(p.Layout)
+	for i, slot := range p.Layout.Slots {
+		if !known || group.Slots[slot].IsZero() || group.Slots[slot] == a.cfg.Self || slices.Contains(group.Formers(slot), a.cfg.Self) {
+			continue
+		}
+		if _, found := a.cfg.Store.Size(p.Layout.Chunk(i)); found {
+			a.strays = append(a.strays, stray{p, i, group.ID, group.Slots[slot]})
+		}
+	}
+}
+
+// deleteStrays deletes the collected strays that their holders have had for long enough. A slot can move back to
+// this drive at any time, and the Healer would then rely on the chunks that it finds here. So deleteStrays reads
+// the topology with a linearizable read, and blocks healing until it has finished.
+func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
+	confirmed := a.askHolders(ctx)
+	if len(confirmed) == 0 {
+		return ctx.Err()
+	}
+	a.work.Lock()
+	defer a.work.Unlock()
+	topology, err := a.cfg.Topology(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range confirmed {
+		if !a.mayDelete(topology, s) || a.cfg.KeepsChunks != nil && a.cfg.KeepsChunks() {
+			continue
+		}
+		switch err := a.cfg.Store.Delete(ctx, s.id()); {
+		case err == nil:
+			healed.LetGo++
+		case !errors.Is(err, chunkstore.ErrNotFound):
+			return err
+		}
+	}
+	return nil
+}
+
+// mayDelete reports whether a stray's slot still has the holder that confirmed the chunk, and has been settled for
+// the grace period, so that readers no longer come to this drive.
+func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
+	group, same := s.group(t)
+	slot := s.slot().slot
+	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
+}
+
+// askHolders empties a.strays, and returns those strays that their holders confirm to have. A settled slot is not
+// proof enough: a restored registry can name a holder that has long since passed the slot on and deleted its
+// chunks.
+func (a *arrivals) askHolders(ctx context.Context) (confirmed []stray) {
+	slots := map[slotID][]stray{}
+	for _, s := range a.strays {
+		slots[s.slot()] = append(slots[s.slot()], s)
+	}
+	a.strays = nil
+	var mu sync.Mutex // guards confirmed
+	var workers errgroup.Group
+	workers.SetLimit(a.cfg.AtOnce)
+	for _, strays := range slots {
+		workers.Go(func() error {
+			there := a.askHolder(ctx, strays)
+			mu.Lock()
+			defer mu.Unlock()
+			confirmed = append(confirmed, there...)
+			return nil
+		})
+	}
+	_ = workers.Wait() // the workers return no errors
+	return confirmed
+}
+
+// askHolder implements askHolders for the strays of one slot. If the holder lacks a chunk or is unreachable, the
+// remaining strays are left for a later pass.
+func (a *arrivals) askHolder(ctx context.Context, strays []stray) (confirmed []stray) {
+	for _, s := range strays {
+		err := a.holderHas(ctx, s)
+		if errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt) {
+			if !s.part.Layout.IsDurable(s.index) {
+				continue // written here while the slot was moving and never recorded, so the holder need not have it
+			}
+			err = errors.Join(err, a.reportStray(ctx, s))
+		}
+		if err != nil {
+			a.cfg.Logger.Debug("cannot delete moved chunks yet", "chunk", s.id(), "err", err)
+			a.notes.retry(partID{s.part.Upload, s.part.Number}, false)
+			return confirmed
+		}
+		confirmed = append(confirmed, s)
+	}
+	return confirmed
+}
+
+// holderHas returns nil if the stray's holder has the chunk with the right size, and with an intact header and
+// label. It does not read the blocks. The holder reads back every chunk that it copies,
+// its scrub reads the chunk again, and any later damage can be rebuilt from the other chunks of the part.
+func (a *arrivals) holderHas(ctx context.Context, s stray) error {
+	holder, err := a.cfg.Holder(s.part.Layout, s.index)
+	if err != nil {
+		return err
+	}
+	info, err := holder.Stat(ctx, s.id())
+	if want := s.part.Layout.Scheme.ChunkSize(s.part.Layout.Size); err == nil && info.Size != want {
+		err = fmt.Errorf("%d bytes instead of %d: %w", info.Size, want, chunkstore.ErrCorrupt)
+	}
+	return err
+}
+
+// reportStray tells the registry that this drive has chunks of a slot that the holder lacks. The slot becomes
+// unsettled, as if it had just moved off this drive, so readers find the chunks here and the holder copies them.
+//
+// A single such chunk is reason enough. reportStray does nothing if the slot is already moving off another drive
+// that is not marked out or dead, or if the part has become garbage.
+func (a *arrivals) reportStray(ctx context.Context, s stray) error {
+	topology, err := a.cfg.Topology(ctx) // linearizable, so the local reads below are at least as recent
+	if err != nil {
+		return err
+	}
+	id := s.slot()
+	group, same := s.group(topology)
+	serves := func(former layout.StoreID) bool { return topology.Duty(former).State < metadata.DutyOut }
+	if !same || slices.ContainsFunc(group.Formers(id.slot), serves) {
+		return nil
+	}
+	if stillRecorded, err := a.stillRecorded(s.part); err != nil || !stillRecorded {
+		return err
+	}
+	a.cfg.Logger.Info("this drive has chunks that the slot's new drive lacks; moving them", "group", id.group, "slot", id.slot, "chunk", s.id())
+	return a.cfg.Records.UnsettleSlot(ctx, metadata.UnsettledSlot{Group: id.group, Slot: id.slot, Epoch: group.Epoch, With: a.cfg.Self})
+}
+
+// stillRecorded reports whether part p is not garbage and its record still references the same attempt.
+func (a *arrivals) stillRecorded(p metadata.OwnedPart) (bool, error) {
+	discarded, err := NewDiscardFilter(a.cfg.Records).Has(p)
+	if err != nil || discarded {
+		return false, err
+	}
+	parts, err := a.cfg.Records.PartRows(p.Upload, int(p.Number)-1, 1)
+	return len(parts) > 0 && parts[0].Number == p.Number && parts[0].Layout.Attempt == p.Layout.Attempt, err
+}

@@ -1,0 +1,153 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file completes the move of a slot, a position in a placement group, to this drive. After the slot is
+// reassigned, it is "unsettled": its chunks may still be only on the drives that held it before, its former
+// holders. The new drive's Healer scans all part records and heals the missing chunks as usual, copying them from
+// a former holder where it can. It then records the slot as settled. The former holders delete their copies later;
+// see movedchunks.go.
+
+// slotID identifies a slot of a placement group.
+type slotID struct {
+	group layout.GroupID
+	slot  uint8
+}
+
+// arrivalCheck is the minimum interval between two checks for slots that are moving to this drive.
+const arrivalCheck = 250 * time.Millisecond
+
+// await blocks until the next pass is due, which is normally after wait. It returns earlier, but not before pause
+// has passed, if a slot is moving to this drive or new work has been added to h.notes.
+func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
+	due, done := context.WithTimeout(ctx, wait)
+	defer done()
+	for pause = max(pause, arrivalCheck); tick.Sleep(due, pause) == nil; pause = arrivalCheck {
+		view := h.cfg.View()
+		if len(h.unsettled()) > 0 {
+			break
+		}
+		select {
+		case <-due.Done():
+		case <-h.notes.wake:
+			return ctx.Err()
+		case <-h.cfg.Changed(view.Topology):
+		}
+	}
+	return ctx.Err()
+}
+
+// unsettled returns the slots that are moving to this drive, each with the group's epoch at which it was assigned.
+func (h *Healer) unsettled() map[slotID]uint32 {
+	var slots map[slotID]uint32
+	for _, g := range h.cfg.View().Groups {
+		for slot := range g.Moves {
+			if g.Unsettled(uint8(slot)) && g.Slots[slot] == h.cfg.Self {
+				if slots == nil {
+					slots = map[slotID]uint32{}
+				}
+				slots[slotID{g.ID, uint8(slot)}] = g.Moves[slot].Epoch
+			}
+		}
+	}
+	return slots
+}
+
+// arrivals is the state that one healing pass keeps about moved slots: those that it may settle, and the chunks on
+// this drive that now belong on other drives (strays).
+type arrivals struct {
+	*Healer
+	waiting map[slotID]uint32 // slots that were unsettled when the pass began, and may still be settled by it
+	strays  []stray
+	made    causes
+}
+
+func (h *Healer) arriving() *arrivals { return &arrivals{Healer: h, waiting: h.unsettled()} }
+
+// incomplete prevents this pass from settling a slot.
+func (a *arrivals) incomplete(id slotID) { delete(a.waiting, id) }
+
+// needsFormers reports whether a chunk that could not be healed must keep its slot unsettled. It returns false if
+// all former holders confirm that they lack the chunk, or if the only copy is on a dead drive. Waiting would not
+// help then, and a lost part would keep its slots unsettled forever.
+func (a *arrivals) needsFormers(ctx context.Context, s healItem) bool {
+	if a.onlyCopyIsDead(ctx, s.part.Layout) {
+		return false
+	}
+	formers := a.cfg.Formers(s.part.Layout, s.index)
+	return len(formers) == 0 || slices.ContainsFunc(formers, func(former chunkstore.Store) bool {
+		_, err := former.Stat(ctx, s.part.Layout.Chunk(s.index))
+		return !errors.Is(err, chunkstore.ErrNotFound)
+	})
+}
+
+// onlyCopyIsDead reports whether a part's only copy was on drives that are offline and that an operator has marked
+// dead. If such a drive returns after all, its Healer reports the chunks that it finds to the registry.
+func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
+	view := a.cfg.View()
+	g, known := view.GroupOf(l)
+	if !known || g.Scheme.Data != 1 || len(g.Formers(0)) == 0 {
+		return false
+	}
+	for slot := 1; slot < len(g.Slots); slot++ {
+		if !g.Slots[slot].IsZero() { // the group has, or is getting, a second copy
+			return false
+		}
+	}
+	t, err := a.cfg.Topology(ctx)
+	return err == nil && !slices.ContainsFunc(g.Formers(0), func(s layout.StoreID) bool {
+		return view.Stores[s].Alive || t.Duty(s).State != metadata.DutyDead
+	})
+}
+
+// settle records the slots in a.waiting as settled. This is safe because the pass has seen every record that
+// existed when they moved, and the registry accepts no later record that references a chunk written to a former
+// holder.
+func (a *arrivals) settle(ctx context.Context, healed *Healed) {
+	for id, epoch := range a.waiting {
+		err := a.cfg.Records.SettleSlot(ctx, metadata.SettledSlot{Group: id.group, Slot: id.slot, Epoch: epoch})
+		switch {
+		case err == nil:
+			healed.Settled++
+		case !errors.Is(err, metadata.ErrSlotChanged): // ErrSlotChanged: the slot has been reassigned since the pass began
+			a.cfg.Logger.Log(ctx, levelOf(err), "cannot record that a slot has finished moving; will retry", "group", id.group, "slot", id.slot, "err", err)
+		}
+	}
+}
+
+// copy copies chunk i of a part from another drive to this one. It always reads the copy back, because the other
+// drive will delete the original.
+func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from chunkstore.Store, start createFunc) error {
+	r, err := h.open(func(first, count int64) (chunkstore.Reader, error) {
+		return from.Open(ctx, l.Chunk(i), first, count)
+	}, 0, -1)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, whose read-ahead saves a seek for the chunk's label
+	if err != nil {
+		return err
+	}
+	err = h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, true), func(begin beginFunc) error {
+		w, err := begin(info.Label)
+		if err != nil {
+			return err
+		}
+		return readWhole(r, l.Chunk(i), l.Scheme.ChunkSize(l.Size), w.WriteBlock)
+	})
+	if err != nil {
+		return err
+	}
+	return h.readBack.note(h.verify(ctx, l, i))
+}

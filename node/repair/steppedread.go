@@ -1,0 +1,77 @@
+package repair
+
+import (
+	"io"
+
+	"github.com/partstore/partstore/chunkstore"
+)
+
+// A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait behind all of that.
+// When healing has slowed down for clients, so that fewer than steppedWindow chunks may be healed at a time (see
+// window.go), it therefore requests only stepBlocks blocks at a time.
+const (
+	steppedWindow = 8
+	stepBlocks    = 8
+)
+
+// openRange opens count blocks of a chunk, or all that follow if count is negative.
+type openRange func(first, count int64) (chunkstore.Reader, error)
+
+// open opens a range of a chunk with the given function: in a single request, or in steps while healing has slowed
+// down for clients.
+func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, error) {
+	p := h.cfg.Pacer
+	p.mu.Lock()
+	stepped := p.making > 0 && p.currentWindow() < steppedWindow // making can be 0 for Reinforce, which is not throttled
+	p.mu.Unlock()
+	if !stepped || count >= 0 && count <= stepBlocks {
+		return open(first, count)
+	}
+	r := &steppedReader{open: open, next: first, left: count}
+	if err := r.step(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// steppedReader reads a range of blocks as a series of short ranges, the steps.
+type steppedReader struct {
+	chunkstore.Reader // reads the current step
+	open              openRange
+	next, stepEnd     int64 // numbers of the next block and of the first block after the current step
+	left              int64 // blocks left to read; negative means up to the end of the chunk
+}
+
+// step opens the next step. If that fails, the previous one stays open.
+func (r *steppedReader) step() error {
+	count := int64(stepBlocks)
+	if r.left >= 0 {
+		count = min(count, r.left)
+	}
+	next, err := r.open(r.next, count)
+	if err != nil {
+		return err
+	}
+	if r.Reader != nil {
+		_ = r.Reader.Close() // all its blocks have been verified, so the error is irrelevant
+	}
+	r.Reader, r.stepEnd = next, r.next+count
+	return nil
+}
+
+// Next implements chunkstore.Reader.
+func (r *steppedReader) Next(buf []byte) (int, error) {
+	if r.left == 0 {
+		return 0, io.EOF
+	}
+	if r.next == r.stepEnd {
+		if err := r.step(); err != nil {
+			return 0, err
+		}
+	}
+	n, err := r.Reader.Next(buf)
+	if err == nil {
+		r.next, r.left = r.next+1, r.left-1
+	}
+	return n, err
+}
