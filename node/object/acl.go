@@ -7,17 +7,19 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// ACL is whom a bucket's owner gives something in general.
+// ACL is the access control list of a bucket: the permissions that its owner grants to other users or to the
+// public.
 type ACL []Grant
 
-// Grant gives somebody a permission.
+// Grant is one entry of an ACL.
 type Grant struct {
-	User        string // ID, or Everybody
-	Read, Write bool   // both: all that can be given
-	List        bool   // listing only: the S3 bucket ACL public-read
+	User        string // a user ID, or Everybody for public access
+	Read, Write bool   // setting both means full control
+	List        bool   // listing only, as the S3 bucket ACL public-read grants
 }
 
-// gives reports whether the list gives somebody, or everybody, what it takes.
+// allows reports whether the ACL grants the permission needs to the caller who. Public grants are ignored if
+// who.Alone is set.
 func (l ACL) gives(who Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {
 		his := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
@@ -25,7 +27,8 @@ func (l ACL) gives(who Subject, needs permission) bool {
 	})
 }
 
-// HonorsPublicRead reports whether the S3 ACL public-read takes effect in a bucket.
+// HonorsPublicRead reports whether the S3 ACL public-read takes effect in a bucket: ACLs must be enabled, and
+// Block Public Access must not be set to ignore them.
 func HonorsPublicRead(b metadata.BucketRights) bool {
 	return b.Ownership.EnablesACLs() && !ReadPublicAccess(b.Public).IgnoreACLs
 }
@@ -36,8 +39,8 @@ var (
 	listings    = Of(HeadBucket, ListObjects, ListVersions, ListUploads)
 )
 
-// listsPublicly reports whether the bucket ACL public-read allows an action. An ACL that cannot
-// be read allows nothing.
+// listsPublicly reports whether the bucket ACL public-read allows the requested action. An ACL that cannot be
+// parsed allows nothing.
 func (j *Judge) listsPublicly(who Subject, need policy.Need, b metadata.BucketRights) bool {
 	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// aclBench is a bucket with the empty object "key", on the real state machine.
+// aclBench is a test fixture: a Service on the real registry state machine, with a bucket that holds the empty
+// object "key".
 type aclBench struct {
 	*testing.T
 	registry *metadatatest.Registry

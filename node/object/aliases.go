@@ -2,9 +2,9 @@ package object
 
 import "github.com/partstore/partstore/node/policy"
 
-// Types that moved to package policy.
+// Aliases for types that are defined and documented in package policy.
 //
-//nolint:revive // documented there
+//nolint:revive // documented in package policy
 type (
 	Action    = policy.Action
 	Actions   = policy.Actions
@@ -18,7 +18,7 @@ type (
 	Words     = policy.Words
 )
 
-// Constants that moved to package policy.
+// Constants that are defined and documented in package policy.
 const (
 	Public         = policy.Public
 	ListBuckets    = policy.ListBuckets

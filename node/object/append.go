@@ -9,16 +9,18 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Append stores a payload as one more part of an appendable object. Which
-// number it will be and which upload it belongs to is part of its chunks' label,
-// so both are found out first; the registry decides whether they still hold. What the
-// draft has besides the key is for an object that there is not yet. Versions never
-// change, so a versioned bucket refuses appends.
+// Append adds a payload to an appendable object as one more part, as in the QingStor API. position must equal the
+// object's size. If the object does not exist, Append creates it from d; otherwise the attributes and tags in d
+// are ignored. Versions are immutable, so a versioned bucket refuses appends.
+//
+// The label that is stored with each chunk contains the upload ID and the part number, so Append looks up the
+// object before it stores the payload. The registry checks at commit that the object still matches.
 func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
 	return s.AppendAuthorized(ctx, d, position, p, func(metadata.Object) error { return nil })
 }
 
-// AppendAuthorized is Append for a client. authorize checks that it may append to an existing object.
+// AppendAuthorized is like Append, but if the object exists, it calls authorize to check that the client may
+// append to it.
 func (s *Service) AppendAuthorized(ctx context.Context, d Draft, position int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	if versioned, err := s.isVersioned(ctx, d.Bucket); err != nil || versioned {
 		return metadata.Object{}, cmp.Or(err, metadata.ErrVersioned)

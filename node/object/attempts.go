@@ -9,26 +9,27 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Attempts numbers the PUTs this process coordinates.
+// Attempts generates attempt IDs. An attempt is one try to write a part, and its ID names the chunks that it
+// writes, so no ID may be used twice. An ID consists of the node's incarnation (a number that the registry assigns
+// at each start of a node), the registry time and a sequence number.
 type Attempts struct {
-	Now         func() layout.RegistryTime // of the registry
-	incarnation atomic.Uint32              // 0 until the registry gave one
+	Now         func() layout.RegistryTime // returns the registry time
+	incarnation atomic.Uint32              // 0 until Begin is called
 	sequence    atomic.Uint64
 }
 
-// Begin lets the process make attempts. It counts them from a random number on: of two
-// registries that were made of one backup, each gives the same incarnations, at the same
-// registry time, and the chunks of both may be on the drives.
+// Begin sets the incarnation, which enables Next. The sequence starts at a random number, because incarnation and
+// time alone are not always unique. Two registries that were restored from the same backup assign the same
+// incarnations at the same registry times, and the drives may hold chunks from both.
 func (a *Attempts) Begin(inc layout.Incarnation) {
 	a.sequence.Store(rand.Uint64())
 	a.incarnation.Store(uint32(inc))
 }
 
-// Begun reports whether there are attempts to give.
+// Begun reports whether Begin has been called.
 func (a *Attempts) Begun() bool { return a.incarnation.Load() != 0 }
 
-// Next returns a fresh attempt ID. Before the node has its incarnation there is
-// none to give, and the error wraps metadata.ErrUnavailable.
+// Next returns a new attempt ID. Before Begin is called, it returns an error that wraps metadata.ErrUnavailable.
 func (a *Attempts) Next() (layout.AttemptID, error) {
 	inc := layout.Incarnation(a.incarnation.Load())
 	if inc == 0 {

@@ -6,8 +6,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Two clusters restored from one backup give the same incarnations, and nothing keeps
-// their nodes from taking parts at the same registry time.
+// Two clusters that were restored from the same backup assign the same incarnations, and their nodes may start
+// attempts at the same registry time. The attempt IDs must still differ.
 func TestAttemptsOfTwoSuccessorsDiffer(t *testing.T) {
 	seen := map[layout.AttemptID]bool{}
 	for range 2 {

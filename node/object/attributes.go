@@ -9,47 +9,48 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Attributes are what a client gave to be kept with an object or an upload. Headers that
-// HTTP itself has are kept under their names in lower case; for all else each dialect has
-// words of its own.
+// Attributes are the metadata stored with an object or upload, such as its content type, storage class and
+// user-defined metadata. Standard HTTP headers are stored under their lower-case names. The S3 and QingStor APIs
+// have different header names for the other attributes, so they access those through the methods of this type.
 type Attributes metadata.Headers
 
-// The names of other attributes in rows. Rows of every release have them, so they stay.
+// The names under which the other attributes are stored in the registry. Existing data uses these names, so they
+// must not change, even though most are QingStor header names.
 const (
 	classAttribute     = "x-qs-storage-class"
-	userAttribute      = "x-qs-meta-" // before the name that the client chose
+	userAttribute      = "x-qs-meta-" // prefix for user-defined metadata
 	algorithmAttribute = "x-qs-encryption-customer-algorithm"
 	keyMD5Attribute    = "x-qs-encryption-customer-key-md5"
-	renameAttribute    = "partstore-rename" // recognizes the retry of a Rename; never shown
+	renameAttribute    = "partstore-rename" // identifies a retry of Service.Rename; never sent to clients
 )
 
-// HTTPAttributes are the headers of HTTP that are kept.
+// HTTPAttributes lists the standard HTTP headers that are stored with an object.
 var HTTPAttributes = []string{"cache-control", "content-disposition", "content-encoding", "content-type", "expires"}
 
-// WebsiteRedirect is the header, and the attribute, with the location to which a website redirects
-// requests for the object.
+// WebsiteRedirect is the name of the header, and of the attribute, that holds the location to which a bucket's
+// website redirects requests for the object.
 const WebsiteRedirect = "x-amz-website-redirect-location"
 
-// Storage classes. Both are kept alike.
+// Storage classes. A class is only a label; all data is stored in the same way.
 const (
 	Standard         = "STANDARD"
 	InfrequentAccess = "STANDARD_IA"
 )
 
-// ContentType is the type of the payload.
+// ContentType returns the object's content type, or application/octet-stream if it has none.
 func (a Attributes) ContentType() string {
 	return cmp.Or(a["content-type"], "application/octet-stream")
 }
 
-// StorageClass is the class the client asked for, or Standard.
+// StorageClass returns the class that the client specified, or Standard if it specified none.
 func (a Attributes) StorageClass() string {
 	return cmp.Or(a[classAttribute], Standard)
 }
 
-// NamedStorageClass is the class that the client asked for, "" if it named none.
+// NamedStorageClass returns the class that the client specified, or "" if it specified none.
 func (a Attributes) NamedStorageClass() string { return a[classAttribute] }
 
-// SetStorageClass changes the class; "" is as if the client had named none.
+// SetStorageClass sets the storage class. An empty class removes the attribute.
 func (a Attributes) SetStorageClass(class string) {
 	if class == "" {
 		delete(a, classAttribute)
@@ -58,7 +59,7 @@ func (a Attributes) SetStorageClass(class string) {
 	}
 }
 
-// User yields the names, in lower case, and values that the client chose.
+// User yields the user-defined metadata as lower-case names and their values.
 func (a Attributes) User() iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
 		for name, value := range a {
@@ -69,19 +70,20 @@ func (a Attributes) User() iter.Seq2[string, string] {
 	}
 }
 
-// UserValue returns the value of one name that the client chose, or "".
+// UserValue returns one value of the user-defined metadata, or "" if it is not set.
 func (a Attributes) UserValue(name string) string { return a[userAttribute+name] }
 
-// SetUser keeps a value under a name that the client chose, in lower case.
+// SetUser sets one value of the user-defined metadata. name must be in lower case.
 func (a Attributes) SetUser(name, value string) { a[userAttribute+name] = value }
 
-// Encrypted reports whether it takes a customer's key to read the object.
+// Encrypted reports whether the object is encrypted with a customer-provided key (SSE-C). It is false for SSE-S3.
 func (a Attributes) Encrypted() bool { return a[algorithmAttribute] != "" }
 
-// KeyMD5 is that of the customer's key.
+// KeyMD5 returns the base64 MD5 digest of the object's SSE-C key, or "" if it has none.
 func (a Attributes) KeyMD5() string { return a[keyMD5Attribute] }
 
-// setKey notes the customer's key, or that there is none.
+// setKey records that the object is encrypted with the SSE-C key k, or without SSE-C if k is nil. Only the key's
+// digest is stored.
 func (a Attributes) setKey(k *CustomerKey) {
 	if k == nil {
 		delete(a, algorithmAttribute)
@@ -91,11 +93,12 @@ func (a Attributes) setKey(k *CustomerKey) {
 	}
 }
 
-// Admits returns nil if a key, nil for none, is the one that an object is encrypted with.
+// Admits returns nil if k is the object's SSE-C key, or if k is nil and the object does not use SSE-C. A missing
+// or wrong key is ErrDenied.
 func (a Attributes) Admits(k *CustomerKey) error { return a.judge(k, ErrDenied) }
 
-// judge is Admits, where a missing or another key is the given kind of error. A key for
-// something plain is a mistake everywhere.
+// checkKey is like Admits, but reports a missing or wrong key as an error of the given kind. A key for an object
+// without SSE-C is always ErrInvalid.
 func (a Attributes) judge(k *CustomerKey, kind error) error {
 	switch {
 	case k == nil && !a.Encrypted():

@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Rows of every release have the same names, whatever dialects call things.
+// Existing data uses these attribute names, so they must not change, whatever header names the client APIs use.
 func TestAttributesAreKeptUnderTheirOldNames(t *testing.T) {
 	a := Attributes{"content-type": "text/plain"}
 	a.SetStorageClass(InfrequentAccess)

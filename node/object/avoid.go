@@ -15,24 +15,25 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// Avoidance remembers stores that failed, so that a dead or slow one costs one
-// delay and not one per request. A store is avoided until it passes a trial.
+// Avoidance tracks drives that have recently failed, so that a dead or slow drive delays one request instead of
+// every request. Run tests each avoided drive periodically with a trial, such as TrialWrite or TrialRead. A drive
+// is avoided until it passes a trial.
 type Avoidance struct {
 	trial   func(ctx context.Context, id layout.StoreID) error
-	changed func() // may be nil
+	changed func() // called when a drive is added or removed
 	log     *slog.Logger
 
-	poke chan struct{} // asks for a round now
-	slow atomic.Bool   // see AllowSlow
-	due  *time.Timer   // the next round; runs while any store is avoided
+	poke chan struct{} // requests an immediate round of trials
+	slow atomic.Bool   // set by AllowSlow
+	due  *time.Timer   // fires for the next round; stopped while no drive is avoided
 
 	mu     sync.Mutex
-	stores map[layout.StoreID]error // why, by the last trial
-	round  chan struct{}            // closed at the end of the next round
+	stores map[layout.StoreID]error // the avoided drives, each with its latest error
+	round  chan struct{}            // closed when the current or next round ends
 }
 
-// NewAvoidance returns one that tries stores by a trial and says when one is avoided, or
-// not any more; changed may be nil.
+// NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
+// starts or stops avoiding a drive.
 func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed func(), log *slog.Logger) *Avoidance {
 	if changed == nil {
 		changed = func() {}
@@ -47,16 +48,17 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 
 const (
 	trialInterval = 500 * time.Millisecond
-	// trialTimeout is no more than a request waits for a straggler: a store that
-	// takes longer would cost the next request that delay.
+	// trialTimeout limits a periodic trial. It is no longer than a request waits for its slowest drive. A drive
+	// that needs more time would impose that wait on the next request.
 	trialTimeout = 500 * time.Millisecond
-	// lastTrialTimeout bounds a trial without which a request is refused.
+	// lastTrialTimeout limits a trial that Recheck requests. It is longer, because a request is refused if the
+	// trial fails.
 	lastTrialTimeout = 2 * time.Second
-	// slowTrialTimeout bounds a trial after AllowSlow.
+	// slowTrialTimeout limits the first trial after a call of AllowSlow.
 	slowTrialTimeout = 10 * time.Second
 )
 
-// Add avoids a store.
+// Add starts to avoid a drive that has failed with the error why.
 func (a *Avoidance) Add(id layout.StoreID, why error) {
 	a.mu.Lock()
 	fresh := a.stores[id] == nil
@@ -73,14 +75,14 @@ func (a *Avoidance) Add(id layout.StoreID, why error) {
 
 func (a *Avoidance) has(id layout.StoreID) bool { return a.Why(id) != nil }
 
-// Why returns nil unless the store is avoided.
+// Why returns the error because of which a drive is avoided, or nil if it is not avoided.
 func (a *Avoidance) Why(id layout.StoreID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.stores[id]
 }
 
-// Run tries avoided stores until ctx ends.
+// Run tests the avoided drives in rounds until ctx ends. Each round runs one trial for every avoided drive.
 func (a *Avoidance) Run(ctx context.Context) error {
 	defer a.due.Stop()
 	for {
@@ -108,8 +110,8 @@ func (a *Avoidance) Run(ctx context.Context) error {
 	}
 }
 
-// Recheck returns when the avoided stores have been tried once more, with more
-// patience than usual.
+// Recheck requests an immediate round of trials with a longer timeout than usual. It returns when a round ends,
+// which may be a round that was already in progress, or when ctx ends.
 func (a *Avoidance) Recheck(ctx context.Context) {
 	a.mu.Lock()
 	round := a.round
@@ -121,7 +123,8 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	}
 }
 
-// AllowSlow lets slow stores pass the next trial, because requests cannot do without them.
+// AllowSlow gives the next round of trials a much longer timeout. It is called when requests cannot succeed
+// without the slow drives.
 func (a *Avoidance) AllowSlow() { a.slow.Store(true) }
 
 func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
@@ -151,9 +154,9 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	wg.Wait()
 }
 
-// TrialWrite writes a chunk and removes it: a store that is slow only to make
-// things durable must not pass. The chunk belongs to an attempt of its own, so
-// no record will ever name it, even if it stays behind.
+// TrialWrite tests a drive by writing a chunk and deleting it. It commits the chunk, so that a drive whose syncs
+// are slow does not pass. id must be an attempt ID that is used for nothing else. No part record then references
+// the chunk, and garbage collection frees it if the delete fails.
 func TrialWrite(ctx context.Context, s chunkstore.Store, id layout.AttemptID) error {
 	chunk := layout.ChunkID{Attempt: id}
 	w, err := s.Create(ctx, chunk, nil)
@@ -170,8 +173,8 @@ func TrialWrite(ctx context.Context, s chunkstore.Store, id layout.AttemptID) er
 	return s.Delete(ctx, chunk)
 }
 
-// TrialRead asks a store for a chunk that does not exist: to be told so is to
-// be answered.
+// TrialRead tests a drive by looking up a chunk that does not exist. The drive passes if it responds with
+// chunkstore.ErrNotFound.
 func TrialRead(ctx context.Context, s chunkstore.Store, id layout.AttemptID) error {
 	if _, err := s.Stat(ctx, layout.ChunkID{Attempt: id}); !errors.Is(err, chunkstore.ErrNotFound) {
 		return err

@@ -40,7 +40,7 @@ func TestAvoidedStoreMustProveItselfAgain(t *testing.T) {
 			t.Error("a store that fails its trial write is used again")
 		}
 		broken.Store(false)
-		a.Recheck(t.Context()) // the round under way may still fail
+		a.Recheck(t.Context()) // this may only wait for a round that began while the drive was broken
 		a.Recheck(t.Context())
 		if a.has(id) || changes.Load() != 2 {
 			t.Errorf("avoided %t after a good trial write, %d changes", a.has(id), changes.Load())
@@ -52,7 +52,7 @@ func TestAvoidedStoreMustProveItselfAgain(t *testing.T) {
 	})
 }
 
-// stuck is a store that never finishes a commit.
+// stuck is a drive that never finishes a commit.
 type stuck struct{ chunkstore.Store }
 
 type stuckWriter struct {

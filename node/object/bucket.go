@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// IsBucketName reports whether a bucket may be called so in some dialect; no other is
-// there. A name has 3 to 63 of a-z, 0-9, dot and dash, each label like a host's, and is
-// no IP address.
+// IsBucketName reports whether name is valid in the S3 or the QingStor API. No bucket can exist under any other
+// name. A valid name has 3 to 63 characters, consists of dot-separated host name labels in lower case, and is not
+// an IP address.
 func IsBucketName(name string) bool {
 	if len(name) < 3 || len(name) > 63 || net.ParseIP(name) != nil {
 		return false
@@ -26,8 +26,9 @@ func IsBucketName(name string) bool {
 	return true
 }
 
-// BucketRights looks up a bucket with the settings that authorize its requests. They may be
-// slightly stale: each operation asks the registry again, and notices a deleted bucket there.
+// BucketRights looks up a bucket together with the settings that are needed to authorize its requests. The result
+// may be slightly stale. A bucket that has been deleted meanwhile is detected when the operation itself accesses
+// the registry.
 func (s *Service) BucketRights(ctx context.Context, name string) (metadata.BucketRights, error) {
 	if !IsBucketName(name) {
 		return metadata.BucketRights{}, metadata.ErrBucketNotFound
@@ -35,8 +36,10 @@ func (s *Service) BucketRights(ctx context.Context, name string) (metadata.Bucke
 	return s.editor().BucketRights(ctx, name)
 }
 
-// CORSRules returns the CORS document for a request. If the request has not found its bucket,
-// such as a preflight, the bucket is looked up unless the cluster has just been unavailable.
+// CORSRules returns the CORS document that applies to r, or nil. found is the bucket if the request has already
+// looked it up. If it has not, as in a preflight request, CORSRules looks up the bucket by name. It skips that
+// lookup if r has no Origin header, or if unavailable is set because the request has just failed to reach the
+// registry.
 func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, found metadata.BucketRights, unavailable bool) ([]byte, error) {
 	if found.Name != "" || r.Header.Get("Origin") == "" || unavailable {
 		return found.CORS, nil
@@ -48,13 +51,13 @@ func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, f
 	return b.CORS, err
 }
 
-// CreateBucket makes a bucket, unless its owner has too many. One that exists is for the
-// registry to refuse.
+// CreateBucket creates a bucket, unless its owner has reached Limits.Buckets. If the name is taken, it returns
+// metadata.ErrBucketExists.
 func (s *Service) CreateBucket(ctx context.Context, name, owner string) error {
 	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner})
 }
 
-// CreateLockedBucket is CreateBucket with versioning and object lock enabled from the start.
+// CreateLockedBucket is like CreateBucket, but enables versioning and object lock from the start.
 func (s *Service) CreateLockedBucket(ctx context.Context, name, owner string) error {
 	if err := s.cfg.Registry.Require(metadata.Version7); err != nil {
 		return err
@@ -70,14 +73,14 @@ func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
 	if err := s.cfg.Registry.CreateBucket(ctx, b); err != nil {
 		return err
 	}
-	_, _ = s.cfg.Registry.Bucket(ctx, b.Name) // so that this node forgets an earlier bucket of the name
+	_, _ = s.cfg.Registry.Bucket(ctx, b.Name) // a linearizable read, so that this node does not use a stale bucket of the same name
 	return nil
 }
 
 // DeleteBucket is a request to delete a bucket that has no objects, versions or delete markers.
 type DeleteBucket struct {
 	Name         string
-	AbortUploads bool // instead of refusing if it has open uploads
+	AbortUploads bool // abort open multipart uploads instead of refusing the request
 }
 
 // DeleteBucket deletes a bucket.
@@ -111,7 +114,7 @@ type Setting struct {
 	Document []byte // nil deletes the setting
 }
 
-// PutSetting stores a setting that AdmitSetting accepts, or deletes one.
+// PutSetting validates a setting with AdmitSetting and stores it. If p.Document is nil, it deletes the setting.
 func (s *Service) PutSetting(ctx context.Context, p Setting) error {
 	if p.Document != nil {
 		if err := s.AdmitSetting(ctx, p.Bucket, p.Name, p.Document); err != nil {

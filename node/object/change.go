@@ -7,24 +7,25 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SetTags is PutTags without authorization.
+// SetTags replaces the tags of the current version of an object. It checks no permissions.
 func (s *Service) SetTags(ctx context.Context, bucket, key string, tags metadata.Tags) error {
 	_, err := s.PutTags(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)}, tags)
 	return err
 }
 
-// PutTags replaces the tags of a version, and returns the version as it was before.
+// PutTags replaces the tags of an object version, and returns the version as it was before.
 func (s *Service) PutTags(ctx context.Context, t Target, tags metadata.Tags) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{Tags: &tags})
 }
 
-// PutACL sets or clears the ACL public-read of a version, and returns the version as it was before.
+// PutACL sets or clears the ACL public-read of an object version, and returns the version as it was before.
 func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{PublicRead: &publicRead})
 }
 
-// changeVersion changes a version in place: it keeps its ID and its time. The change applies to
-// the row that the request was authorized for.
+// changeVersion modifies an object version in place, keeping its ID and modification time. The registry applies
+// the change only if the version is still as Stat returned it when it checked the request's permissions. Otherwise
+// copyFrom repeats the lookup and the change.
 func (s *Service) changeVersion(ctx context.Context, t Target, c metadata.VersionChange) (metadata.Object, error) {
 	find := func(ctx context.Context) (metadata.Object, error) { return s.Stat(ctx, t) }
 	return s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {

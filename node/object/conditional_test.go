@@ -10,11 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// contested is a registry in which others are quicker.
+// contested is a registry whose PutObject always fails its condition, as if another client had written the key
+// first.
 type contested struct {
-	Registry // nil; everything else
+	Registry // nil; the other methods are not called
 	there    *metadata.Object
-	version  error // of the cluster, too low
+	version  error // returned by Require, to simulate an old cluster version
 }
 
 func (contested) Bucket(context.Context, string) (metadata.Bucket, error) {
@@ -36,8 +37,8 @@ func (contested) PutObject(context.Context, metadata.PutObject) (metadata.Object
 	return metadata.Object{}, metadata.ErrPrecondition
 }
 
-// A payload is only asked for if its object may come to be, and nothing of it stays if
-// somebody else was quicker.
+// The body of a conditional PUT is read only if the condition holds at the start. If the condition then fails at
+// commit, no chunks are left on the drives.
 func TestConditionalPutLeavesNothing(t *testing.T) {
 	for _, tc := range []struct {
 		name     string

@@ -10,14 +10,15 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Conditions are the If- headers of a request, of what it reads or of the
-// source of a copy.
+// Conditions holds the conditional headers of a request, such as If-Match. They apply either to the object that
+// the request reads or to the source of a copy.
 type Conditions struct {
 	Match, NoneMatch               []string
 	UnmodifiedSince, ModifiedSince string
 }
 
-// ReadConditions reads the headers that begin so, "" for those of the request itself.
+// ReadConditions reads the conditional headers whose names start with prefix. The prefix is empty for the standard
+// headers, and is for example "X-Amz-Copy-Source-" for the source of a copy.
 func ReadConditions(h http.Header, prefix string) Conditions {
 	return Conditions{
 		Match: h[prefix+"If-Match"], NoneMatch: h[prefix+"If-None-Match"],
@@ -25,17 +26,18 @@ func ReadConditions(h http.Header, prefix string) Conditions {
 	}
 }
 
-// Judgement is what conditions say of an object.
+// Judgement is the result of evaluating Conditions.
 type Judgement uint8
 
-// What conditions may say.
+// The results of Conditions.Judge.
 const (
-	Hold  Judgement = iota // all of them do
-	Fail                   // the object is not the one that was meant
-	Fresh                  // the object is what the client already has
+	Hold  Judgement = iota // all conditions hold
+	Fail                   // If-Match or If-Unmodified-Since fails: status 412
+	Fresh                  // If-None-Match or If-Modified-Since fails: status 304 for a read
 )
 
-// Judge follows RFC 9110, 13.2.2: entity tags come before dates.
+// Judge evaluates the conditions for o. As RFC 9110, section 13.2.2, requires, a condition on entity tags
+// overrides the corresponding condition on dates.
 func (c Conditions) Judge(o metadata.Object) Judgement {
 	switch {
 	case given(c.Match):
@@ -58,9 +60,9 @@ func (c Conditions) Judge(o metadata.Object) Judgement {
 
 func given(lists []string) bool { return len(lists) > 0 && lists[0] != "" }
 
-// matchesETag looks for etag in lists of entity tags. Tags without quotes count
-// too: clients send back what other answers gave them. A weak tag matches only
-// where weak says so.
+// matchesETag reports whether any of the comma-separated lists of entity tags matches etag. It accepts tags
+// without quotes, because clients send back unquoted tags from other responses. A weak tag (W/"...") matches only
+// if weak is set.
 func matchesETag(lists []string, etag string, weak bool) bool {
 	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
 		tag = strings.TrimSpace(tag)
@@ -80,9 +82,8 @@ func matchesETag(lists []string, etag string, weak bool) bool {
 	return false
 }
 
-// modifiedSince reports whether o changed after a date of an If- header.
-// Without a date that can be read the header does not count, and the answer is
-// absent.
+// modifiedSince reports whether o was modified after date, the value of a conditional header. If the date is
+// missing or invalid, the header must be ignored, so modifiedSince returns the argument absent.
 func modifiedSince(date string, o metadata.Object, absent bool) bool {
 	t, err := http.ParseTime(date)
 	if err != nil {
@@ -91,7 +92,8 @@ func modifiedSince(date string, o metadata.Object, absent bool) bool {
 	return o.Modified.Truncate(time.Second).After(t)
 }
 
-// RangeHolds judges If-Range, which is an entity tag or a date, "" if it is not given.
+// RangeHolds reports whether o satisfies condition, the value of an If-Range header: an entity tag or a date. An
+// empty condition always holds.
 func RangeHolds(condition string, o metadata.Object) bool {
 	if condition == "" {
 		return true
@@ -102,7 +104,7 @@ func RangeHolds(condition string, o metadata.Object) bool {
 	return Unquote(condition) == o.ETag
 }
 
-// Unquote takes an entity tag with or without its quotes.
+// Unquote removes the quotes from an entity tag, if it has them.
 func Unquote(tag string) string {
 	if len(tag) >= 2 && tag[0] == '"' && tag[len(tag)-1] == '"' {
 		return tag[1 : len(tag)-1]
@@ -110,8 +112,8 @@ func Unquote(tag string) string {
 	return tag
 }
 
-// foresee refuses a write whose condition does not hold now, before its payload is taken.
-// It only spares the work: the registry decides again when the object is to be made.
+// precheckCondition refuses a conditional write whose condition is already false, before the request body is read.
+// This only saves work: the registry evaluates the condition again when it creates the object.
 func (s *Service) foresee(ctx context.Context, bucket, key string, i metadata.Condition) error {
 	if i.Kind == 0 {
 		return nil

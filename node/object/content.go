@@ -9,19 +9,23 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// Migration and replication store the bytes of a version first, as metadata.Content, and then have a
-// command of their own adopt them. Nothing here checks a quota or causes an event.
+// Migration and replication write an object version in two steps. They first store its bytes with the functions in
+// this file. The result is a metadata.Content: data that no object references yet. They then propose a registry
+// command of their own that adopts the content, which means that it attaches the content to a version. Nothing in
+// this file checks a quota or triggers an event notification.
+//
+// Content with several parts is collected in a hidden upload: a multipart upload that clients cannot see.
 
-// ContentDraft says what content is stored for.
+// ContentDraft describes the object that content is stored for.
 type ContentDraft struct {
 	Bucket, Key string
-	Encrypt     bool // with a data key, which it also gets if the bucket encrypts by default
-	// Checksum is the kind of checksum that a hidden upload computes, without a Sum. Content in one
-	// piece has that of its Payload.
+	Encrypt     bool // use SSE-S3, even if the bucket has no default encryption
+	// Checksum selects the checksum algorithm and type for BeginContent. Its Sum is empty. PutContent ignores this
+	// field and uses Payload.Checksum.
 	Checksum metadata.Checksum
 }
 
-// hiddenUploads is what a Service needs of the registry for content in several parts.
+// hiddenUploads is the part of the registry that a Service needs for content with several parts.
 type hiddenUploads interface {
 	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
 	FindHiddenUpload(ctx context.Context, ref metadata.UploadRef) (metadata.Upload, error)
@@ -30,21 +34,22 @@ type hiddenUploads interface {
 
 var _ hiddenUploads = (*metadata.Raft)(nil)
 
-// ContentCommitter is a Registry that checks the redundancy of a part before and after it is
-// recorded. It calls adopt at most once. PutContent requires it.
+// ContentCommitter is implemented by a Registry that supports PutContent. CommitContent calls adopt at most once,
+// and checks before and after the call that the part is stored with enough redundancy.
 type ContentCommitter interface {
 	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
 }
 
 var _ ContentCommitter = (*metadata.Raft)(nil)
 
-// maxContentIdle is how long a hidden upload may go without a new part before it is aborted. No
-// part can take longer than that.
+// maxContentIdle is how long a hidden upload may go without a new part before it is aborted. It is longer than the
+// transfer of any single part can take.
 const maxContentIdle = 24 * time.Hour
 
-// PutContent stores a payload of at most 5 GiB in one piece, and calls adopt to propose the command
-// that references it. adopt is called again if the chunks had to be placed again. Chunks that no
-// command adopts are deleted at once if the refusal is final, and otherwise as orphans.
+// PutContent stores a payload of at most 5 GiB as one part, and calls adopt to propose the command that references
+// it. If the part has to be rewritten to other drives, adopt is called again with the new content. If adopt fails
+// with an error that rules out a later commit, the chunks are deleted immediately. After any other error they are
+// left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
 	committer, ok := s.cfg.Registry.(ContentCommitter)
 	if !ok {
@@ -74,9 +79,9 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 	})
 }
 
-// BeginContent opens a hidden upload. Add parts with PutContentPart, then have a command adopt
-// metadata.Content{ID: u.ID, Parts: n}. If that fails, call Abort, which does nothing to an upload
-// that was adopted. The lifecycle worker aborts an upload that gets no part for 24 hours.
+// BeginContent starts a hidden upload. Add parts with PutContentPart, then propose a command that adopts
+// metadata.Content{ID: u.ID, Parts: n}. If that fails, call Abort, which has no effect on an upload that was
+// adopted. The lifecycle worker aborts a hidden upload that gets no part for 24 hours.
 func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.Upload, err error) {
 	r, ok := s.cfg.Registry.(hiddenUploads)
 	if !ok {
@@ -93,7 +98,7 @@ func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.
 	return u, r.CreateHiddenUpload(ctx, u)
 }
 
-// FindContent returns the hidden upload that BeginContent opened for a key, on any node.
+// FindContent returns the hidden upload that BeginContent has started, on this node or another one.
 func (s *Service) FindContent(ctx context.Context, bucket, key string, id layout.UploadID) (metadata.Upload, error) {
 	r, ok := s.cfg.Registry.(hiddenUploads)
 	if !ok {
@@ -114,7 +119,8 @@ func (s *Service) PutContentPart(ctx context.Context, u metadata.Upload, number 
 	return s.addPart(ctx, u.UploadRef, p, label{ref: metadata.UploadRef{Bucket: bucket, Key: key, ID: u.ID}, number: number})
 }
 
-// abortIdleContent aborts the hidden uploads that a stopped node or an interrupted sender left behind.
+// abortIdleContent aborts the hidden uploads that have been idle for maxContentIdle, for example because a node
+// stopped or a transfer was interrupted.
 func (p *lifecyclePass) abortIdleContent(ctx context.Context) error {
 	r, ok := p.Registry.(hiddenUploads)
 	if !ok {

@@ -26,7 +26,7 @@ func (noPeers) ReadIndex(context.Context, layout.NodeID, []byte) ([]byte, error)
 func (noPeers) Term(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, errNoPeers }
 func (noPeers) Dial(layout.NodeID, time.Duration) (net.Conn, error)         { return nil, errNoPeers }
 
-// Programs that use the Go API give a Service the registry itself, without the node's wrapper.
+// Users of the Go API may pass a *metadata.Raft to a Service directly, without the wrapper that package node adds.
 func TestPutContentWorksWithAPlainRegistry(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -6,13 +6,15 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// partCommitter is a Registry that checks the redundancy of an appended part, as ContentCommitter does.
+// partCommitter is like ContentCommitter, but for a part that is appended to an existing version. CommitAppended
+// calls adopt, and checks that the part is stored with enough redundancy.
 type partCommitter interface {
 	CommitAppended(ctx context.Context, c metadata.Content, adopt func() error) error
 }
 
-// ReuseContent checks that the data of o is encrypted as the draft requires, and returns the data key
-// for a version that shares it. Otherwise it returns metadata.ErrNotAppendable.
+// ReuseContent checks whether a new version, described by d, can share the stored data of o. It can if both use
+// SSE-S3 or both are unencrypted. ReuseContent then returns the encrypted data key for the new version, or nil if
+// o is unencrypted. Otherwise it returns metadata.ErrNotAppendable.
 func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.Object) (dataKey []byte, err error) {
 	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
 	if err != nil {
@@ -24,14 +26,15 @@ func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.O
 	return s.renewSeal(o)
 }
 
-// AppendContent is PutContent for one more part of a version in a replica. It returns
-// metadata.ErrNotAppendable if the version cannot grow in place.
+// AppendContent stores a payload as one more part of the version o in a replica bucket, and calls adopt to propose
+// the registry command that attaches it; see PutContent. It returns metadata.ErrNotAppendable if the version
+// cannot be extended in place.
 func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payload, adopt func(metadata.Content) error) error {
 	registry, ok := s.cfg.Registry.(extendRegistry)
 	if !ok {
 		return metadata.ErrNotAppendable
 	}
-	o.ObjectSync = metadata.ObjectSync{} // which keeps only clients from appending
+	o.ObjectSync = metadata.ObjectSync{} // NextPart refuses replicated versions, a rule that is only meant for clients
 	number, err := registry.NextPart(ctx, o)
 	if err == nil {
 		p.Key, err = s.openDataKey(o.ID, o.DataKey)

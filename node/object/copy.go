@@ -12,47 +12,48 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// maxCopyTries bounds how often a copy is judged anew because its source
-// changed meanwhile.
+// maxCopyTries limits how often an operation starts over because its source object has changed since it was looked
+// up.
 const maxCopyTries = 8
 
-// Copy is what a client wants of the copy of an object.
+// Copy is a request to copy an object. Bucket and Key name the destination.
 type Copy struct {
 	Bucket, Key string
-	// Source finds the object to be copied and lets in who may have it copied as it is
-	// now. It is asked again if that changes before the copy is there.
+	// Source looks up the source object and checks that the client may copy it. It is called again if the source
+	// changes before the copy is committed.
 	Source func(context.Context) (metadata.Object, error)
-	// SourceByID says that the request names a version of the source, which may be noncurrent.
+	// SourceByID is set if the request names a version of the source, which may be noncurrent.
 	SourceByID bool
-	// SourceKey is the customer's key of the source, nil if it has none.
+	// SourceKey is the SSE-C key of the source, or nil.
 	SourceKey *CustomerKey
 
-	// Attributes of the copy; nil: those of the source, but for the storage class.
+	// Attributes are the attributes of the copy. If nil, the copy inherits the source's attributes, except for the
+	// storage class.
 	Attributes Attributes
-	// StorageClass is that of the copy if Attributes is nil. "" is Standard, and no change
-	// if an object is copied to itself.
+	// StorageClass is the storage class of the copy if Attributes is nil. An empty value means Standard, except
+	// that an object that is copied onto itself keeps its class.
 	StorageClass string
-	// Redirect is the WebsiteRedirect of the copy, "" for none; nil leaves it to Attributes.
+	// Redirect, if not nil, overrides the copy's WebsiteRedirect attribute. An empty string removes the attribute.
 	Redirect *string
-	// Tags of the copy; nil: those of the source.
+	// Tags are the tags of the copy. If nil, the copy inherits the source's tags.
 	Tags metadata.Tags
-	// Owner is the user who makes the copy, "" for the owner of its bucket.
+	// Owner is the user that owns the copy, or "" for the owner of its bucket.
 	Owner string
-	// If is what must hold of the object that the copy replaces.
+	// If is a condition on the object that the copy replaces.
 	If metadata.Condition
-	// Checksum is the algorithm of the copy's checksum; 0: the source's.
+	// Checksum is the checksum algorithm of the copy, or 0 to use the source's algorithm.
 	Checksum checksum.Algorithm
-	// Encryption is the customer's key that the copy is to be encrypted with, or nil.
+	// Encryption is the SSE-C key to encrypt the copy with, or nil.
 	Encryption *CustomerKey
-	// Encrypt asks for a data key. The copy of an object that has one always has one.
+	// Encrypt requests SSE-S3. If the source uses SSE-S3, the copy does too, unless Encryption is set.
 	Encrypt bool
-	// PublicRead is the ACL of the copy, which never inherits that of its source.
+	// PublicRead gives the copy the ACL public-read. The source's ACL is never inherited.
 	PublicRead bool
-	// Lock is the retention and legal hold of the copy, which never inherits them either.
+	// Lock is the retention and legal hold of the copy. They are never inherited from the source.
 	Lock metadata.Lock
 	// MaxSize limits the size of the source. Default: 5 GiB.
 	MaxSize int64
-	// ShareAnySize lifts that limit for a copy that shares the data of its source.
+	// ShareAnySize waives MaxSize if the copy can share the source's data, so that no bytes are copied.
 	ShareAnySize bool
 }
 
@@ -64,7 +65,8 @@ func (c Copy) checkSize(source metadata.Object) error {
 	return nil
 }
 
-// Copy makes an object of another one, or gives one other attributes.
+// Copy copies an object, or changes its attributes by copying it onto itself. If possible, the copy shares the
+// source's parts, and only metadata is written.
 func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 	if err := cmp.Or(s.admitLock(ctx, c.Bucket, c.Lock), s.admitCustomerKey(ctx, c.Bucket, c.Encryption != nil)); err != nil {
 		return metadata.Object{}, err
@@ -101,13 +103,13 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 			return source, err
 		}
 		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
-			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // before, only "null" exists
+			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // below cluster version 7, the only version is "null"
 			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
 }
 
-// attributes are those of the copy.
+// attributes returns the attributes of the copy. itself is set if the object is copied onto itself.
 func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 	a := Attributes{}
 	if c.Attributes != nil {
@@ -130,9 +132,9 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 	return a
 }
 
-// Move gives an object another key, with everything it has but its ACL and its lock. It is modified
-// by that: whoever has seen another object under the key must notice. In a versioned bucket the
-// source stays behind a delete marker.
+// Move gives an object a new bucket and key. The object keeps its data and metadata, except for its ACL and lock.
+// Its modification time is updated, so that a client that has cached another object under the new key notices the
+// change. In a versioned bucket, the source version remains and is hidden by a delete marker.
 func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
 	return s.copyFrom(ctx, source, func(source metadata.Object) (metadata.Object, error) {
 		if source.Bucket == bucket && source.Key == key {
@@ -144,7 +146,9 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 	})
 }
 
-// move commits a move if the source is unchanged and guard holds for the destination.
+// move commits a move if the source is unchanged and guard holds for the destination. receipt, unless empty, is
+// stored with the object so that Rename can recognize a retry. If the source is a stub, whose data a migration has
+// not fetched yet, move fetches the data and returns metadata.ErrObjectChanged, so that the caller starts over.
 func (s *Service) move(ctx context.Context, source metadata.Object, to Target, guard metadata.Condition, receipt string) (metadata.Object, error) {
 	if source.Stub != metadata.NoStub {
 		return source, s.fill(ctx, source)
@@ -170,8 +174,8 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 	})
 }
 
-// copyFrom finds the source and has it copied: all of it again, if it was changed in
-// between.
+// copyFrom calls find to look up an object, and passes the result to copy. If copy fails with
+// metadata.ErrObjectChanged, it repeats both steps, up to maxCopyTries times in total.
 func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (metadata.Object, error), copy func(source metadata.Object) (metadata.Object, error)) (metadata.Object, error) {
 	for try := 1; ; try++ {
 		source, err := find(ctx)
@@ -185,8 +189,9 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 	}
 }
 
-// copyBytes copies an object whose parts cannot be shared, because they will be
-// more by the next append, because a copy has another key, or because it is a stub.
+// copyBytes copies an object by reading and rewriting its data. That is necessary if the copy cannot share the
+// source's parts: the source is appendable or a migration stub, or the copy needs a different encryption key or
+// checksum algorithm.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
 	if err := c.checkSize(source); err != nil {
 		return source, err
@@ -198,7 +203,7 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	}
 	opened, err := s.Read(ctx, from)
 	if IsAbsent(err) {
-		err = metadata.ErrObjectChanged // Source decides what the caller may learn
+		err = metadata.ErrObjectChanged // retry, so that c.Source decides which error the client may see
 	}
 	if err != nil {
 		return metadata.Object{}, err
@@ -212,18 +217,19 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	p, done := opened.payload(ctx, Span{0, source.Size})
 	defer done()
 	p.Key = c.Encryption
-	// The copy has no parts: one that was of the parts' own has to be computed anyway.
+	// The copy is not a multipart object, so it cannot inherit a checksum that was combined from the checksums of
+	// the source's parts. Compute a new one.
 	if err := p.sum(cmp.Or(c.Checksum, source.Checksum.Algorithm)); err != nil {
 		return metadata.Object{}, err
 	}
-	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil { // replication must see that it may be a rename
+	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil { // tells replication that this may be half of a rename
 		origin.Cause = metadata.CauseCopy
 		ctx = metadata.WithOrigin(ctx, origin)
 	}
 	return s.Put(ctx, d, p)
 }
 
-// CopyPart is UploadPartCopy for a caller that has not read the upload.
+// CopyPart is like UploadPartCopy, but looks up the upload first.
 func (s *Service) CopyPart(ctx context.Context, ref metadata.UploadRef, number layout.PartNumber, source *Reader, bytes string, encryption *CustomerKey) (metadata.Part, Span, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, ref)
 	if err != nil {
@@ -232,8 +238,9 @@ func (s *Service) CopyPart(ctx context.Context, ref metadata.UploadRef, number l
 	return s.UploadPartCopy(ctx, u, number, source, bytes, encryption)
 }
 
-// UploadPartCopy makes a part of an upload of a range of an object, "" for all of it, and says
-// which bytes that were. They are written anew: a part is on other stores than any other.
+// UploadPartCopy stores a range of the source object as a part of an upload, and returns the part and the range.
+// bytes is an HTTP range, or "" for the whole object. The data is always rewritten, because a part cannot share
+// the chunks of another part.
 func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number layout.PartNumber, source *Reader, bytes string, encryption *CustomerKey) (metadata.Part, Span, error) {
 	copied := Span{0, source.info.Size}
 	key, err := s.partKey(ctx, u, encryption)
@@ -256,9 +263,9 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	return part, copied, err
 }
 
-// FirstSource opens the object that a name means, by the first of its readings under which
-// there is one that the caller may read. Of the errors it returns the first: that of the
-// likeliest reading.
+// FirstSource resolves an ambiguous source name. readings lists the possible interpretations of the name, the most
+// likely first. FirstSource calls open for each, and returns the first result that exists and that the client may
+// read. If there is none, it returns the error for the first interpretation.
 func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err error) {
 	var first error
 	for _, reading := range readings {
@@ -269,7 +276,7 @@ func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err 
 			first = err
 		}
 		if !IsAbsent(err) && !errors.Is(err, metadata.ErrBucketNotFound) && !errors.Is(err, ErrDenied) {
-			return found, err // it is not known whether there is one
+			return found, err // this interpretation may exist, so do not try the next one
 		}
 	}
 	return found, first

@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// lazyBody opens the source of a copy at its first read. A copy that waits in the queue then holds
-// neither memory nor connections.
+// lazyBody opens the source of a copy at the first call of Read. A copy that is still waiting for memory for its
+// write therefore holds no read buffers or connections.
 type lazyBody struct {
 	open func() (io.ReadCloser, error)
 	body io.ReadCloser
@@ -27,12 +27,12 @@ func (b *lazyBody) Read(p []byte) (int, error) {
 
 func (b *lazyBody) close() {
 	if b.body != nil {
-		_ = b.body.Close() // what was read is verified
+		_ = b.body.Close() // the data was verified as it was read, so a close error does not matter
 	}
 }
 
-// payload returns a range of the object as the payload of a write, which reserves the memory for
-// reading together with its own. The caller must call done.
+// payload returns a range of the object as the Payload of a write. That write reserves the memory for reading the
+// source together with its own memory. The caller must call done after the write.
 func (o *Reader) payload(ctx context.Context, s Span) (p Payload, done func()) {
 	body := &lazyBody{open: func() (io.ReadCloser, error) { return o.openRange(ctx, s.Offset, s.Length, true) }}
 	return Payload{Body: body, Size: s.Length, source: erasure.Copy(o.widest, s.Length)}, body.close

@@ -8,34 +8,34 @@ import (
 	"strings"
 )
 
-// CORS is what browsers let scripts of other sites do with a bucket. The first rule that
-// allows a request decides.
+// CORS is a bucket's configuration for cross-origin resource sharing, which tells browsers what scripts from other
+// sites may do with the bucket. The first rule that matches a request applies.
 type CORS struct {
 	Rules []CORSRule
-	Vary  bool // answers differ by origin, and caches are to know
+	Vary  bool // send "Vary: Origin", so that caches keep a response for each origin
 }
 
-// CORSRule allows scripts of some origins some requests.
+// CORSRule allows certain requests from certain origins.
 type CORSRule struct {
 	ID      string
-	Origins []string // patterns
-	Methods []string // of CORSMethods, or Everything
-	Headers []string // patterns, of a request
-	Expose  []string // of an answer
-	MaxAge  int      // seconds that a browser may remember it; below 0: as it likes
+	Origins []string // patterns for the allowed origins
+	Methods []string // values from CORSMethods, or Everything
+	Headers []string // patterns for the allowed request headers
+	Expose  []string // response headers that scripts may read
+	MaxAge  int      // seconds that a browser may cache a preflight response; negative to omit the header
 
-	Credentials bool // may come with a request
+	Credentials bool // requests may include credentials
 }
 
-// Everything is all methods in a CORS rule.
+// Everything, in CORSRule.Methods, matches all methods.
 const Everything = "*"
 
-// CORSMethods are those that a rule may name.
+// CORSMethods lists the methods that a rule may name.
 var CORSMethods = []string{"GET", "PUT", "POST", "DELETE", "HEAD"}
 
-// AllowOrigin tells browsers what scripts of a request's origin may see of the answer,
-// errors too, by the rules in a document. Without a rule it says nothing, and they see
-// nothing.
+// AllowOrigin adds the CORS headers for the request r to out, according to the rules in document. Error responses
+// need these headers too. If no rule matches, it adds no Access-Control headers, and the browser hides the
+// response from the script.
 func (j *Judge) AllowOrigin(document []byte, r *http.Request, out http.Header) error {
 	if r.Header.Get("Origin") == "" || len(document) == 0 {
 		return nil
@@ -47,13 +47,14 @@ func (j *Judge) AllowOrigin(document []byte, r *http.Request, out http.Header) e
 	return j.ApplyCORS(l, r, out)
 }
 
-// ApplyCORS is AllowOrigin for rules that are already parsed.
+// ApplyCORS is like AllowOrigin, but takes rules that are already parsed.
 func (j *Judge) ApplyCORS(l CORS, r *http.Request, out http.Header) error {
 	origin := r.Header.Get("Origin")
 	if origin == "" {
 		return nil
 	}
-	// As at Amazon, the requested method decides even outside a preflight.
+	// As in Amazon S3, Access-Control-Request-Method overrides the actual method even if the request is not a
+	// preflight.
 	method, headers := cmp.Or(r.Header.Get("Access-Control-Request-Method"), r.Method), []string(nil)
 	preflight := r.Method == http.MethodOptions
 	if preflight {
@@ -62,7 +63,7 @@ func (j *Judge) ApplyCORS(l CORS, r *http.Request, out http.Header) error {
 	if l.Vary {
 		out.Set("Vary", "Origin")
 	}
-	if method == http.MethodOptions { // a preflight that names no method
+	if method == http.MethodOptions { // a preflight without Access-Control-Request-Method
 		return nil
 	}
 	rule, ok := l.rule(&j.Effort, origin, method, headers)
@@ -88,7 +89,7 @@ func (j *Judge) ApplyCORS(l CORS, r *http.Request, out http.Header) error {
 	return nil
 }
 
-// rule finds the first rule that allows a request.
+// rule returns the first rule that allows a request. e limits the work spent on matching patterns.
 func (l CORS) rule(e *Effort, origin, method string, headers []string) (CORSRule, bool) {
 	for _, r := range l.Rules {
 		if (slices.Contains(r.Methods, Everything) || slices.Contains(r.Methods, method)) &&
@@ -99,7 +100,7 @@ func (l CORS) rule(e *Effort, origin, method string, headers []string) (CORSRule
 	return CORSRule{}, false
 }
 
-// allows reports whether a request may have these headers, in lower case.
+// allows reports whether the rule allows all of the given lower-case request headers.
 func (r CORSRule) allows(e *Effort, headers []string) bool {
 	patterns := make([]string, len(r.Headers))
 	for i, pattern := range r.Headers {
@@ -119,7 +120,7 @@ func (r CORSRule) answerPreflight(out http.Header, headers []string) {
 	}
 }
 
-// splitHeaderList reads names separated by commas, in lower case.
+// splitHeaderList splits a comma-separated list of header names, and converts them to lower case.
 func splitHeaderList(s string) (names []string) {
 	for name := range strings.SplitSeq(s, ",") {
 		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {

@@ -22,18 +22,17 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// drive is a store on a drive of its own, with one segment.
+// drive is a chunk store on its own in-memory file system, with a single segment file.
 type drive struct {
 	*chunkstore.Disk
 	fs    *vfs.Mem
-	sound []byte      // the segment before any damage
-	gone  atomic.Bool // every chunk is; reads that ended may still look
+	sound []byte      // the contents of the segment before any damage
+	gone  atomic.Bool // simulates the loss of all chunks; atomic because abandoned reads may still check it
 }
 
 const driveDir = "/store"
 
-// blocks returns where the blocks of a chunk, with their checksums, lie in the
-// sound segment.
+// blocks returns the start and end offsets, in d.intact, of each block of a chunk, including its checksum.
 func (d *drive) blocks(t *testing.T, id layout.ChunkID) (spans [][2]int) {
 	t.Helper()
 	r, err := d.Open(t.Context(), id, 0, -1)
@@ -55,10 +54,10 @@ func (d *drive) blocks(t *testing.T, id layout.ChunkID) (spans [][2]int) {
 	}
 }
 
-// driveBench is a Service whose six stores are on drives.
+// driveBench is a Service with six drives and the scheme 4+2.
 type driveBench struct {
 	*Service
-	drives []*drive // of the group's slots
+	drives []*drive // indexed by slot in the placement group
 }
 
 func newDriveBench(t *testing.T) *driveBench {
@@ -73,7 +72,7 @@ func newDriveBench(t *testing.T) *driveBench {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = d.Close() }) // nothing is written any more
+		t.Cleanup(func() { _ = d.Close() }) // all writes have finished
 		b.drives, stores[d.ID()] = append(b.drives, d), d
 		group.Slots = append(group.Slots, d.ID())
 		view.Stores[d.ID()] = layout.StoreState{ID: d.ID(), Alive: true, Writable: true}
@@ -117,21 +116,21 @@ func (b *driveBench) get(t *testing.T, p metadata.Part) ([]byte, error) {
 	return readPayload(r)
 }
 
-// damagedDrive is a drive's segment, and the blocks that a damage may use.
+// damagedDrive is the argument of the functions in damages: a segment file to modify, and blocks that they can
+// copy over others.
 type damagedDrive struct {
 	rnd     *rand.Rand
 	file    []byte
-	at      int      // where the block to be spoilt begins
-	block   []byte   // the block to be spoilt
+	at      int      // offset of block in file
+	block   []byte   // the block to damage
 	chunk   [][]byte // all blocks of the chunk
 	next    []byte   // another block of the chunk
-	stale   []byte   // the same block of an attempt at the same part before
-	foreign [][]byte // the blocks of a chunk of the part that is on another drive
-	gone    bool     // every chunk on the drive is
+	stale   []byte   // the corresponding block of an earlier attempt to write the part
+	foreign [][]byte // the blocks of another chunk of the part, from another drive
+	gone    bool     // set to simulate the loss of all chunks on the drive
 }
 
-// damages are the ways in which drives lose what was entrusted to them. Each
-// spoils one block of the chunk at least.
+// damages lists ways in which a drive can corrupt or lose data. Each one damages at least one block of the chunk.
 var damages = []struct {
 	name string
 	do   func(d *damagedDrive)
@@ -163,9 +162,8 @@ var damages = []struct {
 	{"gone", func(d *damagedDrive) { d.gone = true }},
 }
 
-// However many chunks of a part are damaged, and in whatever way: if they are as
-// many as its scheme has parity the part is read exactly, and if they are more
-// the read ends with an error, after nothing but right bytes.
+// If no more chunks are damaged than the scheme has parity shards, the part is read correctly, whatever the damage
+// is. If more are damaged, the read fails, and all bytes that it returned before failing are correct.
 func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 	rnd := testrand.New(t)
 	b := newDriveBench(t)
@@ -176,7 +174,7 @@ func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 		}
 		return body
 	}
-	const size = 4*2*layout.BlockSize + 100_000 // two full stripes, and a narrower one
+	const size = 4*2*layout.BlockSize + 100_000 // two full stripes and a partial one
 	older := b.put(t, random(size))
 	body := random(size)
 	part := b.put(t, body)
@@ -191,7 +189,7 @@ func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 	}
 	chunks, stale := blocks(part), blocks(older)
 
-	// spoil damages the chunk in a slot, in a block of one of the full stripes.
+	// spoil applies damages[kind] to the chunk in a slot, at its block in one of the full stripes.
 	spoil := func(slot, stripe, kind int) {
 		drive := b.drives[slot]
 		d := &damagedDrive{rnd: rnd, file: bytes.Clone(drive.sound), at: chunks[slot][stripe][0]}
@@ -206,11 +204,11 @@ func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 		chunkstoretest.SetSegment(t, drive.fs, driveDir, d.file)
 		drive.gone.Store(d.gone)
 	}
-	for which := range uint(1) << len(b.drives) { // the damaged chunks
+	for which := range uint(1) << len(b.drives) { // a bit mask of the damaged chunks
 		if n := bits.OnesCount(which); n > 3 && n < len(b.drives) {
-			continue // like three
+			continue // four or five damaged chunks test nothing that three do not
 		}
-		for kind := range len(damages) + 1 { // the last: a kind for each
+		for kind := range len(damages) + 1 { // the extra iteration picks a random kind for each chunk
 			name, stripe := "mixed:", rnd.IntN(2)
 			if kind < len(damages) {
 				name = damages[kind].name

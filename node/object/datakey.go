@@ -11,12 +11,13 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// What the service encrypts by itself has a random data key for each object or upload. It
-// lies in their row, sealed, and takes the place of a customer's key. It stays with the
-// payload: copies and moves that share the payload share it.
+// This file manages the keys for SSE-S3. Each such object or upload has a random data key, which is used in the
+// same way as a customer-provided SSE-C key (see encryption.go). The data key is stored in the object's registry
+// row, encrypted ("sealed") with one of the cluster's key-encryption keys in Config.Sealing. Copies and moves that
+// share an object's data also share its data key.
 
-// encrypts reports whether what is written to a bucket gets a data key: if the client asks
-// for one, or the bucket does, and the customer has no key of his own.
+// encrypts reports whether a write to a bucket gets a data key. It does if the client has asked for SSE-S3, or if
+// the node or the bucket has default encryption. A write with an SSE-C key (customer) never gets one.
 func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, customer *CustomerKey) (bool, error) {
 	if asked || s.cfg.DefaultEncryption || customer != nil {
 		return customer == nil, nil
@@ -24,28 +25,31 @@ func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, custo
 	return s.cfg.Registry.Encrypts(ctx, bucket)
 }
 
-// admitPlain is for writes that continue or move something stored earlier, and so cannot get
-// a data key. It refuses them if that is unencrypted and the bucket has default encryption.
+// admitPlain checks a write that continues or moves existing data, and therefore cannot add encryption. h and
+// dataKey describe the existing data. The write is refused if that data is unencrypted and the bucket has default
+// encryption. advice is one of the messages below.
 func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Headers, dataKey []byte, advice string) error {
 	if len(dataKey) > 0 || Attributes(h).Encrypted() {
 		return nil
 	}
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
-	// Config.DefaultEncryption lets open uploads finish, and a move stores no new data.
+	// The node-wide Config.DefaultEncryption blocks only appends. Open uploads may finish, and a move stores no
+	// new data.
 	if err == nil && (encrypts || s.cfg.DefaultEncryption && advice == plainAppend) {
 		err = Refuse(ErrInvalid, "The bucket has default encryption, and %s", advice)
 	}
 	return err
 }
 
-// What admitPlain tells the client.
+// The advice that admitPlain gives to the client.
 const (
 	plainSource = "the source of the move is not encrypted. Copy the object, then delete the source."
 	plainAppend = "this appendable object is not encrypted. Append to a new object."
 	plainUpload = "this upload was started without encryption. Abort it and upload the object again."
 )
 
-// CanEncrypt returns nil if there can be data keys.
+// CanEncrypt returns nil if SSE-S3 is available: this node has a key-encryption key, and the cluster version
+// supports it.
 func (s *Service) CanEncrypt() error {
 	if len(s.cfg.Sealing) == 0 {
 		return ErrNoSealingKey
@@ -53,8 +57,8 @@ func (s *Service) CanEncrypt() error {
 	return s.cfg.Registry.Require(metadata.Version2)
 }
 
-// newDataKey makes the data key of an upload that is about to begin. Who asks for one gets
-// one or an error, never plain storage.
+// newDataKey generates a data key for the upload with the ID of, and returns it both in plaintext and sealed. If
+// SSE-S3 is unavailable it returns an error, so a write that needs encryption is never stored unencrypted.
 func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
 	if err := s.CanEncrypt(); err != nil {
 		return nil, nil, err
@@ -65,9 +69,9 @@ func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
 	return (*CustomerKey)(&key), sealed, err
 }
 
-// renewSeal seals the data key of an object with the newest sealing key, if another one did.
-// So nothing that is copied or moved keeps an older one in use, and whoever goes through the
-// rows to seal all anew finds them behind him as he left them.
+// renewSeal returns the data key of o, sealed with the newest key-encryption key, or nil if o has no data key.
+// Copies and moves store this result. Otherwise they could write a data key that is sealed with an old key into a
+// row that the scan of a key rotation has already passed.
 func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	if len(o.DataKey) == 0 {
 		return nil, nil
@@ -82,7 +86,8 @@ func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	return sealed, nil
 }
 
-// openDataKey returns the data key of an object or an upload, nil if it has none.
+// openDataKey decrypts the sealed data key of the object or upload with the ID of. It returns nil if sealed is
+// empty.
 func (s *Service) openDataKey(of layout.UploadID, sealed []byte) (*CustomerKey, error) {
 	if len(sealed) == 0 {
 		return nil, nil
@@ -91,7 +96,8 @@ func (s *Service) openDataKey(of layout.UploadID, sealed []byte) (*CustomerKey, 
 	return (*CustomerKey)(&key), lacking(err)
 }
 
-// lacking says that an object is good, and that it is this node that lacks a sealing key.
+// unavailableIfNoKey wraps err in metadata.ErrUnavailable if this node lacks the required key-encryption key. The
+// object itself is intact, and another node may be able to read it.
 func lacking(err error) error {
 	if errors.Is(err, sealing.ErrNoKey) {
 		return fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// versioned is the registry of a cluster of some version.
+// versioned is a registry whose Require returns err, to simulate an old cluster version.
 type versioned struct {
 	Registry
 	err error

@@ -10,16 +10,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Delete is a request to delete an object. With a VersionID it removes that version or marker
-// permanently. Without one it adds a delete marker if the bucket is versioned.
+// Delete is a request to delete an object. With a VersionID, it permanently removes that version or delete marker.
+// Without one, it adds a delete marker if the bucket is versioned, and otherwise removes the object.
 type Delete struct {
 	Target
-	If     func(metadata.Object) error // optional: see DeleteIf
-	Bypass bool                        // governance retention; the caller has checked BypassNeed
+	If     func(metadata.Object) error // an optional condition; see DeleteIf
+	Bypass bool                        // bypass governance retention; the caller must have checked BypassNeed
 }
 
-// Delete deletes an object or a version. An absent version is no error, and neither is an absent
-// object unless there is a condition.
+// Delete deletes an object or a version. It succeeds if the version does not exist. It also succeeds if the object
+// does not exist, unless d.If is set.
 func (s *Service) Delete(ctx context.Context, d Delete) (deleted metadata.Deleted, err error) {
 	if err := d.checkVersion(); err != nil {
 		return deleted, err
@@ -49,7 +49,8 @@ func (s *Service) Delete(ctx context.Context, d Delete) (deleted metadata.Delete
 	return deleted, err
 }
 
-// remove proposes one delete. With seen, the version must be unchanged.
+// remove proposes one delete to the registry. If seen is not nil, the delete takes effect only if the version
+// still equals seen.
 func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (metadata.Deleted, error) {
 	if d.VersionID == "" {
 		return s.versions().DeleteCurrent(ctx, d.Bucket, d.Key, seen)
@@ -64,27 +65,27 @@ func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (
 	return outcomes[0].Deleted, outcomes[0].Err
 }
 
-// DeleteIf deletes the current version if judge accepts it. If the object changes in between,
-// judge is asked again.
+// DeleteIf deletes the current version of an object if check returns nil for it. If the object changes between the
+// check and the delete, check is called again.
 func (s *Service) DeleteIf(ctx context.Context, bucket, key string, judge func(metadata.Object) error) error {
 	_, err := s.Delete(ctx, Delete{Target: Target{Bucket: bucket, Key: key}, If: judge})
 	return err
 }
 
-// batchKey is what the deletes in one call of DeleteVersions share.
+// batchKey groups the deletes that can be sent in one call of DeleteVersions.
 type batchKey struct {
 	bucket string
 	bypass bool
 }
 
-// deleteBatch is unconditional deletes of versions, and their positions in the request.
+// deleteBatch holds unconditional deletes of specific versions, and the index of each in the request.
 type deleteBatch struct {
 	list      []metadata.VersionDelete
 	positions []int
 }
 
-// DeleteMany runs n deletes, and returns the result and error of each. It calls next in order,
-// on the caller's goroutine, to validate and authorize each.
+// DeleteMany runs n deletes, and returns the result and error of each. It gets them by calling next(0) to
+// next(n-1) in order, on the caller's goroutine. next must validate and authorize each delete.
 func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delete, error)) ([]metadata.Deleted, []error) {
 	deleted, errs := make([]metadata.Deleted, n), make([]error, n)
 	deletes, batches := newDeleters(), map[batchKey]deleteBatch{}
@@ -115,8 +116,10 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 	return deleted, errs
 }
 
-// AllClosed returns the state of the bucket that refused every delete of DeleteMany, or nil. The
-// request should then fail as a whole: clients retry a 503, but not the errors inside a 200.
+// AllClosed takes the errors from DeleteMany. If every delete failed because the bucket accepts no writes at
+// present, for example during a restore, it returns that error, and otherwise nil. The whole request should then
+// fail, because clients retry after status 503, but do not retry the individual errors in a response with status
+// 200.
 func AllClosed(errs []error) error {
 	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing, metadata.ErrFeedFull, metadata.ErrReplicaBucket} {
 		if all(errs, closed) {
@@ -130,14 +133,15 @@ func all(errs []error, target error) bool {
 	return len(errs) > 0 && !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, target) })
 }
 
-// deletesAtOnce is how many deletes of one request run concurrently and share log entries.
+// deletesAtOnce is how many deletes of one request run concurrently, which lets the registry batch them into
+// shared log entries.
 const deletesAtOnce = 64
 
-// DeleteManyMemory estimates what n deletes of one request need besides their keys: their results,
-// and the stacks of those that run.
+// DeleteManyMemory estimates the memory that DeleteMany needs for n deletes, in bytes. It covers their results and
+// goroutine stacks, but not their keys.
 func DeleteManyMemory(n int) int64 { return int64(256*n + (8<<10)*min(n, deletesAtOnce)) }
 
-// deleters runs the deletes of one request.
+// deleters runs the deletes of one request, at most deletesAtOnce at a time.
 type deleters struct {
 	sync.WaitGroup
 	slots chan struct{}
@@ -145,7 +149,7 @@ type deleters struct {
 
 func newDeleters() *deleters { return &deleters{slots: make(chan struct{}, deletesAtOnce)} }
 
-// start runs a delete in the background, as soon as a slot is free.
+// start waits until fewer than deletesAtOnce deletes are running, and then calls run in a new goroutine.
 func (d *deleters) start(run func()) {
 	d.slots <- struct{}{}
 	d.Go(func() {

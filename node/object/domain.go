@@ -8,12 +8,13 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// Bindable accepts the host names that a bucket can be bound to: those of two labels or
-// more.
+// Bindable reports whether host can be bound to a bucket as a custom domain. It must be a valid host name with at
+// least two labels.
 func Bindable(host string) bool { return strings.Contains(host, ".") && front.ValidDomain(host) }
 
-// BoundBucket is the bucket that a host is bound to, "" if none or if the name has another owner. The registry is not asked
-// about hosts that cannot be, such as addresses and the service's own domains.
+// BoundBucket returns the bucket that has host as a custom domain. It returns "" if there is none, or if the
+// binding has no effect because of a conflict (see BindingConflict). own lists the service's own domains. Hosts
+// below those, and hosts that cannot be bound, such as IP addresses, do not cause a registry lookup.
 func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domains) (string, error) {
 	if own.Cover(host) || !Bindable(host) {
 		return "", nil
@@ -32,7 +33,8 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	return d.Bucket, nil
 }
 
-// BindDomain binds a host name to a bucket. A binding that is repeated keeps its age.
+// BindDomain binds a host name to a bucket. Repeating an existing binding keeps its creation time, which
+// BindingConflict uses to resolve conflicts.
 func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
 	if registry, ok := s.cfg.Registry.(hostRegistry); ok {
 		was, err := registry.RecentDomain(ctx, d.Name)
@@ -50,7 +52,7 @@ func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
 	return s.editor().BindDomain(ctx, d)
 }
 
-// UnbindDomain removes the binding of d.Name, if it is to d.Bucket.
+// UnbindDomain removes the binding of the host name d.Name, if it is bound to d.Bucket.
 func (s *Service) UnbindDomain(ctx context.Context, d metadata.Domain) error {
 	return s.editor().UnbindDomain(ctx, d.Bucket, d.Name)
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// domains is a registry that notes which domains it is asked about.
+// domains is a registry that records which domains are looked up.
 type domains struct {
-	Registry // nil; everything else
+	Registry // nil; the other methods are not called
 	asked    []string
 }
 
@@ -19,8 +19,7 @@ func (d *domains) DomainBucket(_ context.Context, name string) (string, error) {
 	return "bucket", nil
 }
 
-// The registry is asked only about hosts that a bucket can be bound to: for most requests
-// not at all.
+// Only hosts that can be bound to a bucket are looked up in the registry, so most requests cause no lookup.
 func TestOnlyDomainsAreLookedUp(t *testing.T) {
 	registry := &domains{}
 	s := New(Config{Registry: registry})

@@ -19,24 +19,24 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A payload that comes with a customer's key is sealed before it is encoded, so
-// that nothing of it reaches a drive, another node or the registry in the clear.
+// This file encrypts object data, for both SSE-C and SSE-S3. In the code, "seal" means encrypt and "open" means
+// decrypt. A payload is encrypted before erasure coding, so its plaintext never reaches a drive, another node or
+// the registry.
 //
-// Every payload has a key of its own, made by HKDF-SHA256 from the customer's
-// key and a random salt that the part record keeps. Blocks of 64 KiB are sealed
-// one by one with AES-256-GCM; the nonce is the block's number and whether it is
-// the last. So a range can be read without the rest, and no block can be moved,
-// repeated or left out unseen. A payload placed anew is sealed once: the same
-// bytes go to other stores.
+// Each part has its own key, derived with HKDF-SHA256 from the object's key and a random salt that is stored in
+// the part record. The part is encrypted with AES-256-GCM in blocks of 64 KiB. The nonce consists of the block
+// number and a flag that marks the last block. A range can therefore be decrypted on its own, and moved, repeated
+// or missing blocks are detected. If a part has to be rewritten to other drives, the same ciphertext is stored; it
+// is not encrypted again.
 
-// KeyAlgorithm is the cipher of customers' keys, as clients call it.
+// KeyAlgorithm is the name of the encryption algorithm in the SSE-C headers.
 const KeyAlgorithm = "AES256"
 
-// CustomerKey encrypts what a customer stores. It lives as long as the request
-// that brought it: never kept, never logged.
+// CustomerKey is the key of an encrypted object: an SSE-C key from the client, or a decrypted SSE-S3 data key. It
+// is kept in memory only during the request, and is never stored or logged.
 type CustomerKey [32]byte
 
-// MD5 is by what a key is recognised, in base64; "" if there is none.
+// MD5 returns the key's MD5 digest in base64, which identifies the key. It returns "" for a nil key.
 func (k *CustomerKey) MD5() string {
 	if k == nil {
 		return ""
@@ -45,13 +45,13 @@ func (k *CustomerKey) MD5() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// sealContext is what the derived keys are for, and part of the format.
+// sealContext is the HKDF info string for the keys of parts. It is part of the stored format and must not change.
 const sealContext = "partstore sealed part 1"
 
-// errUnsealable reports bytes that the customer's key did not seal.
+// errUnsealable reports a block that fails authentication, because the key is wrong or the data was altered.
 var errUnsealable = errors.New("cannot decrypt the part")
 
-// partCipher seals and opens the blocks of one payload.
+// partCipher encrypts and decrypts the blocks of one part.
 type partCipher struct{ aead cipher.AEAD }
 
 func newPartCipher(key *CustomerKey, salt metadata.Salt) (partCipher, error) {
@@ -75,7 +75,8 @@ func blockNonce(number int64, last bool) []byte {
 	return nonce
 }
 
-// storeSealed is storePayload for a payload with a customer's key.
+// storeSealed encrypts a payload with p.Key and stores the ciphertext with storePlain. The size and ETag of the
+// returned part describe the plaintext.
 func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, error) {
 	_, _ = rand.Read(l.salt[:]) // never fails
 	c, err := newPartCipher(p.Key, l.salt)
@@ -89,7 +90,7 @@ func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, 
 		sealed.Size = layout.SealedSize(p.Size)
 	}
 	if p.Size == 0 {
-		sealed.MD5, sealed.SHA256 = p.MD5, p.SHA256 // nobody reads an empty body to its end
+		sealed.MD5, sealed.SHA256 = p.MD5, p.SHA256 // an empty body is never read, so storePlain must verify these
 	}
 	part, err := s.storePlain(ctx, sealed, l)
 	if err != nil {
@@ -102,20 +103,20 @@ func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, 
 	return part, nil
 }
 
-// sealingReader yields a payload's sealed form, and an error instead of its end
-// if the payload is not what was promised.
+// sealingReader reads a payload and returns its ciphertext. If the plaintext does not have the size and digests
+// that the client declared, it returns an error instead of io.EOF.
 type sealingReader struct {
 	p      Payload
 	cipher partCipher
-	digest digest.Hash // of the payload
-	size   int64       // of the payload, as far as it was read
+	digest digest.Hash // digests of the plaintext
+	size   int64       // plaintext bytes read so far
 
-	plain []byte // the block to come, and a byte that shows whether it is the last
+	plain []byte // the next block, plus one byte of lookahead to detect the last block
 	have  int
 	block int64
 	buf   []byte
-	out   []byte // sealed, not yet read
-	err   error  // after out
+	out   []byte // ciphertext that has not been read yet
+	err   error  // returned once out is empty
 }
 
 func (s *sealingReader) Read(b []byte) (int, error) {
@@ -130,9 +131,9 @@ func (s *sealingReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// next seals one block.
+// next reads and encrypts one block into s.out, or sets s.err.
 func (s *sealingReader) next() {
-	if s.plain == nil { // not before its memory is reserved
+	if s.plain == nil { // allocate on first use, after the write has reserved its memory
 		s.plain, s.buf = make([]byte, layout.SealedBlock+1), make([]byte, layout.SealedBlock+layout.SealOverhead)
 	}
 	for s.have < len(s.plain) && s.err == nil {
@@ -159,21 +160,22 @@ func (s *sealingReader) next() {
 	s.block++
 	s.have = copy(s.plain, s.plain[n:s.have])
 	if !last && s.err != nil {
-		// The end came with the byte that follows: it is a block of its own.
+		// EOF arrived together with the lookahead byte, which must become a final block of its own. Postpone EOF
+		// to the next call.
 		s.p.Body, s.err = ended{}, nil
 	}
 }
 
-// ended is a body that has been read.
+// ended is an empty reader. It replaces a body that has already returned io.EOF.
 type ended struct{}
 
 func (ended) Read([]byte) (int, error) { return 0, io.EOF }
 
-// openedBlocks is how many blocks a long read decrypts and sends at a time while memory is ample.
+// openedBlocks is how many blocks a long read decrypts and sends at a time when the node has plenty of memory.
 const openedBlocks = 8
 
-// openSealed returns the payload bytes of a piece of a sealed part, whose stored
-// bytes open gives.
+// openSealed returns the plaintext of p, which is a range of an encrypted part. It calls open to read the
+// ciphertext of the blocks that cover the range.
 func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, error) {
 	if p.key == nil {
 		return nil, fmt.Errorf("the part of attempt %s is encrypted, but no key is available", p.part.Layout.Attempt)
@@ -198,21 +200,21 @@ func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, erro
 		blocks = openedBlocks
 	}
 	o.buf = make([]byte, blocks*layout.SealedBlock+layout.SealOverhead)
-	// A key that does not fit shows here, while there can still be a status.
+	// Decrypt the first blocks now, so that a wrong key fails before the response status is sent.
 	if o.next(); o.err != nil {
 		return nil, errors.Join(o.err, sealed.Close())
 	}
 	return o, nil
 }
 
-// openingReader yields the payload bytes of a run of sealed blocks.
+// openingReader decrypts consecutive blocks of a part.
 type openingReader struct {
 	sealed io.ReadCloser
 	cipher partCipher
-	block  int64 // the next one's number
+	block  int64 // number of the next block
 	last   int64 // number of the part's last block
-	skip   int   // payload bytes before the first one wanted
-	length int64 // payload bytes still wanted
+	skip   int   // plaintext bytes to drop from the first block
+	length int64 // plaintext bytes still to return
 	buf    []byte
 	out    []byte
 	err    error
@@ -231,13 +233,14 @@ func (o *openingReader) Next() ([]byte, error) {
 	}
 	piece := o.out
 	o.out, o.length = nil, o.length-int64(len(piece))
-	if o.length == 0 { // what is left is a copy
+	if o.length == 0 { // piece is in o.buf, so the source can be closed already
 		return piece, o.sealed.Close()
 	}
 	return piece, nil
 }
 
-// next opens as many blocks as the buffer holds. Each one overwrites the tag of the one before.
+// next decrypts as many blocks as the buffer holds, in place. Each block is read over the authentication tag of
+// the previous one, so the plaintext is contiguous.
 func (o *openingReader) next() {
 	filled, end := 0, int(min(int64(o.skip)+o.length, int64(len(o.buf)-layout.SealOverhead)))
 	for ; filled < end; o.block++ {

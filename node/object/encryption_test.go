@@ -19,7 +19,7 @@ import (
 
 var testCustomerKey = CustomerKey{1, 2, 3}
 
-// sealBytes seals a payload, read in pieces of any size.
+// sealBytes encrypts a payload. read wraps the payload's reader, to vary the sizes of the reads.
 func sealBytes(t *testing.T, payload []byte, salt metadata.Salt, read func(io.Reader) io.Reader) (sealed []byte, part metadata.Part) {
 	t.Helper()
 	c, err := newPartCipher(&testCustomerKey, salt)
@@ -36,7 +36,7 @@ func sealBytes(t *testing.T, payload []byte, salt metadata.Salt, read func(io.Re
 	return sealed, metadata.Part{Size: s.size, Salt: salt, Layout: layout.Layout{Size: int64(len(sealed))}}
 }
 
-// openBytes reads a range of a sealed payload back.
+// openBytes decrypts a range of an encrypted payload.
 func openBytes(sealed []byte, part metadata.Part, offset, length int64, key *CustomerKey) ([]byte, error) {
 	r, err := openSealed(piece{part: part, offset: offset, length: length, key: key}, func(p piece) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(sealed[p.offset : p.offset+p.length])), nil
@@ -47,7 +47,7 @@ func openBytes(sealed []byte, part metadata.Part, offset, length int64, key *Cus
 	return readPayload(r)
 }
 
-// readPayload reads to the end, and closes.
+// readPayload reads p to its end and closes it.
 func readPayload(p payload) (b []byte, err error) {
 	for err == nil {
 		var next []byte
@@ -97,8 +97,7 @@ func TestSealedPayloads(t *testing.T) {
 	}
 }
 
-// Neither a changed, nor a moved, nor a missing block opens; nor does any block
-// with another key or salt.
+// Decryption fails if a block was changed, moved or removed, or if the key or the salt is wrong.
 func TestSealedPayloadsAreAuthentic(t *testing.T) {
 	r := testrand.New(t)
 	const block, sealedBlock = layout.SealedBlock, layout.SealedBlock + layout.SealOverhead

@@ -8,43 +8,43 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// What the service refuses, besides the errors of metadata, layout, erasure and shares
-// that it passes on.
+// The errors with which a Service refuses requests. It also passes on errors from the packages metadata, layout,
+// erasure and shares.
 var (
-	// ErrInvalid reports a request that makes no sense.
+	// ErrInvalid reports a request with an invalid argument.
 	ErrInvalid = errors.New("invalid argument")
-	// ErrDenied reports a caller who may not do what he asks for.
+	// ErrDenied reports that the caller lacks a required permission.
 	ErrDenied = errors.New("permission denied")
-	// ErrTooCostly reports a request for which too many long patterns in the settings of
-	// its bucket would have to be compared.
+	// ErrTooCostly reports that matching a request against the patterns in the bucket's settings, such as its
+	// policy, would take too much work.
 	ErrTooCostly = policy.ErrTooCostly
-	// ErrMayExist reports what was not found, and is not known to be absent.
+	// ErrMayExist replaces a not-found error while the absence is uncertain; see Service.Doubt.
 	ErrMayExist = errors.New("not found, but a node with diverged metadata may have it")
-	// ErrPrecondition reports an object that is not the one that was meant.
+	// ErrPrecondition reports that a condition of the request, such as If-Match, does not hold.
 	ErrPrecondition = metadata.ErrPrecondition
 	// ErrDeleteMarker reports a version ID that names a delete marker where an object is needed.
 	ErrDeleteMarker = errors.New("the version is a delete marker")
-	// ErrRange reports a range that has no byte of the object.
+	// ErrRange reports a range that includes no byte of the object.
 	ErrRange = errors.New("invalid range")
 	// ErrBadDigest reports a payload that differs from its Content-MD5.
 	ErrBadDigest = errors.New("payload differs from Content-MD5")
-	// ErrBadSHA256 reports a payload that differs from the SHA-256 its client gave.
+	// ErrBadSHA256 reports a payload that differs from the SHA-256 digest that the client declared.
 	ErrBadSHA256 = errors.New("payload differs from its SHA-256")
-	// ErrOtherChecksum reports a part with a checksum by another algorithm than its upload
-	// has.
+	// ErrOtherChecksum reports a part whose checksum algorithm differs from the algorithm of its upload.
 	ErrOtherChecksum = errors.New("checksum algorithm differs from that of the upload")
-	// ErrTooManyParts reports an object that no more can be appended to.
+	// ErrTooManyParts reports an append to an object that already has the maximum number of parts.
 	ErrTooManyParts = errors.New("too many parts")
-	// ErrTooManyBuckets reports a user who has as many as he may.
+	// ErrTooManyBuckets reports that a user has reached Limits.Buckets.
 	ErrTooManyBuckets = errors.New("too many buckets")
-	// ErrTooManyUploads reports a bucket that has as many open as it may.
+	// ErrTooManyUploads reports that a bucket has reached Limits.OpenUploads.
 	ErrTooManyUploads = errors.New("too many open uploads")
-	// ErrNoSealingKey reports a node that cannot encrypt what it is asked to.
+	// ErrNoSealingKey reports that SSE-S3 is required, but this node has no key-encryption key.
 	ErrNoSealingKey = errors.New("cannot encrypt data keys: sealing_keys is not set on this node")
 )
 
-// Doubt returns err, unless it says that something is absent while that is not known. Each
-// dialect asks before it answers.
+// Doubt replaces a not-found error with ErrMayExist while Config.Split reports diverged metadata, which means that
+// another node has changes that this node lacks. The missing object, version, upload or bucket may then exist on
+// that node. Other errors are returned unchanged. Each API calls Doubt before it responds with an error.
 func (s *Service) Doubt(err error) error {
 	absent := errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrVersionNotFound) ||
 		errors.Is(err, metadata.ErrUploadNotFound) || errors.Is(err, metadata.ErrBucketNotFound)
@@ -52,13 +52,13 @@ func (s *Service) Doubt(err error) error {
 		return err
 	}
 	if why := s.cfg.Split(); why != nil {
-		return fmt.Errorf("%w: %v: %v", ErrMayExist, err, why) //nolint:errorlint // it is no such error any more
+		return fmt.Errorf("%w: %v: %v", ErrMayExist, err, why) //nolint:errorlint // the result must not match the not-found error
 	}
 	return err
 }
 
-// Refusal is an error of a known kind with a message fit for the client, whatever
-// dialect he speaks.
+// Refusal is an error with a message for the client that suits both the S3 and the QingStor API. Kind is the
+// sentinel error that determines the API's error code.
 type Refusal struct {
 	Kind    error
 	Message string
@@ -67,7 +67,7 @@ type Refusal struct {
 func (e *Refusal) Error() string { return fmt.Sprintf("%v: %s", e.Kind, e.Message) }
 func (e *Refusal) Unwrap() error { return e.Kind }
 
-// Refuse says no, and why, in words for the client.
+// Refuse returns a *Refusal of the given kind, with a formatted message for the client.
 func Refuse(kind error, format string, args ...any) error {
 	return &Refusal{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }

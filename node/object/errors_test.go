@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// While nodes disagree, nobody is told that something does not exist.
+// While the nodes' metadata has diverged, no client is told that an object does not exist.
 func TestNothingIsAbsentInDoubt(t *testing.T) {
 	var split error
 	s := New(Config{Split: func() error { return split }})

@@ -8,9 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Expiration says when an object expires, and by which rule.
+// Expiration says when an object expires, and gives the ID of the lifecycle rule that expires it.
 type Expiration struct {
-	At   time.Time // zero: no rule expires the object
+	At   time.Time // zero if no rule expires the object
 	Rule string
 }
 
@@ -32,8 +32,8 @@ func (s *Service) Expiration(b metadata.BucketRights, o metadata.Object) (first 
 	return first, nil
 }
 
-// VersionExpiration is Expiration for a version that was read by its ID. A noncurrent version has
-// none: the rules for current versions no longer apply to it.
+// VersionExpiration is like Expiration, but for a version that was looked up by its ID and may be noncurrent. It
+// returns the zero value for a noncurrent version, because the rules for current versions no longer apply to it.
 func (s *Service) VersionExpiration(ctx context.Context, b metadata.BucketRights, o metadata.Object) (Expiration, error) {
 	e, err := s.Expiration(b, o)
 	if err != nil || e.At.IsZero() {

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// The worker deletes exactly the objects that a rule selects, at the time that clients are told.
+// The lifecycle worker deletes exactly the objects that a rule selects, at the time that Service.Expiration
+// reports to clients.
 func TestObjectsExpireWhenAnnounced(t *testing.T) {
 	noon := time.Date(2026, 5, 6, 12, 0, 0, 0, time.UTC)
 	both := metadata.Tags{"a": "1", "b": ""}

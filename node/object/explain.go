@@ -10,39 +10,40 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Question asks whether a request would be allowed.
+// Question describes a hypothetical request, for which Service.Explain determines whether it would be allowed.
 type Question struct {
-	User     string           // the ID; empty for an anonymous request
-	Identity *policy.Identity // nil for an ordinary key
+	User     string           // the user's ID; empty for an anonymous request
+	Identity *policy.Identity // the caller's identity policies and limits; nil if it has none
 	Action   string           // such as "s3:GetObject"
 	Bucket   string           // empty only for s3:ListAllMyBuckets
-	Key      string           // of the object, or the prefix of a listing
+	Key      string           // the object's key, or the prefix of a listing
 	// Context has values for condition keys, such as aws:SourceIp and jwt:sub. By default the time
 	// is now, aws:SecureTransport is false, and s3:ExistingObjectTag comes from the stored object.
 	Context map[string]string
 }
 
-// Explanation says how a request is decided.
+// Explanation says whether a request is allowed, and why. A layer is one source of permissions, such as the bucket
+// policy or ownership.
 type Explanation struct {
 	Allowed bool
 	Reason  string   // such as "the key's scope does not allow s3:PutObject"
 	Decided Step     // the deciding layer
 	Steps   []Step   // the layers that exist for this caller and bucket
-	Missing []string // condition keys and claims that had no value
+	Missing []string // condition keys and token claims that a policy tested, but that had no value
 }
 
 // Step is the result of one layer.
 type Step struct {
 	Layer     Layer
-	Name      string // of an identity policy, or the bucket's owner for LayerOwnership
+	Name      string // the name of an identity policy, or the bucket's owner for LayerOwnership
 	Verdict   policy.Verdict
-	Statement int      // that matched, counted from 1; 0 for none
-	Sid       string   // of that statement
-	Skipped   []string // for NoMatch, such as "statement 1: other actions"
+	Statement int      // number of the statement that matched, from 1; 0 if none did
+	Sid       string   // the Sid of that statement
+	Skipped   []string // for NoMatch, why each statement did not apply, such as "statement 1: other actions"
 }
 
-// Explain runs the checks of a request without the request. A Question that is invalid is a
-// *Refusal of the kind ErrInvalid, and a missing bucket is metadata.ErrBucketNotFound.
+// Explain runs the permission checks for a hypothetical request, and reports the result of each layer. It returns
+// a *Refusal of the kind ErrInvalid if q is invalid, and metadata.ErrBucketNotFound if the bucket does not exist.
 func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err error) {
 	sim, err := policy.Simulate(Subject{User: q.User, Identity: q.Identity, At: s.cfg.Now()}, q.Action, q.Key, q.Context)
 	if err != nil {
@@ -86,7 +87,7 @@ func (g ground) step() Step {
 	return s
 }
 
-// notePolicy adds the result of a policy to an explanation, which may be nil.
+// notePolicy adds the result of a policy to x. It does nothing if x is nil.
 func (x *Explanation) notePolicy(g ground, r *policy.Ruling) {
 	if x == nil || !r.HasPolicy() {
 		return
@@ -98,7 +99,7 @@ func (x *Explanation) notePolicy(g ground, r *policy.Ruling) {
 	x.Steps = append(x.Steps, s)
 }
 
-// note adds the result of ownership or an ACL to an explanation, which may be nil.
+// note adds the result of the ownership check or of an ACL to x. It does nothing if x is nil.
 func (x *Explanation) note(layer Layer, name string, allows bool) {
 	if x == nil {
 		return

@@ -23,16 +23,18 @@ var (
 
 var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was copied or changed during the append. Please try again.")
 
-// extendRegistry is what Extend needs of the registry.
+// extendRegistry is the part of the registry that Extend needs. NextPart returns the number for a new part of o,
+// or metadata.ErrNotAppendable if o cannot be extended in place.
 type extendRegistry interface {
 	NextPart(ctx context.Context, o metadata.Object) (layout.PartNumber, error)
 }
 
 var _ extendRegistry = (*metadata.Raft)(nil)
 
-// Extend appends a payload to any object whose size is offset. With offset 0, it creates a missing
-// object from the draft. Unlike Append, it does not make the object Appendable. authorize checks
-// that the caller may append to an existing object.
+// Extend implements the append of the S3 API: it adds a payload to an object whose size is offset. If the object
+// does not exist and offset is 0, Extend creates it from d. Unlike Append, which implements the QingStor API, it
+// works on ordinary objects and does not mark them as Appendable. It calls authorize to check that the client may
+// append to an existing object.
 func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	registry, ok := s.cfg.Registry.(extendRegistry)
 	if !ok {
@@ -64,7 +66,8 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	}
 }
 
-// checkExtension checks that a request fits the object that it extends.
+// checkExtension checks that an append request is compatible with the object o: its condition, offset and
+// encryption must match, and it must not change the object's metadata.
 func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) error {
 	kept := Attributes(o.Headers)
 	switch err := d.If.Judge(&o); {
@@ -79,7 +82,7 @@ func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) 
 	}
 	for name, value := range d.Attributes {
 		switch {
-		case name == "content-type": // SDKs send a default
+		case name == "content-type": // ignored, because SDKs send a default value
 		case name == classAttribute && value == kept.StorageClass():
 		case value != kept[name], strings.HasPrefix(name, userAttribute):
 			return ErrAppendMetadata
@@ -88,7 +91,8 @@ func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) 
 	return kept.Admits(key)
 }
 
-// extendInPlace stores the payload as one more part of o. A CRC of the whole object is continued.
+// extendInPlace stores the payload as one more part of o. If o has a CRC of its whole content, the CRC is updated
+// to include the payload. Any other checksum is dropped.
 func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft, number layout.PartNumber, p Payload) (extended metadata.Object, err error) {
 	if p.Key == nil {
 		if p.Key, err = s.openDataKey(o.ID, o.DataKey); err != nil {
@@ -101,7 +105,7 @@ func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft,
 	sum := o.Checksum
 	continues := len(sum.Sum) > 0 && !sum.Composite && sum.Algorithm.HasFullObject()
 	if continues && (p.Checksum == nil || p.Checksum.Algorithm != sum.Algorithm) {
-		p.Checksum = nil // the body still verifies the client's
+		p.Checksum = nil // p.Body still verifies the checksum that the client sent
 		p.DefaultChecksum(sum.Algorithm)
 	}
 	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, number: number})
@@ -123,7 +127,7 @@ func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft,
 	return extended, err
 }
 
-// extendByRewrite replaces o by one new part that holds its bytes and the payload.
+// extendByRewrite replaces o with a new object whose single part holds the old bytes followed by the payload.
 func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draft, p Payload) (metadata.Object, error) {
 	tooLarge := Refuse(metadata.ErrNotAppendable, "The object must be rewritten for this append, which is limited to 5 GiB. Copy it with a multipart upload, then append to the copy.")
 	if o.Parts >= int(layout.MaxPartNumber) {
@@ -142,7 +146,7 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 		if o.Size+size > metadata.MaxPartSize {
 			return tooLarge
 		}
-		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // the commit compares only the ETag
+		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // the commit compares only the ETag, so check tags and headers here
 		return cmp.Or(err, checkUnchanged(o, now))
 	}}
 	whole := Payload{Body: io.MultiReader(old.Body, tail), Size: -1, Key: p.Key, source: erasure.Origin{Memory: old.source.Memory}}
@@ -155,7 +159,7 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 	return s.putGuarded(ctx, d, metadata.Condition{Kind: metadata.IfETag, ETag: o.ETag}, whole)
 }
 
-// openUnchanged opens o if it is still the current object.
+// openUnchanged opens o for reading. It fails if the object has changed since o was looked up.
 func (s *Service) openUnchanged(ctx context.Context, o metadata.Object, key *CustomerKey) (*Reader, error) {
 	opened, err := s.Read(ctx, Target{Bucket: o.Bucket, Key: o.Key, Judge: s.NewJudge(ctx)})
 	if err != nil {
@@ -174,7 +178,8 @@ func checkUnchanged(before, now metadata.Object) error {
 	return nil
 }
 
-// putGuarded is Put under a condition that stands for the offset of an append.
+// putGuarded calls Put with the condition guard, which ensures that the offset of the append is still correct. If
+// guard fails, the error is metadata.ErrPosition, unless the client has itself requested the same condition.
 func (s *Service) putGuarded(ctx context.Context, d Draft, guard metadata.Condition, p Payload) (metadata.Object, error) {
 	requested := d.If
 	d.If = guard
@@ -185,7 +190,8 @@ func (s *Service) putGuarded(ctx context.Context, d Draft, guard metadata.Condit
 	return o, err
 }
 
-// verifyingReader yields a payload, and fails at its end if its size or digests are wrong, or if atEnd fails.
+// verifyingReader reads a payload. At the end, it returns an error instead of io.EOF if the size or the digests
+// are wrong, or if atEnd returns an error.
 type verifyingReader struct {
 	payload Payload
 	hash    digest.Hash

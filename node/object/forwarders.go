@@ -12,15 +12,17 @@ import (
 )
 
 const (
-	// maxForwarders limits the internal addresses that are kept, and also the public ones. The limits
-	// are separate so that clients on the Internet cannot hide a proxy.
+	// maxForwarders limits how many internal addresses are recorded, and separately how many public ones. With a
+	// shared limit, clients on the Internet could push a real proxy out of the list.
 	maxForwarders = 4
 	// forwarderAge is how long an address is reported after its last request.
 	forwarderAge = time.Hour
 )
 
-// forwarders are the addresses outside trusted_proxies whose forwarded requests met a condition on
-// the source address. Any client can get its own address in here, but no other text.
+// forwarders records addresses that are probably proxies, but are missing from the setting trusted_proxies. An
+// address is recorded if it sends a request with a forwarding header, and a policy tests the source address of
+// that request. The policy then sees the proxy's address instead of the client's, which the operator should know.
+// Any client can get its own address recorded, but cannot inject other text.
 type forwarders struct {
 	mu   sync.Mutex
 	last map[netip.Addr]time.Time
@@ -59,6 +61,7 @@ func (j *Judge) noteForwarder(who Subject, r *policy.Ruling) {
 	}
 }
 
-// UntrustedProxies returns some of the addresses outside trusted_proxies that sent a forwarding header
-// in the last hour, with a request for which a policy tests the source address.
+// UntrustedProxies returns addresses that are not in trusted_proxies, but that in the last hour have sent a
+// request with a forwarding header, for which a policy tested the source address. The list may be incomplete; see
+// maxForwarders.
 func (s *Service) UntrustedProxies() []netip.Addr { return s.forwarders.recent(s.Now()) }

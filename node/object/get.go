@@ -15,12 +15,12 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// Open is Read without authorization.
+// Open opens the current version of an object for reading. It checks no permissions.
 func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error) {
 	return s.Read(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)})
 }
 
-// Read opens an object for reading.
+// Read looks up an object and opens it for reading. No data is read until Reader.Range is called.
 func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	info, parts, err := s.StatParts(ctx, t)
 	if err != nil {
@@ -29,8 +29,8 @@ func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	return s.OpenParts(info, parts)
 }
 
-// OpenParts opens the object that consists of the given parts. They may belong to an upload
-// that is not complete yet.
+// OpenParts opens an object that consists of the given parts. They may belong to an upload that is not complete
+// yet. A stub, whose data is still at the source of a migration, has no parts.
 func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
 	if info.Stub != metadata.NoStub {
 		return &Reader{service: s, info: info}, nil
@@ -45,7 +45,7 @@ func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reade
 	return s.openRun(info, metadata.PartRun{Parts: parts}, len(parts))
 }
 
-// openRun opens some of the parts of an object that has count in all.
+// openRun opens a consecutive run of an object's parts. count is the object's total number of parts.
 func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int) (*Reader, error) {
 	dataKey, err := s.openDataKey(info.ID, info.DataKey)
 	if err != nil {
@@ -61,23 +61,25 @@ func (s *Service) openRun(info metadata.Object, run metadata.PartRun, count int)
 	return o, nil
 }
 
-// Reader is an object as of the instant it was opened.
+// Reader reads an object as it was when it was opened. It may have loaded only the part records that a request
+// needs; see ReadSelected.
 type Reader struct {
 	service *Service
 	info    metadata.Object
-	parts   []metadata.Part // those that were selected
-	before  int             // how many parts precede them
-	count   int             // of all parts
-	starts  []int64         // offset of each part in the object
-	widest  layout.Scheme   // as many data and parity shards as any part has
-	key     *CustomerKey    // of an encrypted object
+	parts   []metadata.Part // the consecutive parts that were loaded
+	before  int             // number of parts that precede them
+	count   int             // total number of parts in the object
+	starts  []int64         // offset of each loaded part in the object
+	widest  layout.Scheme   // the maximum numbers of data and parity shards among the parts
+	key     *CustomerKey    // nil if the object is not encrypted
 }
 
-// Info returns what the registry knows of the object.
+// Info returns the object's metadata.
 func (o *Reader) Info() metadata.Object { return o.info }
 
-// Part returns the bytes of the nth part, counted from 1 whatever its number was. An
-// object of no bytes has one.
+// Part returns the byte range of the nth part. Parts are counted by position, from 1, regardless of the numbers
+// that they were uploaded with. An object without parts is treated as having one empty part. ok is false if the
+// part does not exist or was not loaded.
 func (o *Reader) Part(n int) (s Span, ok bool) {
 	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
 		return Span{o.starts[i], o.parts[i].Size}, true
@@ -85,7 +87,7 @@ func (o *Reader) Part(n int) (s Span, ok bool) {
 	return s, n == 1 && o.count == 0
 }
 
-// PartRecord returns the record of the nth part, if it is among the selected ones.
+// PartRecord returns the record of the nth part, if it was loaded.
 func (o *Reader) PartRecord(n int) (metadata.Part, bool) {
 	if i := n - 1 - o.before; i >= 0 && i < len(o.parts) {
 		return o.parts[i], true
@@ -93,14 +95,14 @@ func (o *Reader) PartRecord(n int) (metadata.Part, bool) {
 	return metadata.Part{}, false
 }
 
-// holds reports whether a range lies within the selected parts.
+// holds reports whether a byte range lies within the loaded parts.
 func (o *Reader) holds(offset, length int64) bool {
 	last := len(o.parts) - 1
 	return last >= 0 && offset >= o.starts[0] && offset+length <= o.starts[last]+o.parts[last].Size
 }
 
-// PartChecksum returns the stored checksum of a part that Part has found, with the type of the
-// object's checksum. It is the zero value if the object has no checksum.
+// PartChecksum returns the stored checksum of the nth part, for which Part must have succeeded. Its Composite flag
+// is copied from the object's checksum. It is the zero value if the object has no checksum.
 func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	whole := o.info.Checksum
 	if o.count <= 1 && !whole.Composite {
@@ -114,7 +116,8 @@ func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	return sum
 }
 
-// Unlock gives the customer's key of an object, nil for none, before Range.
+// Unlock supplies the client's SSE-C key, or nil if the client sent none. It returns an error if the key does not
+// match the object. Call it before Range.
 func (o *Reader) Unlock(key *CustomerKey) error {
 	if key != nil {
 		o.key = key
@@ -122,13 +125,14 @@ func (o *Reader) Unlock(key *CustomerKey) error {
 	return Attributes(o.info.Headers).Admits(key)
 }
 
-// piece is the part of a range that lies in one part.
+// piece is a byte range within one part. A read of an object is split into one piece for each part that it
+// touches.
 type piece struct {
 	upload         layout.UploadID
 	part           metadata.Part
-	offset, length int64 // bytes of the payload
+	offset, length int64 // in plaintext bytes, from the start of the part
 	key            *CustomerKey
-	run            int // see erasure.Source
+	run            int // blocks to read at a time; see erasure.Source.Run
 }
 
 func (o *Reader) pieces(offset, length int64) []piece {
@@ -145,7 +149,8 @@ func (o *Reader) pieces(offset, length int64) []piece {
 	return ps
 }
 
-// openPiece returns the bytes of a piece once its first stripe is in hand.
+// openPiece opens a piece for reading, and decrypts it if necessary. It returns once the first stripe has been
+// read.
 func (s *Service) openPiece(ctx context.Context, p piece) (payload, error) {
 	if p.part.Sealed() {
 		return openSealed(p, func(stored piece) (io.ReadCloser, error) { return s.openPlain(ctx, stored) })
@@ -153,8 +158,8 @@ func (s *Service) openPiece(ctx context.Context, p piece) (payload, error) {
 	return s.openPlain(ctx, p)
 }
 
-// openPlain returns the stored bytes of a piece as they are. Stores that seem
-// down are left for last, not left out: that is only a hint.
+// openPlain reads the stored bytes of a piece without decrypting them. Drives that appear to be down are tried
+// last. They are not skipped, because that information may be out of date.
 func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, error) {
 	return s.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: p.part.Layout.Scheme,
@@ -175,7 +180,9 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 	}, p.offset, p.length)
 }
 
-// unlikely is the mask of the chunks that are probably not to be had.
+// unlikelyChunks returns a bit mask of the chunks that probably cannot be read. Such a chunk was never recorded as
+// durable, or none of the drives that may hold it appears to be available. Those drives are the current and former
+// holders of the chunk's slot in the placement group.
 func (s *Service) unlikely(l layout.Layout) (mask uint32) {
 	view := s.cfg.Holders.View()
 	group, known := view.GroupOf(l)
@@ -191,8 +198,8 @@ func (s *Service) likely(view *layout.View, id layout.StoreID) bool {
 	return view.Stores[id].Alive && !s.cfg.AvoidReads.has(id)
 }
 
-// logUnreadable warns of a damaged chunk. Other causes, such as an offline node, are logged where
-// they are detected.
+// logUnreadable logs a chunk that could not be read. Only a corrupt chunk gets a warning. Other causes, such as an
+// offline node, are reported where they are detected.
 func (s *Service) logUnreadable(ctx context.Context, id layout.ChunkID, err error) {
 	if errors.Is(err, chunkstore.ErrCorrupt) {
 		s.cfg.Logger.WarnContext(ctx, "a read found a damaged chunk", "chunk", id, "err", err)

@@ -11,33 +11,37 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// Each host name has one owner. The settings, a bucket's name and a binding can all claim it, so a new
-// claim that conflicts is refused. Conflicts can still be stored, by concurrent requests, a change of
-// the settings or an earlier release. Lookups resolve them in the same way on every node and listener.
+// This file decides which user controls a host name. A name can be claimed in three ways: by the node's settings,
+// by a website bucket whose name matches it, and by a binding, which assigns the name to a bucket as a custom
+// domain. A new claim that conflicts with an existing one is refused. Conflicts can still arise from concurrent
+// requests, a change of the settings, or data from an earlier release. BindingConflict resolves them in the same
+// way on every node and listener.
 
 // Hosts are the host names in a node's settings.
 type Hosts struct {
-	API     front.Domains // BUCKET.DOMAIN is a bucket in the client APIs
-	Website front.Domains // BUCKET.DOMAIN is the site of a bucket
-	Custom  front.Domains // users may bind names below these
-	Own     []string      // of the console and the S3 API, as front.NormalHost has them
+	API     front.Domains // BUCKET.DOMAIN addresses a bucket in the client APIs
+	Website front.Domains // BUCKET.DOMAIN is the website of a bucket
+	Custom  front.Domains // users may bind subdomains of these
+	Own     []string      // host names of the console and the S3 API, normalized with front.NormalHost
 }
 
-// Reserved reports whether a host belongs to the cluster, so that only a bucket of root can serve it.
+// Reserved reports whether a host name belongs to the cluster. A binding of such a name takes effect only for a
+// bucket of the root user.
 func (h Hosts) Reserved(host string) bool {
 	_, api := h.API.Split(host)
 	_, website := h.Website.Split(host)
 	return len(api) > len(website) || host == website || host == "localhost" || slices.Contains(h.Custom, host) || slices.Contains(h.Own, host)
 }
 
-// SiteLabel returns the BUCKET of a host BUCKET.DOMAIN below a website domain or localhost, or "".
+// SiteLabel returns BUCKET if host has the form BUCKET.DOMAIN, where DOMAIN is a website domain or localhost.
+// Otherwise it returns "".
 func (h Hosts) SiteLabel(host string) string {
 	label, _ := h.Website.For(host).Split(host)
 	return label
 }
 
-// Bindable reports whether the settings leave a host to a binding. A parent of one of the cluster's
-// names is refused too, because it can set cookies for that name.
+// Bindable reports whether the node's settings allow users to bind host. A parent domain of one of the cluster's
+// names is refused too, because a site there could set cookies for that name.
 func (h Hosts) Bindable(host string) bool {
 	return !h.Reserved(host) && h.SiteLabel(host) == "" &&
 		!slices.ContainsFunc(slices.Concat(h.API, h.Website, h.Custom, h.Own), front.Domains{host}.Cover)
@@ -46,7 +50,8 @@ func (h Hosts) Bindable(host string) bool {
 // Hosts returns the host names in the node's settings.
 func (s *Service) Hosts() Hosts { return s.cfg.Hosts }
 
-// hostRegistry has the claims on a host name. Neither method waits for another node unless this one lags.
+// hostRegistry looks up the claims on a host name. Both methods read this node's copy of the registry, and wait
+// for another node only if that copy is out of date.
 type hostRegistry interface {
 	RecentDomain(ctx context.Context, name string) (metadata.Domain, error)
 	LocalBucketRights(name string) (*metadata.BucketRights, error)
@@ -54,7 +59,9 @@ type hostRegistry interface {
 
 var _ hostRegistry = (*metadata.Raft)(nil)
 
-// BindingConflict returns why a stored binding has no effect, or "" if it is in effect.
+// BindingConflict returns why a stored binding has no effect, or "" if it is in effect. A binding loses to the
+// cluster's own names, and to another user's website bucket for the same host. The exception is a bucket that is
+// named after the whole host and was created later than the binding.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	registry, ok := s.cfg.Registry.(hostRegistry)
 	if !ok {
@@ -103,7 +110,8 @@ func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
 	return Refuse(metadata.ErrBucketExists, "The bucket name is not available, because it is a host name that is bound to a bucket of another user.")
 }
 
-// removeLoser removes a binding that has no effect, if it is in the way of one by the name's owner.
+// removeConflictingBinding removes the binding was, so that its host name can be bound to bucket instead. It does
+// so only if was has no effect, and the owner of bucket also owns the bucket that is named after the host.
 func (s *Service) removeLoser(ctx context.Context, was metadata.Domain, bucket string) error {
 	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
 		return err

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// Release 0.4 stored bindings and buckets without comparing their names.
+// Release 0.4 did not check host name bindings against bucket names, so conflicting ones may be stored. Each host
+// name must still resolve to one bucket.
 func TestStoredConflictsHaveOneOwner(t *testing.T) {
 	ctx, registry := t.Context(), metadatatest.New(t, metadata.Known)
 	s := New(Config{Registry: registry, Hosts: Hosts{Website: front.Domains{"web.test"}, Own: []string{"s3.test"}}})

@@ -12,13 +12,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// busyUploads counts the parts of each upload that are being received.
+// busyUploads counts, for each multipart upload, the parts that this node is receiving.
 type busyUploads struct {
 	mu       sync.Mutex
 	requests map[layout.UploadID]int
 }
 
-// begin counts a part until end is called.
+// begin counts one part as being received until end is called.
 func (b *busyUploads) begin(id layout.UploadID) (end func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -42,35 +42,38 @@ func (s *Service) Receives(id layout.UploadID) bool {
 	return s.busy.requests[id] > 0
 }
 
-// IdleUploadRegistry is what IdleUploads needs of the registry, besides what its Lifecycle needs.
+// IdleUploadRegistry holds the registry methods that IdleUploads needs in addition to LifecycleRegistry.
 type IdleUploadRegistry interface {
 	Parts(ctx context.Context, ref metadata.UploadRef, after, limit int) (metadata.PartPage, error)
 	RunningTime() layout.RegistryTime
 }
 
-// IdleUploads aborts, while this node leads, the uploads that have received no part for MaxIdle.
+// IdleUploads is a worker that aborts multipart uploads that have received no part for MaxIdle. It is active only
+// on the registry's leader.
 //
-// That time must have passed on two clocks. The wall clock knows when the last part ended. Registry
-// time knows when it began, never jumps and stops during downtime, when no client could continue.
-// An upload without parts has no registry time, so the leader times it from when it first saw it.
+// MaxIdle must have passed on two clocks. By the wall clock, it is measured from when the last part ended. By
+// registry time, it is measured from when the last part began. Registry time never jumps, and it stops while the
+// cluster is down, when no client could continue its upload. An upload without parts has no registry timestamp, so
+// the leader measures from when it first saw the upload.
 type IdleUploads struct {
-	Lifecycle *Lifecycle // lists, paces and counts the aborts
+	Lifecycle *Lifecycle // lists the uploads, and rate-limits and counts the aborts
 	Registry  IdleUploadRegistry
 	MaxIdle   time.Duration
-	// Receiving reports whether any node is receiving a part of an upload. In doubt it returns true.
+	// Receiving reports whether any node is receiving a part of an upload. It returns true if it cannot tell.
 	Receiving func(context.Context, layout.UploadID) bool
 
-	seen map[layout.UploadID]sighting // of the open uploads
+	seen map[layout.UploadID]sighting // the open uploads that earlier passes have seen
 	pass int
 }
 
-// sighting is what the leader remembers of an upload between passes.
+// seenUpload is what the leader remembers about an upload between passes.
 type sighting struct {
-	first, receiving time.Time // monotonic; receiving is zero if it was never seen with a part in flight
-	pass             int       // the last one that listed it
+	first, receiving time.Time // when it was first seen, and last seen with a part in flight (zero if never)
+	pass             int       // number of the last pass that listed the upload
 }
 
-// Run makes passes until ctx ends. The first is soon, because a node may run only briefly.
+// Run runs passes periodically until ctx ends. The first pass starts within a minute, because a node may run only
+// briefly.
 func (w *IdleUploads) Run(ctx context.Context) error {
 	interval := min(w.MaxIdle/4, lifecycleInterval)
 	for pause := min(interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = interval {
@@ -120,7 +123,8 @@ func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff tim
 	if u.Created.After(cutoff) {
 		return false, nil
 	}
-	// The nodes are asked before the parts are read, so a part that ends in between is not missed.
+	// Ask the nodes before listing the parts. In the other order, a part that finishes between the two steps would
+	// be missed by both.
 	if w.Receiving(ctx, u.ID) {
 		s.receiving = time.Now()
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// oneUpload is a registry with one upload, and the clocks of its cluster.
+// oneUpload is a fake registry with one upload. It also provides the wall clock and the registry time.
 type oneUpload struct {
 	LifecycleRegistry
 	upload    metadata.Upload
@@ -19,7 +19,7 @@ type oneUpload struct {
 	aborted   bool
 	receiving bool
 	began     time.Time
-	jump      time.Duration // of the wall clock alone, as in downtime
+	jump      time.Duration // advances only the wall clock, as downtime does
 	pass      func()
 }
 
@@ -46,14 +46,14 @@ func (r *oneUpload) AbortUpload(context.Context, metadata.UploadRef) error {
 	return nil
 }
 
-// receive takes some time to add a part.
+// receive adds a part whose upload takes the given time.
 func (r *oneUpload) receive(took time.Duration) {
 	attempt := layout.NewAttemptID(1, r.RunningTime(), 1)
 	r.wait(took)
 	r.parts = append(r.parts, metadata.Part{Modified: r.now(), Layout: layout.Layout{Attempt: attempt}})
 }
 
-// wait makes a pass every hour.
+// wait lets the time d pass, and runs a pass of the worker every hour.
 func (r *oneUpload) wait(d time.Duration) {
 	for range d / time.Hour {
 		time.Sleep(time.Hour)

@@ -8,34 +8,34 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Credential is what an access key stands for.
+// Credential is an access key with its secret, its user and its permissions.
 type Credential struct {
-	ID     string // of the access key
+	ID     string // the access key ID
 	Secret string
 	Owner  string // user ID, such as "usr-root"
 
-	Identity *policy.Identity // nil for an ordinary key
+	Identity *policy.Identity // identity policies and limits; nil if there are none
 	Session  *Session         // nil unless the credential is temporary
 
-	Refresher *Refresher // nil for a key that a Keyring finds
+	Refresher *Refresher // nil for a key that a Keyring returns
 }
 
-// A Refresher belongs to a credential that comes from a token.
+// A Refresher reloads a credential that was derived from a token, and therefore cannot be looked up in a Keyring.
 type Refresher struct {
-	// Refresh returns the credential with its present permissions, even if the token has expired.
-	// ok is false if it has been revoked.
+	// Refresh returns the credential with its current permissions, even if the token has expired. ok is false if
+	// the credential has been revoked.
 	Refresh func(context.Context) (c Credential, ok bool, err error)
 }
 
 // Session describes temporary credentials for the access log.
 type Session struct {
-	ParentKey string // the ID of the access key that requested them; empty for a web identity
+	ParentKey string // ID of the access key that requested the session; empty for an OIDC login
 	Name      string
-	Subject   string // of a web identity
+	Subject   string // the subject of the OIDC token, if any
 }
 
-// WriterTo is the user whose the things are that a caller, nil for nobody known, makes in
-// a bucket. "" is the owner of the bucket: his are also those that nobody known makes.
+// WriterTo returns the owner to record for objects and uploads that the caller creates in the bucket b. The result
+// "" stands for the bucket's owner. That is also the result for an anonymous caller, for which c is nil.
 func (c *Credential) WriterTo(b metadata.BucketRights) string {
 	if c == nil || c.Owner == b.Owner {
 		return ""
@@ -43,7 +43,8 @@ func (c *Credential) WriterTo(b metadata.BucketRights) string {
 	return c.Owner
 }
 
-// BucketOwner is the owner of the buckets that the caller creates.
+// BucketOwner returns the owner of the buckets that the caller creates: root for a restricted user, and otherwise
+// the caller's own user.
 func (c *Credential) BucketOwner() string {
 	if c.Identity != nil && c.Identity.Restricted {
 		return identity.Root
@@ -51,7 +52,7 @@ func (c *Credential) BucketOwner() string {
 	return c.Owner
 }
 
-// Keyring finds access keys.
+// Keyring looks up access keys.
 type Keyring interface {
 	// Credential returns the credential of an access key ID; ok is false if
 	// there is no such key.

@@ -10,18 +10,19 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// label is kept with every chunk: together with the chunk's own ID, size and
-// payload it is enough to rebuild the part record if the registry is lost.
+// label is the metadata that is stored with every chunk. It identifies the part that the chunk belongs to, and the
+// part's layout on the drives. Together with the chunk's ID, size and data, it is enough to rebuild the part
+// record if the registry is lost.
 type label struct {
 	ref    metadata.UploadRef
 	number layout.PartNumber
 	scheme layout.Scheme
 	group  layout.GroupID
 	slots  []uint8
-	salt   metadata.Salt // of a sealed payload, else zero
+	salt   metadata.Salt // zero unless the part is encrypted
 }
 
-// A label of version 1 has no salt.
+// Label format versions. Version 2 adds the salt, and is used only for encrypted parts.
 const (
 	labelVersion       = 1
 	labelVersionSealed = 2
@@ -56,7 +57,7 @@ func (l label) encode() []byte {
 	return append(b, l.ref.Key...)
 }
 
-// decodeLabel reads what encode wrote.
+// decodeLabel parses the output of encode.
 func decodeLabel(b []byte) (l label, err error) {
 	const fixed = 25
 	if len(b) < fixed || b[0] != labelVersion && b[0] != labelVersionSealed {
@@ -84,14 +85,14 @@ func decodeLabel(b []byte) (l label, err error) {
 	return l, nil
 }
 
-// Owner is the part that a chunk's label names.
+// Owner parses an encoded chunk label, and returns the upload and the part that the chunk belongs to.
 func Owner(b []byte) (layout.UploadID, layout.PartNumber, error) {
 	l, err := decodeLabel(b)
 	return l.ref.ID, l.number, err
 }
 
-// PartOf is the part that a chunk's label names, with the layout of the chunk's attempt
-// but for its size.
+// PartOf rebuilds a part record from a chunk's ID and label. Fields that a label does not contain, such as the
+// sizes and the ETag, are left zero.
 func PartOf(chunk chunkstore.Info) (metadata.OwnedPart, error) {
 	l, err := decodeLabel(chunk.Label)
 	return metadata.OwnedPart{Upload: l.ref.ID, Part: metadata.Part{
@@ -100,7 +101,7 @@ func PartOf(chunk chunkstore.Info) (metadata.OwnedPart, error) {
 	}}, err
 }
 
-// Relabel returns a label of the same part in another layout.
+// Relabel returns the encoded label b with its scheme, group and slots replaced by the values in to.
 func Relabel(b []byte, to layout.Layout) ([]byte, error) {
 	l, err := decodeLabel(b)
 	l.scheme, l.group, l.slots = to.Scheme, to.Group, to.Slots

@@ -34,7 +34,7 @@ func TestLabelOfASealedPart(t *testing.T) {
 	}
 }
 
-// A part in another layout keeps what its label says of everything else.
+// Relabel changes the scheme, group and slots, and keeps all other fields.
 func TestRelabelChangesTheLayoutAlone(t *testing.T) {
 	want := sampleLabel
 	want.salt = metadata.Salt{3}

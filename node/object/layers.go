@@ -5,7 +5,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Layer is one source of permissions. The values appear in the access log and the admin API.
+// Layer is one source of permissions, such as the bucket policy or ownership. This file combines the results of
+// the layers into one decision. The values appear in the access log and the admin API.
 type Layer string
 
 // The layers.
@@ -17,20 +18,23 @@ const (
 	LayerOwnership    Layer = "ownership"
 	LayerACL          Layer = "acl"
 	LayerObjectACL    Layer = "object_acl"
-	LayerDefault      Layer = "default" // users may list their buckets and create one; everything else is denied
+	LayerDefault      Layer = "default" // applies if no other layer does: users may list and create buckets, and the rest is denied
 )
 
-// isLimit reports whether the layer must allow a request, and grants nothing by itself.
+// isLimit reports whether the layer only restricts access. Such a layer must allow a request, but another layer
+// has to grant it.
 func (l Layer) isLimit() bool { return l == LayerScope || l == LayerSession }
 
-// callerRuling is one policy of the caller's Identity, reduced to a request.
+// callerRuling is one policy of the caller's Identity, reduced to the statements that can apply to the current
+// request.
 type callerRuling struct {
 	policy.Ruling
 	layer Layer
-	name  string // of an identity policy
+	name  string // set only for an identity policy
 }
 
-// callerRulings evaluates the identity policies and limits of a caller for all but the key.
+// callerRulings evaluates the caller's identity policies, key scope and session policy as far as that is possible
+// without the object key.
 func (j *Judge) callerRulings(who Subject, need policy.Need, b metadata.Bucket) (rulings []callerRuling, err error) {
 	add := func(layer Layer, name string, p policy.Policy) {
 		if p == nil || err != nil {
@@ -51,24 +55,24 @@ func (j *Judge) callerRulings(who Subject, need policy.Need, b metadata.Bucket) 
 	return rulings, err
 }
 
-// ground is the layer that a decision rests on.
+// layerDecision is a decision together with the layer that made it.
 type ground struct {
-	layer Layer // empty for none
+	layer Layer // empty if no decision was made
 	name  string
 	policy.Decision
 }
 
-// verdicts collects the results of the policies for one key.
+// verdicts collects the results of the policies for one object key.
 type verdicts struct {
 	denied  ground // the first Deny
-	limited ground // the first limit without an Allow
-	allowed ground // an Allow; identity policies come before the bucket policy
+	limited ground // the first limiting layer (see isLimit) that does not allow the request
+	allowed ground // an Allow, preferably from an identity policy
 	granted policy.Grants
 }
 
 func (t *verdicts) add(g ground, need policy.Need) {
 	if !g.layer.isLimit() && t.granted.Add(g.Decision, need) && g.Verdict == policy.NoMatch {
-		g.Verdict = policy.Allow // together with an earlier policy
+		g.Verdict = policy.Allow // this policy and earlier ones together allow all required actions
 	}
 	switch {
 	case g.Verdict == policy.Deny && t.denied.layer == "":
@@ -82,7 +86,8 @@ func (t *verdicts) add(g ground, need policy.Need) {
 	}
 }
 
-// result combines the policies with the layer, if any, that allows the request without them.
+// result returns the final decision. otherwise is the layer that allows the request regardless of policies, such
+// as ownership, or "" if there is none. An explicit Deny and a limiting layer override every grant.
 func (t *verdicts) result(otherwise Layer) ground {
 	switch {
 	case t.denied.layer != "":
@@ -97,10 +102,10 @@ func (t *verdicts) result(otherwise Layer) ground {
 	return ground{layer: LayerDefault}
 }
 
-// outcomes are the layers that decided the checks of one request.
+// outcomes records which layers decided the permission checks of one request.
 type outcomes struct{ firstAllow, lastAllow, lastDenial Layer }
 
-// conclude records the result of a check, and returns it as an error.
+// conclude records the result of a permission check. It returns nil if the check passed, and otherwise ErrDenied.
 func (j *Judge) conclude(g ground) error {
 	if j.explanation != nil {
 		j.explanation.Allowed, j.explanation.Decided = g.Verdict == policy.Allow, g.step()
@@ -115,8 +120,9 @@ func (j *Judge) conclude(g ground) error {
 	return nil
 }
 
-// DecidedBy returns the layer that denied a refused request, or else the one that allowed its
-// first check. It is empty if nothing was checked.
+// DecidedBy returns the layer to report for a request. If refused is set, that is the layer of the last denial, if
+// there was one. Otherwise it is the layer of the first successful check, or of the last denial if no check
+// succeeded. The result is empty if nothing was checked.
 func (j *Judge) DecidedBy(refused bool) Layer {
 	if o := j.outcomes; o.firstAllow == "" || refused && o.lastDenial != "" {
 		return o.lastDenial

@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	lifecycleInterval = time.Hour // the shortest time between the starts of two passes
-	lifecycleSpacing  = 200       // a pass starts at most every so many times its working time
+	lifecycleInterval = time.Hour // minimum time between the starts of two passes
+	lifecycleSpacing  = 200       // minimum ratio of that time to the working time of a pass
 	lifecyclePage     = 1000
 )
 
-// LifecycleRegistry is what a Lifecycle needs of the registry.
+// LifecycleRegistry is the part of the registry that a Lifecycle needs.
 type LifecycleRegistry interface {
 	BucketsWith(ctx context.Context, s metadata.Setting) (map[string][]byte, error)
 	Buckets(ctx context.Context, q metadata.BucketQuery) ([]metadata.Bucket, int, error)
@@ -33,8 +33,8 @@ type LifecycleRegistry interface {
 	AbortUpload(ctx context.Context, ref metadata.UploadRef) error
 }
 
-// VersionedLifecycleRegistry is a LifecycleRegistry that has versions and deletes in batches.
-// With any other, and below cluster version 7, a Lifecycle expires objects one at a time.
+// VersionedLifecycleRegistry is a LifecycleRegistry that supports object versions and batched deletes. If the
+// registry does not implement it, or the cluster version is below 7, a Lifecycle expires objects one at a time.
 type VersionedLifecycleRegistry interface {
 	LifecycleRegistry
 	Knows(metadata.Version) bool
@@ -45,70 +45,73 @@ type VersionedLifecycleRegistry interface {
 
 var _ VersionedLifecycleRegistry = (*metadata.Raft)(nil)
 
-// Lifecycle applies the lifecycle rules of all buckets while this node leads, and
-// aborts uploads that nobody finishes.
-// It decides by the times in the records and one that several nodes agree on when a
-// pass begins, never by a clock of its own: that may be wrong, and may jump. Each
-// command names what was seen, so an object that was replaced meanwhile stays, and
-// a pass that another leader repeats does no harm.
+// Lifecycle is the worker that applies the lifecycle rules of all buckets, and aborts multipart uploads that have
+// been open for too long. It works in passes over all buckets, and is active only on the registry's leader.
+//
+// It compares the timestamps of objects with a time that several nodes agree on at the start of the pass. It never
+// relies on the local clock alone, which may be wrong or may jump. Each delete command includes the version that
+// the scan saw. An object that was replaced meanwhile is therefore kept, and it is harmless if a new leader
+// repeats a pass.
 type Lifecycle struct {
-	Registry LifecycleRegistry // needed from Run on
+	Registry LifecycleRegistry // must be set before Run is called
 	Settings Settings
 	Leads    func() bool
-	Agree    func(context.Context) (time.Time, error) // what time it is, for the rules
-	Now      func() time.Time                         // for status only
-	Pace     time.Duration                            // the shortest pause between two commands
-	MaxAge   time.Duration                            // that an upload may be open; 0: for ever
+	Agree    func(context.Context) (time.Time, error) // returns the agreed time for evaluating the rules
+	Now      func() time.Time                         // the local clock; used only for the status
+	Pace     time.Duration                            // minimum pause between two registry commands
+	MaxAge   time.Duration                            // how long an upload may stay open; 0 for no limit
 	Logger   *slog.Logger
 
-	// Awaited reports whether replication has yet to deliver a version, which then stays. Optional.
+	// Awaited reports whether replication has yet to deliver a version. Such a version is not deleted. Optional.
 	Awaited func(*metadata.Object) (bool, error)
 
-	// Held reports whether the hold after a restore is in effect. No pass begins then. Optional.
+	// Held reports whether deletion is suspended because the registry was restored from a backup. No pass starts
+	// while it returns true. Optional.
 	Held func(context.Context) bool
 
-	// Schedule carries the time of the next pass across restarts. Optional.
+	// Schedule persists the time of the next pass across restarts. Optional.
 	Schedule schedule.Task
 
 	mu     sync.Mutex
 	status LifecycleStatus
 }
 
-// LifecycleStatus is how far the worker has come.
+// LifecycleStatus reports the progress of a Lifecycle.
 type LifecycleStatus struct {
-	Began   time.Time // of the pass under way; zero: none is
-	Bucket  string    // that it is at
-	Passed  time.Time // when the last whole pass ended; zero: none
-	Failed  int       // buckets the last pass left out, or this one so far
-	Expired int64     // since the node started
+	Began   time.Time // start of the current pass; zero if none is running
+	Bucket  string    // the bucket being scanned
+	Passed  time.Time // end of the last pass without errors; zero if there was none
+	Failed  int       // buckets that failed in the current pass, or else in the last one
+	Expired int64     // objects expired since the node started
 	Aborted int64
 
 	ExpiredVersions int64     // noncurrent versions deleted since the node started
-	ExpiredMarkers  int64     // delete markers, likewise
+	ExpiredMarkers  int64     // delete markers deleted since the node started
 	Locked          int64     // expired versions that the last pass kept because they are locked
-	Next            time.Time // when the next pass begins if this node leads then; zero during a pass
+	Next            time.Time // start of the next pass, if this node is the leader then; zero during a pass
 }
 
-// Status says how far the worker has come.
+// Status returns the worker's progress.
 func (w *Lifecycle) Status() LifecycleStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.status
 }
 
-// note changes the status.
+// note updates the status under the lock.
 func (w *Lifecycle) note(change func(*LifecycleStatus)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change(&w.status)
 }
 
-// at notes that the pass is at a bucket.
+// at records the bucket being scanned and the number of failures so far.
 func (w *Lifecycle) at(bucket string, failed int) {
 	w.note(func(s *LifecycleStatus) { s.Bucket, s.Failed = bucket, failed })
 }
 
-// LacksVersionRule reports whether no enabled rule removes what a bucket mostly consists of.
+// LacksVersionRule reports whether a bucket consists mostly of noncurrent versions or delete markers, and has no
+// enabled rule that removes them.
 func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, err error) {
 	var g ruleGroup
 	if len(b.Lifecycle) > 0 {
@@ -121,8 +124,8 @@ func (w *Lifecycle) LacksVersionRule(b metadata.NoncurrentBucket) (lacks bool, e
 	return b.Usage.MostlyNoncurrent() && !versions || b.Usage.MostlyMarkers() && !markers, nil
 }
 
-// Run makes passes while this node leads and is not held, until ctx ends. Each begins at a random
-// bucket, so frequent changes of the leader do not starve the buckets with late names.
+// Run runs passes until ctx ends. It skips them while this node is not the leader or Held returns true. Each pass
+// begins at a random bucket, so that frequent leader changes do not starve the buckets whose names sort last.
 func (w *Lifecycle) Run(ctx context.Context) error {
 	passed, pause := w.Schedule.Resume(lifecycleInterval, day)
 	w.note(func(s *LifecycleStatus) { s.Passed = passed.Truncate(time.Second) })
@@ -143,7 +146,7 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 		}
 		switch took := time.Since(began); {
 		case errors.Is(err, errNotLeading):
-		case err != nil && len(p.failed) == 0: // it could not begin, as when other nodes are still starting
+		case err != nil && len(p.failed) == 0: // the pass could not start, for example because other nodes are still starting
 			pause, retry = retry, min(2*retry, lifecycleInterval)
 		default:
 			pause, retry = max(0, passPeriod(took-p.paused)-took), schedule.StartDelay
@@ -154,27 +157,26 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 	}
 }
 
-// passPeriod is the time from the start of a pass to the start of the next. It limits scanning to
-// 0.5% of a core, unless that would leave more than a day between passes.
+// passPeriod returns the time from the start of one pass to the start of the next, given how long the first one
+// worked. It limits scanning to 0.5% of a core, unless that would leave more than a day between passes.
 func passPeriod(worked time.Duration) time.Duration {
 	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }
 
-// errNotLeading ends a pass: another node makes the next one.
+// errNotLeading ends a pass. The new leader runs the next one.
 var errNotLeading = errors.New("this node is no longer the leader")
 
-// Pass applies every rule once. A bucket that fails does not keep the others
-// waiting.
+// Pass applies every rule once. An error in one bucket does not stop the processing of the others.
 func (w *Lifecycle) Pass(ctx context.Context) error { return (&lifecyclePass{Lifecycle: w}).run(ctx) }
 
 // lifecyclePass is one pass over all buckets.
 type lifecyclePass struct {
 	*Lifecycle
-	first int // index of the bucket to begin with, modulo their number
+	first int // index of the first bucket to scan, modulo the number of buckets
 
-	now    time.Time     // that the nodes agreed on at the start
-	paused time.Duration // spent waiting between commands
-	busy   time.Duration // that the last batch took
+	now    time.Time     // the time that the nodes agreed on at the start
+	paused time.Duration // total time spent in wait
+	busy   time.Duration // duration of the last batch of deletes
 	locked int64
 	failed []error
 }
@@ -202,8 +204,8 @@ func (p *lifecyclePass) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// applyRules lets the buckets take turns, so a large one does not delay the others. It returns an
-// error only if the whole pass must end.
+// applyRules scans the buckets in round-robin order, a few pages at a time, so that a large bucket does not delay
+// the others. It returns an error only if the whole pass must end.
 func (p *lifecyclePass) applyRules(ctx context.Context) error {
 	documents, err := p.Registry.BucketsWith(ctx, metadata.SettingLifecycle)
 	if err != nil {
@@ -224,7 +226,7 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 			return errors.Join(err, ctx.Err())
 		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, metadata.ErrFeedFull),
 			errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrReplicaBucket), errors.Is(err, metadata.ErrNotReplica), errors.Is(err, errRulesChanged):
-			// The next pass looks at the bucket again.
+			// This is not a failure. The next pass tries the bucket again.
 		case err != nil:
 			p.failed = append(p.failed, fmt.Errorf("bucket %q: %w", scan.bucket, err))
 		case more:
@@ -234,7 +236,8 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 	return nil
 }
 
-// abort aborts the uploads below a prefix that are due. check runs before each page.
+// abort aborts the uploads under prefix for which due returns true. It calls check before each page of the
+// listing, and stops if that fails.
 func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, due func(*metadata.Upload) bool) error {
 	q, afterID := metadata.ListQuery{Prefix: prefix, Limit: lifecyclePage}, ""
 	for {
@@ -263,7 +266,7 @@ func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check 
 	}
 }
 
-// abortForgotten aborts uploads of any bucket that have been open for too long.
+// abortOldUploads aborts the uploads in all buckets that have been open for longer than MaxAge.
 func (p *lifecyclePass) abortForgotten(ctx context.Context) error {
 	if p.MaxAge == 0 {
 		return nil
@@ -285,7 +288,7 @@ func (p *lifecyclePass) abortInAllBuckets(ctx context.Context, due func(*metadat
 	return err
 }
 
-// checkLeader ends a pass that is no longer ours.
+// checkLeader returns an error if the pass must end, because this node is no longer the leader or ctx has ended.
 func (p *lifecyclePass) checkLeader(ctx context.Context) error {
 	if !p.Leads() {
 		return errNotLeading

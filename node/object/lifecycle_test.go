@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// rulebook is the rules of documents, by name.
+// rulebook is a fake Settings. It treats a lifecycle document as the name of a list of rules.
 type rulebook map[string][]LifecycleRule
 
 func (b rulebook) Policy([]byte) (Policy, error) { return nil, nil }
@@ -24,14 +24,14 @@ func (b rulebook) Lifecycle(document []byte) ([]LifecycleRule, error) {
 	return b[string(document)], nil
 }
 
-// lifecycleRegistry is what a pass asks of the registry, in pages of two.
+// lifecycleRegistry is a fake LifecycleRegistry whose listings have two entries per page.
 type lifecycleRegistry struct {
 	documents map[string][]byte
-	objects   []metadata.Object // by key
-	uploads   []metadata.Upload // by key
+	objects   []metadata.Object // sorted by key
+	uploads   []metadata.Upload // sorted by key
 	listed    func(bucket string)
 	broken    string // bucket whose objects cannot be listed
-	replaced  string // key of an object that is another one by the time it is to expire
+	replaced  string // key of an object that is replaced just before it would expire
 }
 
 func (r *lifecycleRegistry) BucketsWith(context.Context, metadata.Setting) (map[string][]byte, error) {
@@ -152,8 +152,7 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
-// What a rule that is ready deletes of ten objects: number n has n bytes and is n days
-// and an hour old, when it is noon.
+// Each case applies one rule to ten objects at noon. Object n has n bytes, and is n days and one hour old.
 func TestWhatLifecycleRulesChoose(t *testing.T) {
 	noon := time.Date(2026, 5, 6, 12, 0, 0, 0, time.UTC)
 	for _, tc := range []struct {
@@ -185,7 +184,7 @@ func TestWhatLifecycleRulesChoose(t *testing.T) {
 	}
 }
 
-// Uploads that nobody finishes end, whether their bucket has rules or not.
+// Uploads older than MaxAge are aborted, whether or not their bucket has lifecycle rules.
 func TestForgottenUploadsAreAborted(t *testing.T) {
 	now := time.Unix(1700000000, 0)
 	r := &lifecycleRegistry{}

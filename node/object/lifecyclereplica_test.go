@@ -9,8 +9,10 @@ import (
 
 func TestLifecycleOfAReplicaDeletesOnlyWhatItsSourceLacks(t *testing.T) {
 	for _, tc := range []struct {
-		rule            LifecycleRule
-		steps, retained string // retained has an r for each version that the source has deleted, oldest first
+		rule LifecycleRule
+		// steps is for agingStore.play; retained has a character per version, oldest first: r if the source has
+		// deleted it
+		steps, retained string
 		want            string
 	}{
 		{LifecycleRule{NoncurrentDays: 2}, "1 2 3", "r--", "23"},

@@ -11,36 +11,38 @@ import (
 
 const day = 24 * time.Hour
 
-// LifecycleRule is a rule of a bucket. What is zero it does not do.
+// LifecycleRule is one lifecycle rule of a bucket. A field with the zero value adds no filter or action.
 type LifecycleRule struct {
 	ID         string
 	Off        bool
 	Prefix     string
-	Larger     int64     // it is about objects with more bytes
-	Smaller    int64     // and with fewer; 0: any
-	Given      time.Time // by the bucket's owner
-	ExpireDays int       // objects last modified so long ago are deleted
-	ExpireFrom time.Time // all objects are deleted from then on
-	Midnights  bool      // days end at midnight, UTC
-	AbortDays  int       // uploads initiated so long ago are aborted
-	MoveDays   int       // objects last modified so long ago are of another class, which is kept alike
+	Larger     int64     // applies only to objects larger than this
+	Smaller    int64     // applies only to objects smaller than this
+	Given      time.Time // when the rule was set; see Ready
+	ExpireDays int       // delete objects this many days after their last modification
+	ExpireFrom time.Time // delete all matching objects from this time on
+	Midnights  bool      // round deadlines up to midnight UTC
+	AbortDays  int       // abort uploads this many days after they were started
+	MoveDays   int       // days until a transition to the storage class MoveTo; stored, but never acted on
 	MoveTo     string
 
 	NotEmpty bool             // the rule skips empty objects, which Larger cannot express
 	Tags     TagFilter        // the rule applies only to objects with these tags
-	Since    metadata.Version // the cluster version from which every node reads the rule correctly
+	Since    metadata.Version // the cluster version that all nodes need to interpret the rule correctly
 
-	NoncurrentDays int  // versions that were superseded so long ago are deleted
-	KeepNoncurrent int  // except for this many newest noncurrent versions of each key
-	ExpireMarkers  bool // a delete marker that is the only version of its key is deleted
-	AllVersions    bool // an object that expires is deleted with all its versions
-	MarkerDays     int  // a key that has been deleted for so long loses all its versions
+	NoncurrentDays int  // delete versions this many days after they became noncurrent
+	KeepNoncurrent int  // keep this many of the newest noncurrent versions of each key
+	ExpireMarkers  bool // delete a delete marker that is the only version of its key
+	AllVersions    bool // when an object expires, delete all its versions
+	MarkerDays     int  // delete all versions of a key whose current version is a delete marker this many days old
 }
 
-// Ready reports whether a rule has an effect yet: its owner has a day to think again.
+// Ready reports whether the rule is enabled and at least a day old. The delay gives the bucket's owner time to
+// correct a mistake before data is deleted.
 func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
 
-// KeepGiven leaves rules that were there before the time they were given then.
+// KeepGiven copies Given from the previous rules, before, to the identical entries in rules. Storing a rule again
+// therefore does not restart the delay of Ready.
 func KeepGiven(rules, before []LifecycleRule) {
 	given := map[LifecycleRule]time.Time{}
 	for _, r := range before {
@@ -63,7 +65,7 @@ func (r *LifecycleRule) selects(o *metadata.Object) bool {
 		(!r.NotEmpty || o.Size > 0) && r.Tags.matches(o.Tags)
 }
 
-// daysAfter returns the end of a number of days that begin at t.
+// daysAfter returns t plus the given number of days, rounded up to midnight UTC if r.Midnights is set.
 func (r *LifecycleRule) daysAfter(t time.Time, days int) time.Time {
 	if t = t.Add(time.Duration(days) * day); r.Midnights && days > 0 {
 		return t.Add(day - 1).Truncate(day)
@@ -87,8 +89,8 @@ func (r *LifecycleRule) expires(o *metadata.Object) time.Time {
 // reached reports whether a deadline is set and is not after now.
 func reached(deadline, now time.Time) bool { return !deadline.IsZero() && !deadline.After(now) }
 
-// currentDue reports whether a current version has expired. A delete marker that has is removed
-// only if it is the last version of its key.
+// currentDue reports whether a current version has expired. The caller removes an expired delete marker only if it
+// is the last version of its key.
 func (r *LifecycleRule) currentDue(o *metadata.Object, now time.Time) bool {
 	return reached(r.expires(o), now) || o.DeleteMarker && r.ExpireMarkers && r.selects(o)
 }
@@ -123,13 +125,14 @@ func (r *LifecycleRule) needsScan(versioned bool, now time.Time) bool {
 	return r.ExpireDays > 0 || reached(r.ExpireFrom, now) || versioned && (r.ExpireMarkers || r.removesNoncurrent())
 }
 
-// ruleGroup is a prefix and the rules that select keys only below it.
+// ruleGroup is a key prefix together with all rules whose prefixes start with it.
 type ruleGroup struct {
 	prefix string
 	rules  []LifecycleRule
 }
 
-// groupRules sorts the wanted rules into groups with disjoint prefixes, so that no key is listed twice.
+// groupRules sorts the rules for which wanted returns true into groups with disjoint prefixes, so that no key is
+// listed twice.
 func groupRules(rules []LifecycleRule, wanted func(*LifecycleRule) bool) (groups []ruleGroup) {
 	rules = slices.DeleteFunc(slices.Clone(rules), func(r LifecycleRule) bool { return !wanted(&r) })
 	slices.SortFunc(rules, func(a, b LifecycleRule) int { return strings.Compare(a.Prefix, b.Prefix) })

@@ -12,22 +12,24 @@ import (
 )
 
 const (
-	lifecycleBatch = 256 // deletes in one command
-	lifecycleTurn  = 10  // pages after which a bucket lets the next one have a turn
+	lifecycleBatch = 256 // maximum number of deletes in one registry command
+	lifecycleTurn  = 10  // pages that are scanned in one bucket before the pass switches to the next
 )
 
 // errRulesChanged ends the scan of a bucket whose rules were changed or removed during the pass.
 var errRulesChanged = errors.New("the lifecycle rules have changed")
 
-// retainedDeleter is what the rules of a replica need of the registry. They apply only to the versions
-// that its source no longer has.
+// retainedDeleter is the registry method that lifecycle rules need in a replica, which is a read-only copy of a
+// bucket in another cluster. There, the rules apply only to retained versions: those that the source bucket has
+// deleted.
 type retainedDeleter interface {
 	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)
 }
 
 var _ retainedDeleter = (*metadata.Raft)(nil)
 
-// bucketScan applies all rules of one bucket in one listing.
+// bucketScan applies all lifecycle rules of one bucket during one pass. It lists each key only once, however many
+// rules apply to it.
 type bucketScan struct {
 	*lifecyclePass
 	bucket   string
@@ -35,27 +37,28 @@ type bucketScan struct {
 
 	started    bool
 	versioned  bool
-	replicated bool                       // as of the last check
-	batches    VersionedLifecycleRegistry // nil: objects expire one at a time
+	replicated bool                       // the bucket is being replicated, as of the last call of check
+	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
 	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // that are left to scan, the first from after
+	objects    []ruleGroup                // groups still to be scanned; the first resumes after the key in after
 	uploads    []ruleGroup
-	after      string // the last key that is done
+	after      string // the last key that was finished
 
 	key     keyScan
 	pending []metadata.VersionDelete
 }
 
-// keyScan is what is known about the key whose versions are being listed, newest first.
+// keyScan is the state of the scan for one key, whose versions are listed newest first.
 type keyScan struct {
-	current *metadata.Object // nil: no key
-	expired bool             // the current version is due
-	purged  bool             // all versions are due
-	older   int              // noncurrent versions so far
-	kept    int              // those of them that stay
+	current *metadata.Object // the key's current version; nil between keys
+	expired bool             // the current version has expired
+	purged  bool             // all versions of the key have expired
+	older   int              // noncurrent versions seen so far
+	kept    int              // how many of those are kept
 }
 
-// turn does a bounded part of the work, and reports whether more is left.
+// turn scans about lifecycleTurn pages, and reports whether more remain. After the last page, it aborts the
+// expired uploads.
 func (s *bucketScan) turn(ctx context.Context) (more bool, err error) {
 	if !s.started {
 		if err := s.start(ctx); err != nil {
@@ -84,7 +87,7 @@ func (s *bucketScan) start(ctx context.Context) error {
 		}
 		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
 		if b.Replica && r.Knows(metadata.Version8) {
-			s.replica, _ = r.(retainedDeleter) // without it, check ends the scan
+			s.replica, _ = r.(retainedDeleter) // if this is nil, check ends the scan
 		}
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })
@@ -92,8 +95,8 @@ func (s *bucketScan) start(ctx context.Context) error {
 	return nil
 }
 
-// check returns an error if the scan must not continue. A pass can take hours, and an owner who
-// removes a rule expects the deletes to stop.
+// check returns an error if the scan must not continue. A pass can take hours, and when the bucket's owner removes
+// a rule, its deletes must stop promptly.
 func (s *bucketScan) check(ctx context.Context) error {
 	if err := s.checkLeader(ctx); err != nil || s.batches == nil {
 		return err
@@ -105,7 +108,7 @@ func (s *bucketScan) check(ctx context.Context) error {
 		return metadata.ErrBucketRestoring
 	case b.Replica != (s.replica != nil):
 		return metadata.ErrReplicaBucket
-	case b.Migrating: // stubs may lack their tags
+	case b.Migrating: // the tags of objects that are not migrated yet may be unknown
 		return metadata.ErrMigrating
 	case !bytes.Equal(b.Lifecycle, s.document):
 		return errRulesChanged
@@ -115,8 +118,9 @@ func (s *bucketScan) check(ctx context.Context) error {
 	return nil
 }
 
-// scanGroup continues with the first group of rules until it is done or has used up its pages. It
-// stops only between keys, so it never acts on what it saw of a key in an earlier turn.
+// scanGroup scans the keys of the first group of rules, until it has finished or has listed the given number of
+// pages. It returns how many of those pages are left. It stops only between keys, so it never acts on versions
+// that were listed in an earlier turn.
 func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err error) {
 	g := s.objects[0]
 	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: g.prefix, Marker: s.after, Limit: lifecyclePage}}
@@ -129,7 +133,7 @@ func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err er
 			switch v := &page.Versions[i]; {
 			case !v.Latest:
 				s.visitNoncurrent(g, v)
-			case s.key.current != nil && s.key.current.Key == v.Key: // the listing has returned to the newest version
+			case s.key.current != nil && s.key.current.Key == v.Key: // the listing has restarted at the newest version of this key
 				s.visitCurrent(g, &v.Object)
 			default:
 				if s.finishKey(); pages <= 0 {
@@ -167,11 +171,11 @@ func (s *bucketScan) list(ctx context.Context, q metadata.VersionQuery) (metadat
 
 func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	s.key = keyScan{current: o}
-	if o.Modified.After(s.now) || s.sourceHas(o) { // the former was written during the pass
+	if o.Modified.After(s.now) || s.sourceHas(o) { // written during the pass, or still in the replica's source
 		return
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
-	if s.replica != nil && !o.DeleteMarker { // it is noncurrent at least since the source deleted it
+	if s.replica != nil && !o.DeleteMarker { // treat it as noncurrent since the source deleted it
 		deleted := &metadata.ListedVersion{Object: *o, Superseded: o.Retained}
 		s.key.expired = s.key.expired || g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(deleted, 0, s.now) })
 	}
@@ -181,8 +185,8 @@ func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	}
 }
 
-// visitNoncurrent counts only the versions that stay as newer ones, so the result does not depend
-// on how far an earlier pass came.
+// visitNoncurrent decides whether to delete a noncurrent version. For KeepNoncurrent, it counts only the newer
+// versions that are kept, so the result does not depend on how far an earlier pass got.
 func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
 	k := &s.key
 	k.older++
@@ -199,7 +203,7 @@ func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
 	}
 }
 
-// finishKey decides on the current version, once all others of its key have been seen.
+// finishKey decides whether to delete the current version, after all other versions of its key have been seen.
 func (s *bucketScan) finishKey() {
 	k := s.key
 	if s.key = (keyScan{}); k.current == nil {
@@ -212,30 +216,32 @@ func (s *bucketScan) finishKey() {
 		if k.kept == 0 {
 			s.queue(k.current, metadata.DeleteIfLoneMarker)
 		}
-	case s.replica != nil: // a replica has no delete markers of its own
+	case s.replica != nil: // a replica cannot add delete markers, so remove the version
 		if !s.isLocked(k.current) {
 			s.queue(k.current, metadata.DeleteAlways)
 		}
 	case !k.purged || k.kept > 0 || s.isLocked(k.current):
 		s.queue(k.current, metadata.DeleteCurrentIfSeen)
 	case k.older == 0:
-		// Otherwise it waits for the next pass: an older version that refuses to be deleted
-		// would become current.
+		// Delete the current version only if it is the last one. Otherwise leave it for the next pass, because an
+		// older version whose delete is refused would become current.
 		s.queue(k.current, metadata.DeleteAlways)
 	}
 }
 
-// sourceHas reports whether a version of a replica must stay because its source has it.
+// sourceHas reports whether the bucket is a replica and its source still has the version, which must then be kept.
 func (s *bucketScan) sourceHas(o *metadata.Object) bool {
 	return s.replica != nil && o.Retained.IsZero()
 }
 
-// isLocked saves commands that would be refused. The registry makes the decision that counts.
+// isLocked reports whether object lock protects a version. This check only avoids commands that would be refused;
+// the registry enforces the lock.
 func (s *bucketScan) isLocked(o *metadata.Object) bool {
 	return o.Lock.Hold == metadata.HoldOn || o.Lock.Until.After(s.now)
 }
 
-// isAwaited reports whether a version must stay until it is replicated. In doubt it stays.
+// isAwaited reports whether a version must be kept because it has not been replicated yet. It returns true if that
+// cannot be determined.
 func (s *bucketScan) isAwaited(o *metadata.Object) bool {
 	if !s.replicated || s.Awaited == nil {
 		return false
@@ -248,8 +254,8 @@ func (s *bucketScan) queue(o *metadata.Object, when metadata.DeleteWhen) {
 	s.pending = append(s.pending, metadata.VersionDelete{Key: o.Key, ID: o.Version(), Seen: o, When: when})
 }
 
-// flush proposes the pending deletes in order. Each names the row that was seen, so a version that
-// has changed since then stays.
+// flush proposes the pending deletes in order. Each delete includes the version as the scan saw it, so the
+// registry keeps a version that has changed since then.
 func (s *bucketScan) flush(ctx context.Context) error {
 	pending, size, propose := s.pending, lifecycleBatch, s.deleteBatch
 	if s.pending = nil; s.batches == nil {
@@ -271,7 +277,7 @@ func (s *bucketScan) expireOne(ctx context.Context, batch []metadata.VersionDele
 	if err == nil {
 		s.note(func(status *LifecycleStatus) { status.Expired++ })
 	}
-	if errors.Is(err, metadata.ErrObjectNotFound) { // it is another one by now
+	if errors.Is(err, metadata.ErrObjectNotFound) { // the object was replaced or deleted meanwhile
 		return nil
 	}
 	return err

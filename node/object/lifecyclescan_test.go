@@ -83,7 +83,7 @@ func (s *agingStore) BucketRights(ctx context.Context, name string) (metadata.Bu
 	return b, err
 }
 
-// create makes a bucket whose rules are long past their first day.
+// create creates a bucket with rules that are old enough to be in effect.
 func (s *agingStore) create(b metadata.Bucket, rules ...LifecycleRule) {
 	s.rules[b.Name] = rules
 	s.must(s.CreateBucket(s.t.Context(), b))
@@ -103,9 +103,14 @@ func (s *agingStore) put(bucket, key string, size int64, optional metadata.Optio
 	return o
 }
 
-// play runs steps on the key "k" of bucket "b". A digit writes a version of that size, followed
-// by t for a tag, h for a legal hold or r for five days of retention. x deletes the key, each +
-// lets a day pass, on and off change versioning, and scan makes a pass.
+// play runs space-separated steps on the key "k" of bucket "b":
+//
+//   - A digit writes a version of that size. It may be followed by t for a tag, h for a legal hold, or r or c for
+//     five days of governance or compliance retention.
+//   - x deletes the key.
+//   - Each + advances the clocks by a day.
+//   - on and off enable and suspend versioning, and lock enables object lock.
+//   - scan runs a lifecycle pass.
 func (s *agingStore) play(steps string) {
 	ctx := s.t.Context()
 	for step := range strings.FieldsSeq(steps) {
@@ -140,7 +145,8 @@ func (s *agingStore) versions(bucket string) []metadata.ListedVersion {
 	return page.Versions
 }
 
-// left describes the versions of bucket "b" as play does, oldest first.
+// left returns the versions of bucket "b", oldest first: a digit for the size of each version, or x for a delete
+// marker.
 func (s *agingStore) left() (left string) {
 	for _, v := range s.versions("b") {
 		left = map[bool]string{true: "x", false: fmt.Sprint(v.Size)}[v.DeleteMarker] + left
@@ -218,7 +224,7 @@ func TestLifecycleOfVersions(t *testing.T) {
 	}
 }
 
-// The command checks again what the scan saw.
+// The registry refuses a delete if the version has changed since the scan saw it.
 func TestLifecycleSparesWhatChangesDuringTheScan(t *testing.T) {
 	for name, tc := range map[string]struct {
 		steps, meanwhile, left string
@@ -252,7 +258,8 @@ func TestLifecycleSparesWhatChangesDuringTheScan(t *testing.T) {
 	}
 }
 
-// Rule 8: clocks that are all a year ahead end no compliance retention, because registry time has not passed.
+// Safety rule 8 says that wall clocks never affect safety. Even if all wall clocks jump ahead by a year,
+// compliance retention stays in effect, because registry time has not advanced.
 func TestLifecycleKeepsLockedVersionsWhenClocksJump(t *testing.T) {
 	s := newAgingStore(t, metadata.Known)
 	s.create(metadata.Bucket{Name: "b"}, LifecycleRule{NoncurrentDays: 1, ExpireMarkers: true})

@@ -10,12 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Limits are how much one user may take of what all share, beyond what his objects
-// take. They are looked at where something is about to be made, and what is there
-// stays. Nodes count each for themselves, so a limit may be passed by a little.
+// Limits restricts the number of buckets and open uploads. A limit is checked only when a bucket or upload is
+// created, so lowering it removes nothing. Nodes check independently of each other, so a limit may be exceeded
+// slightly.
 type Limits struct {
-	Buckets     int // of a user; 0: any number
-	OpenUploads int // of a bucket; 0: any number
+	Buckets     int // maximum per user; 0 for no limit
+	OpenUploads int // maximum per bucket; 0 for no limit
 }
 
 func (s *Service) admitBucket(ctx context.Context, b metadata.Bucket) error {
@@ -46,11 +46,12 @@ func (s *Service) admitUpload(ctx context.Context, bucket string) error {
 
 const (
 	tallyAge   = 10 * time.Second
-	maxTallies = 10_000 // buckets; more are counted anew
+	maxTallies = 10_000 // buckets whose count is cached; an evicted bucket is counted again
 )
 
-// tallies are about how many of a thing buckets have: counted now and then, for a
-// count may take long, and one more for each that this node made since.
+// uploadCounts caches the approximate number of open uploads in each bucket. Counting them in the registry can be
+// slow, so a count is refreshed at most once per uploadCountAge. In between, it is incremented for each upload
+// that is started on this node.
 type tallies struct {
 	mu sync.Mutex
 	of cache.Map[string, *tally]
@@ -61,7 +62,8 @@ type tally struct {
 	at time.Time
 }
 
-// next is the number with one more.
+// next increments the count of a bucket and returns the new value. If the cached count is too old, it first calls
+// count to refresh it.
 func (t *tallies) next(bucket string, now time.Time, count func() (int, error)) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -71,7 +73,7 @@ func (t *tallies) next(bucket string, now time.Time, count func() (int, error)) 
 		t.of.Put(bucket, b, 1, maxTallies)
 	}
 	if now.Sub(b.at).Abs() >= tallyAge {
-		b.at = now // others do not count meanwhile, nor wait
+		b.at = now // concurrent callers use the old count meanwhile
 		t.mu.Unlock()
 		n, err := count()
 		t.mu.Lock()

@@ -9,11 +9,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// describesAtOnce limits the requests that one listing has open at the source of a migration.
+// describesAtOnce limits the concurrent requests that DescribeStubs sends to the source of a migration.
 const describesAtOnce = 16
 
-// ToListed decides about a version from a listing, without looking it up again. It returns
-// metadata.ErrStub if the decision depends on a stub that has not been described.
+// ToListed is like To, but checks the permission for a version from a listing, without looking it up again. The
+// version may be a stub: a placeholder for an object that a migration has not copied yet. If the decision depends
+// on tags or an ACL that have not been fetched for that stub, ToListed returns metadata.ErrStub. The caller can
+// then call DescribeStubs and list again.
 func (r Rights) ToListed(o *metadata.Object) error {
 	return r.decide(o.Key, func() (rowFacts, error) {
 		if o.Stub == metadata.StubListed {
@@ -23,8 +25,8 @@ func (r Rights) ToListed(o *metadata.Object) error {
 	})
 }
 
-// DescribeStubs fetches the headers, tags and locks of stubs from their source, so that the next
-// listing has them. It skips stubs that have been copied, replaced or deleted in the meantime.
+// DescribeStubs fetches the headers, tags and locks of stubs from the source of their migration, and stores them
+// so that the next listing has them. It skips stubs that have been copied, replaced or deleted in the meantime.
 func (s *Service) DescribeStubs(ctx context.Context, stubs []metadata.Object) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(describesAtOnce)

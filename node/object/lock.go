@@ -7,22 +7,22 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// The permissions for object lock that are not those of a route. Only ownership or an S3 policy
-// grants them.
+// Object lock permissions that a request may need in addition to the permission for its operation. Only ownership
+// of the bucket or an S3 policy grants them.
 var (
 	BypassNeed        = policy.Needs(ManageBucket, policy.S3BypassGovernanceRetention)
 	ReadRetentionNeed = policy.Needs(ManageBucket, policy.S3GetObjectRetention)
 	ReadLegalHoldNeed = policy.Needs(ManageBucket, policy.S3GetObjectLegalHold)
 )
 
-// SetObjectLock enables object lock in a bucket and replaces its default retention. The zero
-// value removes the default.
+// SetObjectLock enables object lock in a bucket and replaces its default retention. A zero d removes the default
+// retention.
 func (s *Service) SetObjectLock(ctx context.Context, bucket string, d metadata.DefaultRetention) error {
 	return s.versions().ConfigureBucket(ctx, metadata.BucketChange{Bucket: bucket, EnableLock: true, DefaultRetention: &d})
 }
 
-// PutRetention replaces the retention of a version, and returns the version as it was before. The
-// zero value removes it. With bypass, governance retention may be shortened, changed or removed.
+// PutRetention replaces the retention of a version, and returns the version as it was before. A zero r removes the
+// retention. With bypass, governance retention may be shortened, changed or removed.
 func (s *Service) PutRetention(ctx context.Context, t Target, r metadata.Retention, bypass bool) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{Retention: &r, Bypass: bypass})
 }
@@ -32,7 +32,8 @@ func (s *Service) PutLegalHold(ctx context.Context, t Target, hold metadata.Lega
 	return s.changeVersion(ctx, t, metadata.VersionChange{Hold: hold})
 }
 
-// admitLock refuses a lock that the registry would refuse, before a payload is stored for it.
+// admitLock checks the retention and legal hold of a write before its data is stored. It only saves work, because
+// the registry makes the same checks at commit.
 func (s *Service) admitLock(ctx context.Context, bucket string, l metadata.Lock) error {
 	if l == (metadata.Lock{}) {
 		return nil

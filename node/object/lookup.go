@@ -8,19 +8,19 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A request is authorized before it runs, and the object may be replaced in between. So the
-// Judge records each permission that depended on the object's row, and every lookup evaluates
-// these again on the row that it returns. A write that starts from such a row commits only if
-// the row is unchanged (see copyFrom).
+// A permission can depend on the object's row in the registry, for example on its tags. A request is authorized
+// before it runs, and the object may be replaced in between. The Judge, which authorizes one request, therefore
+// records each permission that depended on a row. Every lookup evaluates these permissions again for the row that
+// it returns. A write that is based on such a row commits only if the row is unchanged (see copyFrom).
 
-// Target names the object that a request is about.
+// Target identifies the object or version that a request operates on.
 type Target struct {
 	Bucket, Key string
 	VersionID   metadata.VersionID // "" for the current version
-	Judge       *Judge             // that authorized the request; required for lookups
+	Judge       *Judge             // the Judge that authorized the request; required for lookups
 }
 
-// checkVersion refuses a version ID that is malformed in every bucket. The registry checks the rest.
+// checkVersion refuses a version ID that cannot be valid in any bucket. The registry makes the remaining checks.
 func (t Target) checkVersion() error {
 	if t.VersionID != "" && !t.VersionID.Importable() {
 		return metadata.ErrInvalidVersionID
@@ -28,7 +28,8 @@ func (t Target) checkVersion() error {
 	return nil
 }
 
-// markerError turns a lookup that found a delete marker into a *MarkerError.
+// markerError returns a *MarkerError if a lookup succeeded and its result o is a delete marker. Otherwise it
+// returns lookup, the error of that lookup.
 func (t Target) markerError(o metadata.Object, lookup error) error {
 	if lookup == nil && o.DeleteMarker {
 		return &MarkerError{VersionID: o.Version(), Modified: o.Modified, ByID: t.VersionID != ""}
@@ -36,7 +37,7 @@ func (t Target) markerError(o metadata.Object, lookup error) error {
 	return lookup
 }
 
-// Stat looks up an object. It returns ErrDenied if the request is not allowed for that row, and
+// Stat looks up an object. It returns ErrDenied if the request is not allowed for the row that it finds, and
 // otherwise a *MarkerError if the row is a delete marker.
 func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
 	o, err := s.lookup(ctx, t)
@@ -46,7 +47,8 @@ func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
 	return o, nil
 }
 
-// StatParts is Stat for an object and its parts, as of one instant. A stub has no parts.
+// StatParts is like Stat, but also returns the object's part records from the same consistent read. An object that
+// a migration has not copied yet has no parts.
 func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
 	var parts []metadata.Part
 	o, err := s.described(ctx, func() (o metadata.Object, err error) {
@@ -59,16 +61,17 @@ func (s *Service) StatParts(ctx context.Context, t Target) (metadata.Object, []m
 	return o, parts, nil
 }
 
-// rowFacts is what permissions can depend on in an object's row. A missing object has no tags and no ACL.
+// rowFacts holds the properties of an object's row that permissions can depend on. A missing object has no tags
+// and no ACL.
 type rowFacts struct {
 	bucket, key string
-	version     metadata.VersionID // as the request named it
+	version     metadata.VersionID // the version ID in the request; "" for the current version
 	tags        metadata.Tags
 	publicRead  bool
 	absent      bool
 }
 
-// facts turns the result of a lookup into facts. A missing version, an invalid ID and a delete
+// facts converts the result and the error of a lookup into rowFacts. A missing version, an invalid ID and a delete
 // marker all count as absent, so that a denied caller cannot tell them apart.
 func (t Target) facts(o metadata.Object, lookup error) (rowFacts, error) {
 	f := rowFacts{bucket: t.Bucket, key: t.Key, version: t.VersionID}
@@ -81,7 +84,7 @@ func (t Target) facts(o metadata.Object, lookup error) (rowFacts, error) {
 
 func (f rowFacts) isOf(bucket, key string) bool { return f.bucket == bucket && f.key == key }
 
-// rowGrant is a permission that was granted because of an object's row.
+// rowGrant is a permission that was granted based on an object's row, together with the facts of that row.
 type rowGrant struct {
 	rights Rights
 	rowFacts
@@ -95,7 +98,9 @@ func (j *Judge) rowGrants() []rowGrant {
 	return *j.grants
 }
 
-// authorize checks the result of a lookup against the permissions that the request relies on.
+// authorize takes the result and the error of a lookup. If the tags or the ACL differ from those on which a
+// permission was granted, it evaluates that permission again. It returns ErrDenied if the permission no longer
+// holds, and otherwise the result of markerError.
 func (t Target) authorize(o metadata.Object, lookup error) error {
 	row, err := t.facts(o, lookup)
 	if err != nil {
@@ -112,12 +117,12 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 	return t.markerError(o, lookup)
 }
 
-// To decides about a key. If the decision depends on the object, lookups with this Judge
-// repeat it for the row that they return.
+// To returns nil if the action that r was evaluated for is allowed on the object key. If the decision depends on
+// the object's row, it is recorded, and later lookups with the same Judge repeat it for the row that they return.
 func (r Rights) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {
-		if used.bucket == "" { // all layers see the same row
+		if used.bucket == "" { // look up the row only once, so that all policies see the same one
 			used, err = r.judge.facts(Target{Bucket: r.bucket, Key: key, VersionID: r.need.Version})
 		}
 		return used, err
@@ -129,7 +134,8 @@ func (r Rights) To(key string) error {
 	return err
 }
 
-// facts are those of the row that the request already holds, or else of the stored one.
+// facts returns the facts of the target's row. It reuses the request's last lookup if that was for the same
+// target, and otherwise reads the registry.
 func (j *Judge) facts(t Target) (rowFacts, error) {
 	if j.served != nil && j.served.isOf(t.Bucket, t.Key) && j.served.version == t.VersionID {
 		return *j.served, nil

@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Version 6 has no index. At the newest version, the owner is a noncurrent version.
+// EachOwner finds the object that was created from an upload ID. At cluster version 6, the registry has no index
+// for that lookup. At the newest cluster version, the test makes the object a noncurrent version first.
 func TestTheOwnerOfAnUploadIsFound(t *testing.T) {
 	for version, steps := range map[metadata.Version]string{metadata.Version6: "", metadata.Known: "on 2 x"} {
 		s := newAgingStore(t, version)

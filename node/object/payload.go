@@ -12,31 +12,30 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// Payload is the body of a PUT.
+// Payload is the data of a write, together with what the client has declared about it.
 type Payload struct {
-	// Body yields the payload. Its errors wrap front.ErrIncompleteBody or
-	// front.ErrBodyTooLarge where they apply. Reading it may make the server send
-	// "100 Continue", so nothing reads it before the request is known to be
-	// good; nor after the call that was given the Payload has returned.
+	// Body returns the data. Its errors wrap front.ErrIncompleteBody or front.ErrBodyTooLarge where those apply.
+	// The first read may make the server send "100 Continue", so the Service reads it only after it has validated
+	// the request. The Service never reads it after the method that received the Payload has returned.
 	Body io.Reader
-	// Sums tells the digests of what Body has yielded, where Body computes them anyway. Nil:
-	// they are computed here.
+	// Sums, if set, returns the digests of the bytes read from Body. Set it if Body computes them anyway. If it is
+	// nil, the Service computes them.
 	Sums func() digest.Sums
 	// Size is the announced length in bytes, or -1 for chunked transfer coding.
 	Size int64
-	// MD5 and SHA256 are the digests the client promised, or nil.
+	// MD5 and SHA256 are the digests that the client declared, or nil.
 	MD5    *metadata.ETag
 	SHA256 *[sha256.Size]byte
-	// Checksum is what is kept of the payload besides its MD5. Its Sum is there once Body
-	// has been read. Nil: nothing.
+	// Checksum is an additional checksum to store with the data, or nil for none. Its Sum is only valid once Body
+	// has been read to its end.
 	Checksum *metadata.Checksum
-	// Key is the customer's key that the payload is to be encrypted with, or nil.
+	// Key is the SSE-C key to encrypt the data with, or nil.
 	Key *CustomerKey
 
 	source erasure.Origin
 }
 
-// hash returns what computes the digests that are wanted of the payload.
+// hash returns a digest.Hash that provides the digests needed for the payload.
 func (p Payload) hash() digest.Hash {
 	if p.Sums != nil {
 		return digest.Known(p.Sums)
@@ -44,7 +43,7 @@ func (p Payload) hash() digest.Hash {
 	return digest.New(p.SHA256 != nil)
 }
 
-// judge reports in what a payload differs from what its client said of it.
+// verify compares the actual size and digests of the payload with those that the client declared.
 func (p Payload) judge(size int64, sums digest.Sums) error {
 	switch {
 	case p.Size >= 0 && size != p.Size:
@@ -57,8 +56,8 @@ func (p Payload) judge(size int64, sums digest.Sums) error {
 	return nil
 }
 
-// sum has a checksum of the payload kept, by an algorithm that is 0 if none is wanted. One
-// that the client has sent must be by the same.
+// sum arranges for a checksum with the algorithm by to be stored. It does nothing if by is 0. If the client has
+// sent a checksum with another algorithm, it returns ErrOtherChecksum.
 func (p *Payload) sum(by checksum.Algorithm) error {
 	switch {
 	case by == 0:
@@ -70,12 +69,13 @@ func (p *Payload) sum(by checksum.Algorithm) error {
 	return nil
 }
 
-// DefaultChecksum computes and stores a checksum of the payload, unless the client sent one.
+// DefaultChecksum arranges for a checksum with the algorithm by to be computed while Body is read, and stored with
+// the data. It does nothing if the payload already has a checksum.
 func (p *Payload) DefaultChecksum(by checksum.Algorithm) {
 	if p.Checksum != nil {
 		return
 	}
-	kept := &metadata.Checksum{Algorithm: by, Sum: by.New().Sum(nil)} // nobody reads an empty body to its end
+	kept := &metadata.Checksum{Algorithm: by, Sum: by.New().Sum(nil)} // start with the sum of no data, because an empty body is never read
 	p.Checksum = kept
 	p.Body = checksum.NewReader(p.Body, by, func(sum []byte) error {
 		kept.Sum = sum

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A payload gets the checksum that is wanted, unless its client has sent it.
+// Payload.sum computes the requested checksum, unless the client has already sent one.
 func TestPayloadIsSummed(t *testing.T) {
 	sent := &metadata.Checksum{Algorithm: checksum.CRC32, Sum: []byte("sent")}
 	for _, tc := range []struct {
@@ -32,7 +32,7 @@ func TestPayloadIsSummed(t *testing.T) {
 		if err := p.sum(tc.by); !errors.Is(err, tc.err) {
 			t.Errorf("%s: %v, want %v", tc.name, err, tc.err)
 		}
-		if tc.payload != "" { // nobody reads an empty body
+		if tc.payload != "" { // the Service never reads an empty body
 			if got, err := io.ReadAll(p.Body); err != nil || string(got) != tc.payload {
 				t.Errorf("%s: read %q, %v", tc.name, got, err)
 			}

@@ -7,15 +7,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// PublicAccess is what the owner of a bucket forbids about everybody, whatever else is set.
+// PublicAccess is a bucket's Block Public Access configuration. It overrides ACLs and policies that grant access
+// to the public.
 type PublicAccess struct {
-	BlockACLs        bool // that give everybody something are refused
-	IgnoreACLs       bool // give everybody nothing
-	BlockPolicies    bool // that give everybody something are refused
-	RestrictPolicies bool // give everybody nothing
+	BlockACLs        bool // refuse to set a public ACL
+	IgnoreACLs       bool // ignore public grants in existing ACLs
+	BlockPolicies    bool // refuse to set a public policy
+	RestrictPolicies bool // ignore public grants in an existing policy
 }
 
-// Document is the form in which it is kept.
+// Document encodes the configuration for the registry: a format byte, then '+' or '-' for each field.
 func (p PublicAccess) Document() []byte {
 	document := []byte{metadata.LaterForm}
 	for _, forbidden := range []bool{p.BlockACLs, p.IgnoreACLs, p.BlockPolicies, p.RestrictPolicies} {
@@ -28,7 +29,7 @@ func (p PublicAccess) Document() []byte {
 	return document
 }
 
-// ReadPublicAccess reads a document; one that was never set forbids nothing.
+// ReadPublicAccess decodes the output of Document. An empty document blocks nothing.
 func ReadPublicAccess(document []byte) (p PublicAccess) {
 	for i, forbidden := range []*bool{&p.BlockACLs, &p.IgnoreACLs, &p.BlockPolicies, &p.RestrictPolicies} {
 		*forbidden = len(document) > i+1 && document[i+1] == '+'
@@ -36,8 +37,9 @@ func ReadPublicAccess(document []byte) (p PublicAccess) {
 	return p
 }
 
-// AdmitSetting refuses a policy or an ACL that gives everybody something where that is
-// forbidden, and a setting that some nodes of the cluster would misread.
+// AdmitSetting validates a new bucket setting. It refuses a public policy or ACL if Block Public Access forbids
+// it. It also refuses a setting that needs a newer cluster version, because nodes that are not upgraded yet would
+// misread it.
 func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metadata.Setting, document []byte) error {
 	public := false
 	switch setting {

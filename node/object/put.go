@@ -14,14 +14,15 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// maxPlacements bounds how often one payload is placed anew because stores
-// failed before anything of it was lost.
+// maxPlacements limits how many times a payload is placed on drives. A payload is placed again if drives fail
+// while all data read so far is still buffered, or if the registry refuses the part because its slots were
+// reassigned to other drives.
 const maxPlacements = 4
 
-// dropTimeout bounds the clean-up after a refused attempt.
+// dropTimeout limits the time spent deleting the data of a failed write.
 const dropTimeout = 10 * time.Second
 
-// PutPart is UploadPart for a caller that has not read the upload.
+// PutPart is like UploadPart, but looks up the upload first.
 func (s *Service) PutPart(ctx context.Context, ref metadata.UploadRef, number layout.PartNumber, p Payload) (metadata.Part, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, ref)
 	if err != nil {
@@ -30,9 +31,9 @@ func (s *Service) PutPart(ctx context.Context, ref metadata.UploadRef, number la
 	return s.UploadPart(ctx, u, number, p)
 }
 
-// UploadPart stores one part of an upload, with the key of that upload. The upload may have
-// ended since it was read: the registry decides again at commit. See the numbered steps in
-// docs/design/architecture.md.
+// UploadPart stores one part of a multipart upload, encrypted with the upload's key if it has one. The upload may
+// have ended since the caller looked it up, so the registry checks it again at commit. "Writing a part" in
+// docs/design/architecture.md describes the steps.
 func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p Payload) (part metadata.Part, err error) {
 	if p.Key, err = s.partKey(ctx, u, p.Key); err != nil {
 		return part, err
@@ -40,8 +41,8 @@ func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layo
 	return s.storePart(ctx, u, number, p)
 }
 
-// partKey returns what the parts of an upload are encrypted with, nil for nothing, if the
-// customer's key, nil for none, is that of the upload.
+// partKey returns the key to encrypt the parts of u with, or nil if u is unencrypted. customer is the SSE-C key in
+// the request, or nil. It must match the key that the upload was started with.
 func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *CustomerKey) (*CustomerKey, error) {
 	if err := Attributes(u.Headers).judge(customer, ErrInvalid); err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func (s *Service) storePart(ctx context.Context, u metadata.Upload, number layou
 	return s.addPart(ctx, u.UploadRef, p, label{ref: u.UploadRef, number: number})
 }
 
-// addPart stores a payload and commits it to an upload as the part that the label names.
+// addPart stores a payload and commits it to an upload, under the part number in l.
 func (s *Service) addPart(ctx context.Context, upload metadata.UploadRef, p Payload, l label) (metadata.Part, error) {
 	defer s.busy.begin(upload.ID)()
 	stored, err := s.storePayload(ctx, p, l)
@@ -84,24 +85,25 @@ func (s *Service) commitPart(ctx context.Context, upload metadata.UploadRef, sto
 	return part, err
 }
 
-// Draft is what a client wants of an object or an upload that is to be made.
+// Draft describes an object or a multipart upload that a client wants to create.
 type Draft struct {
 	Bucket, Key string
 	Attributes  Attributes
-	// Optional is what it may have besides. The checksum of an object in one piece comes
-	// with its payload.
+	// Optional holds further properties, such as tags and the owner. Put ignores its Checksum and uses
+	// Payload.Checksum.
 	metadata.Optional
-	// Encrypt asks for a data key, which it gets too if its bucket encrypts.
+	// Encrypt requests SSE-S3. It is also used if the bucket has default encryption.
 	Encrypt bool
-	// If is what must hold of the object that this one replaces. Not of uploads.
+	// If is a condition on the object that the new one replaces. CreateUpload ignores it.
 	If metadata.Condition
-	// MaxSize is the size to which the caller limits the payload of Put. Default: that of one part.
+	// MaxSize is the size limit that the caller enforces on the payload of Put. Default: the maximum size of one
+	// part.
 	MaxSize int64
 }
 
-// Put stores an object in one piece. Its ID is fresh, so that it is an
-// upload of one part that nobody else knows of. A payload that is too large
-// for one part becomes several; see splitput.go.
+// Put stores an object from a single payload. It generates a new upload ID, so the object is stored like a
+// multipart upload with one part that no other request can access. A payload that is too large for one part is
+// split into several; see splitput.go.
 func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object, error) {
 	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock), s.admitCustomerKey(ctx, d.Bucket, p.Key != nil)); err != nil {
 		return metadata.Object{}, err
@@ -137,14 +139,14 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 	return label{ref: metadata.UploadRef{Bucket: put.Bucket, Key: put.Key, ID: put.ID}, number: number}
 }
 
-// commitPut creates an object of one stored part. key is what that is encrypted with, or nil.
+// commitPut creates an object from one stored part. key is the key that the part is encrypted with, or nil.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
 		put.Part, put.Checksum = is, is.Checksum
 		o, err = s.cfg.Registry.PutObject(ctx, put)
 		return err
 	}, func(l *label) (err error) {
-		put.ID = layout.NewUploadID() // the registry has refused the other
+		put.ID = layout.NewUploadID() // the registry remembers its refusal of the old ID
 		l.ref.ID = put.ID
 		if len(put.DataKey) > 0 {
 			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*key))
@@ -154,13 +156,14 @@ func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part st
 	return o, err
 }
 
-// storePayload makes a payload durable on the stores of a group and returns the
-// record that would make it exist. Nothing else has happened when it fails.
+// storePayload writes a payload durably to the drives of a placement group, and returns the part record. The part
+// exists only once the caller has committed that record to the registry; see Service.record. storePayload itself
+// never changes the registry.
 func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part stored, err error) {
 	if err := s.admitChecksum(p.Checksum); err != nil {
 		return part, err
 	}
-	if !s.cfg.Attempts.Begun() { // the node has just started
+	if !s.cfg.Attempts.Begun() { // the node has just started; Recheck waits until it can write
 		s.cfg.Recheck(ctx)
 	}
 	if p.Key != nil {
@@ -174,8 +177,8 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 	return part, err
 }
 
-// admitChecksum refuses an algorithm that the cluster does not know yet. The registry would refuse
-// it too, but only after the body was stored.
+// admitChecksum refuses a checksum algorithm that the cluster version does not support yet. The registry would
+// refuse it too, but only after the body was stored.
 func (s *Service) admitChecksum(sum *metadata.Checksum) error {
 	if sum == nil || sum.Since() == metadata.Version1 {
 		return nil
@@ -183,12 +186,13 @@ func (s *Service) admitChecksum(sum *metadata.Checksum) error {
 	return s.cfg.Registry.Require(sum.Since())
 }
 
-// storePlain stores the bytes of a payload as they are.
+// storePlain stores the bytes of a payload without encrypting them.
 func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, error) {
 	body := s.cfg.Engine.NewEncoder(p.Body).Hash(p.hash)
 	defer body.Close()
-	// A payload nobody can place, or hold, is refused before its body is asked for.
-	peek := layout.SmallPartSize // up to this size, the scheme depends on it
+	// Check that there are enough drives and memory before the body is read, so that a refused client does not
+	// have to send it.
+	peek := layout.SmallPartSize // read ahead this far if the size is unknown, because small parts use another scheme
 	if p.Size != 0 {
 		place, err := s.place(ctx, layout.AttemptID{}, p.Size)
 		if err != nil {
@@ -200,7 +204,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 		}
 		defer release()
 		if place.Group.BySize {
-			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // the memory for a stripe is reserved
+			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // stay within the one stripe of memory that is reserved
 		}
 	}
 	if p.Size < 0 {
@@ -224,7 +228,8 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	}
 }
 
-// attempt places, writes and commits the chunks of a payload once.
+// attempt makes one try to store a payload, under a new attempt ID. It chooses the drives, writes the chunks,
+// verifies the payload, and makes the chunks durable.
 func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload, l label) (stored, error) {
 	id, err := s.cfg.Attempts.Next()
 	if err != nil {
@@ -261,8 +266,8 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 	}}, nil
 }
 
-// place chooses where an attempt goes. That a store is avoided is only a hint,
-// so before a payload is refused the avoided ones are tried once more.
+// place chooses the drives for an attempt. Drives that failed recently are left out, but they may have recovered.
+// If too few drives remain, place therefore has them tested again before it refuses the write.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
 	place, err := layout.Place(s.cfg.Holders.View(), id, size)
 	if errors.Is(err, layout.ErrNoMargin) {
@@ -272,8 +277,8 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 	return place, err
 }
 
-// noRoom returns the error of a payload that was not stored: if stores filled up under
-// it, and none is left that would take it, that is the reason.
+// explainFull returns layout.ErrNoRoom instead of err if a write failed because drives filled up during it, and no
+// other drives have enough free space. Otherwise it returns err, which may be nil.
 func (s *Service) noRoom(ctx context.Context, size int64, err error) error {
 	if errors.Is(err, erasure.ErrWriteQuorum) && errors.Is(err, chunkstore.ErrFull) {
 		s.cfg.Recheck(ctx)
@@ -284,7 +289,7 @@ func (s *Service) noRoom(ctx context.Context, size int64, err error) error {
 	return err
 }
 
-// sink says where the chunks of an attempt go.
+// sink returns the erasure.Sink that creates the chunks of an attempt on their drives.
 func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) erasure.Sink {
 	l.scheme, l.group, l.slots = place.Scheme, place.Group.ID, place.Slots
 	encoded := l.encode()
@@ -312,10 +317,11 @@ func (s *Service) sink(id layout.AttemptID, place layout.Placement, l label) era
 	}
 }
 
-// errNoStore stands for a chunk that nobody is to write: it is made once its slot has a store.
+// errNoStore is the error for a chunk whose slot in the placement group has no drive assigned. Healing creates the
+// chunk once the slot has one.
 var errNoStore = errors.New("the slot has no drive yet")
 
-// emptyPart is the part without stripes, and so without chunks.
+// emptyPart returns the record for an empty payload. Such a part has no chunks.
 func (s *Service) emptyPart(p Payload, l label) (stored, error) {
 	sums := digest.New(true).Sums()
 	if err := p.judge(0, sums); err != nil {

@@ -6,14 +6,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// QuotaChecker is implemented by a Registry that enforces quotas. With any other, writes to a bucket
-// that has a quota fail.
+// QuotaChecker is implemented by a Registry that enforces quotas. If the Registry does not implement it, all
+// writes to a bucket with a quota fail.
 type QuotaChecker interface {
 	CheckQuota(ctx context.Context, w metadata.PlannedWrite) error
 }
 
-// checkQuota refuses a write that does not fit now, before its body is read. It only saves work:
-// the registry decides again at commit. A body of unknown length counts as empty.
+// checkQuota refuses a write that would exceed the bucket's quota, before its body is read. This only saves work,
+// because the registry checks the quota again at commit. A body of unknown length counts as empty.
 func (s *Service) checkQuota(ctx context.Context, w metadata.PlannedWrite) error {
 	checker, ok := s.cfg.Registry.(QuotaChecker)
 	if !ok {

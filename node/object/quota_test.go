@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// overQuota is a registry that refuses every commit, and says so beforehand if early is set.
+// overQuota is a registry that refuses every commit with a quota error. If early is set, the check before the
+// write fails too.
 type overQuota struct {
 	contested
 	early error

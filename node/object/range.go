@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Span is a run of bytes of an object.
+// Span is a range of bytes in an object.
 type Span struct{ Offset, Length int64 }
 
-// ParseRange reads one byte range, "bytes=a-b", "bytes=a-" or "bytes=-n", of an
-// object of the given size. An end beyond the object is clipped. Anything that
-// leaves no byte is refused, so every range of an empty object is.
+// ParseRange parses a single HTTP byte range ("bytes=a-b", "bytes=a-" or "bytes=-n") for an object of the given
+// size. An end beyond the object is clipped. It returns false if the range is malformed or selects no bytes, so it
+// always returns false for an empty object.
 func ParseRange(s string, size int64) (Span, bool) {
 	spec, ok := strings.CutPrefix(s, "bytes=")
 	first, last, dash := strings.Cut(spec, "-")
@@ -34,8 +34,7 @@ func ParseRange(s string, size int64) (Span, bool) {
 	return Span{from, min(to, size-1) - from + 1}, true
 }
 
-// position reads a number written in digits alone, however long: the largest there is
-// stands for all above.
+// position parses a number that consists only of decimal digits. A number that overflows becomes math.MaxInt64.
 func position(s string) (n int64, ok bool) {
 	if s == "" || strings.Trim(s, "0123456789") != "" {
 		return 0, false

@@ -4,16 +4,16 @@ import (
 	"github.com/partstore/partstore/internal/cache"
 )
 
-// maxParsedBytes limits the estimated memory of each cache of parsed settings. That is enough for
-// 150 bucket policies of the largest size and the most wasteful form.
+// maxParsedBytes limits the estimated memory of each policyCache. It is enough for 150 bucket policies even in the
+// worst case of size and structure.
 const maxParsedBytes = 32 << 20
 
-// policyCache remembers what bucket policies, lifecycle rules or CORS rules say: parsing one takes up
-// to milliseconds, and every request to its bucket needs it. The key is the whole document, so a
-// changed one is another entry. The zero value is ready.
+// policyCache caches parsed bucket policies, lifecycle rules or CORS rules. Parsing a document can take
+// milliseconds, and every request to its bucket needs the result. The cache key is the whole document, so entries
+// never need to be invalidated. The zero value is ready to use.
 type policyCache[T any] struct{ parsed cache.Map[string, T] }
 
-// get parses a document, unless it is cached. A nil cache has no entries.
+// get returns the parsed form of a document, from the cache if possible. If c is nil, it always calls parse.
 func (c *policyCache[T]) get(document []byte, parse func([]byte) (T, error)) (T, error) {
 	if c == nil {
 		return parse(document)
@@ -28,7 +28,7 @@ func (c *policyCache[T]) get(document []byte, parse func([]byte) (T, error)) (T,
 	return v, err
 }
 
-// parsedSize estimates the memory of what was parsed from a document of so many bytes.
+// parsedSize estimates the memory that v uses, given the size in bytes of the document that it was parsed from.
 func parsedSize(v any, document int) int {
 	if p, ok := v.(Policy); ok {
 		return 2*document + p.Overhead()

@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// A policy is read once, until too many others were; a changed one is read anew.
+// A policy is parsed only once while it is cached, a different document is parsed separately, and the cache stays
+// within its size limit.
 func TestReadPolicies(t *testing.T) {
 	var known policyCache[Policy]
 	reads := 0
@@ -31,7 +32,7 @@ func TestReadPolicies(t *testing.T) {
 	expect("one", 1)
 	expect("one", 0)
 	expect("another", 1)
-	expect(strings.Repeat("x", maxParsedBytes/2), 3) // evicts nothing
+	expect(strings.Repeat("x", maxParsedBytes/2), 3) // too large to cache, so it evicts nothing
 	expect("one", 0)
 	for i := range 20 {
 		expect(fmt.Sprint(i)+strings.Repeat("x", maxParsedBytes/30), 1)

@@ -10,13 +10,13 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// A client decides how long its request stays open, and its permissions may change meanwhile. So the
-// Judge of a request that writes records the checks that it has passed, and repeats them after a
-// document has been read and before data is committed.
+// A client controls how long its request stays open, and its permissions may be revoked during that time. For a
+// request that writes, the Judge therefore records the permission checks that have passed. Reauthorize repeats
+// them after an XML or JSON body has been read, and before object data is committed.
 
 var errRevoked = Refuse(ErrDenied, "The access key or session was revoked while the request was in progress")
 
-// passedCheck is a call of Judge.Check that succeeded.
+// passedCheck holds the arguments of a successful call of Judge.Check.
 type passedCheck struct {
 	who    Subject
 	need   policy.Need
@@ -24,21 +24,22 @@ type passedCheck struct {
 	key    string
 }
 
-// checkLog has the checks of one request.
+// checkLog records the successful checks of one request.
 type checkLog struct {
 	began  time.Time
 	passed []passedCheck
 }
 
-// RecordChecks makes Reauthorize repeat the checks that pass from now on.
+// RecordChecks starts to record successful checks, so that Reauthorize can repeat them.
 func (j *Judge) RecordChecks() { j.log = &checkLog{began: time.Now()} }
 
-// Reauthorize replaces the caller and the bucket of a request with their present state, and repeats
-// the recorded checks that this may affect. caller is nil for an anonymous request. Conditions on the
-// time still see the time of the first check.
+// Reauthorize reloads the caller's credential and the bucket's settings, updating *caller and *bucket. It then
+// repeats the recorded checks whose inputs have changed. caller is nil for an anonymous request. Policy conditions
+// on the current time are evaluated with the time of the original check.
 func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credential, bucket *metadata.BucketRights) (err error) {
 	if j.log != nil && time.Since(j.log.began) > metadata.RightsAge {
-		// One more round trip does not matter to so long a request, and makes the rows below current.
+		// This linearizable read brings the local copy of the registry up to date for the lookups below. Its cost
+		// is negligible for a request that has already taken this long.
 		if _, err := j.registry.Bucket(ctx, bucket.Name); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
 			return err
 		}
@@ -59,7 +60,7 @@ func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credentia
 	if log == nil {
 		return nil
 	}
-	j.log = nil // the repeated checks are not recorded again
+	j.log = nil // do not record the repeated checks
 	defer func() { j.log = log }()
 	for i := 0; i < len(log.passed) && err == nil; i++ {
 		err = j.repeat(ctx, &log.passed[i], caller, bucket)
@@ -73,7 +74,7 @@ func (j *Judge) repeat(ctx context.Context, was *passedCheck, caller *Credential
 		now.who.Identity = caller.Identity
 	}
 	switch {
-	case was.bucket.Owner == "": // it does not exist yet, or the request has no bucket
+	case was.bucket.Owner == "": // the bucket does not exist yet, or the request has no bucket
 	case was.bucket.Name == own.Name:
 		now.bucket = *own
 	default:
@@ -96,7 +97,7 @@ func sameRights(a, b *metadata.BucketRights) bool {
 		bytes.Equal(a.Policy, b.Policy) && bytes.Equal(a.ACL, b.ACL) && bytes.Equal(a.Public, b.Public)
 }
 
-// refresh gives the credential its present permissions.
+// refresh reloads the credential's permissions. It returns errRevoked if the credential is no longer valid.
 func (c *Credential) refresh(ctx context.Context, keys Keyring) (err error) {
 	present, ok := *c, true
 	switch {
@@ -117,8 +118,8 @@ func (c *Credential) refresh(ctx context.Context, keys Keyring) (err error) {
 
 type commitCheckKey struct{}
 
-// WithCommitCheck returns a context for a request that writes. The Service calls check when the data
-// is stored, and commits it only if that returns nil.
+// WithCommitCheck returns a context for a request that writes. The Service calls check after it has stored the
+// data, and commits the write only if check returns nil.
 func WithCommitCheck(ctx context.Context, check func(context.Context) error) context.Context {
 	return context.WithValue(ctx, commitCheckKey{}, check)
 }

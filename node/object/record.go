@@ -13,20 +13,24 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// stored is a part whose chunks are durable, and that no record names yet.
+// stored is a part whose chunks are durable on their drives, but whose record has not been committed to the
+// registry yet.
 type stored struct {
 	metadata.Part
-	place layout.Placement // of the chunks
+	place layout.Placement // the drives that the chunks were written to
 	label label
 }
 
-// record has the registry make a part exist. If it refuses because slots changed hands while
-// the part was written, the part is written anew, from the chunks there are: its client has
-// nothing to send again. Before, renew may change whose part it is.
+// record commits a stored part by calling propose, which sends a command to the registry.
+//
+// A part record locates each chunk by its slot in a placement group. The registry refuses the part with
+// metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. record then writes
+// the part again from its existing chunks, so the client does not have to resend it, and calls propose again.
+// Before each rewrite it calls renew, which may put a new upload ID in the label.
 func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
 	for try := 1; ; try++ {
 		if err := checkCommit(ctx); err != nil {
-			s.drop(ctx, p) // no command has named this attempt
+			s.drop(ctx, p) // safe, because this attempt was never proposed
 			return err
 		}
 		err := propose(p.Part)
@@ -48,19 +52,19 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 	}
 }
 
-// sameOwner is for parts that stay whose they are.
+// sameOwner is the renew function of record for a part that keeps its upload ID.
 func sameOwner(*label) error { return nil }
 
-// storeAgain stores a part as a fresh attempt, by what its chunks hold: of a sealed part its
-// sealed form.
+// storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as
+// ciphertext.
 func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
-	l, place := p.Layout, p.place // the readers of chunks may outlast the change of p below
+	l, place := p.Layout, p.place // copied, because chunk readers may still run when p is modified below
 	chunks := erasure.Source{
 		Scheme: l.Scheme,
 		Size:   l.Size,
 		Last:   (1<<len(l.Slots) - 1) &^ l.Durable,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
-			store, err := s.cfg.Holders.Store(place.Store(i)) // whoever has the slot now has nothing of it
+			store, err := s.cfg.Holders.Store(place.Store(i)) // the drive that was written to, even if the slot has moved
 			if err != nil {
 				return nil, err
 			}
@@ -80,17 +84,21 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 	return p, err
 }
 
-// dropRefused deletes the chunks of an attempt whose upload has ended, of an append that
-// came too late, of one too few of whose chunks are where they belong, or of an object whose
-// condition did not hold: upload IDs never come back, and what was refused stays so; no copy
-// of the command still under way can be accepted. After any other error the record may
-// exist, or may yet come to exist, and the chunks stay.
+// dropRefused deletes the chunks of p if err is a final refusal by the registry. A refusal is final if no
+// duplicate of the command that is still in flight can be accepted later: upload IDs are never reused, and the
+// registry remembers the commands that it has refused. Examples are an upload that has ended, an append at an
+// outdated position, reassigned slots and a failed condition.
+//
+// After any other error, such as a timeout, the record may exist or may still be committed, so the chunks must
+// stay. This is safety rule 4 in docs/design/architecture.md: an unreferenced chunk is deleted only when the
+// registry can no longer accept a record for it.
 func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	final := func(refusal error) bool { return errors.Is(err, refusal) }
 	if slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
-		// Only PutObject and AppendObject are refused for these, and the registry remembers their refusals.
+		// Only PutObject and AppendObject fail with the following errors, and the registry remembers those
+		// refusals.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
 		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
 	}, final) {

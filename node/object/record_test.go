@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A part of which too few chunks are where they belong, for slots changed hands meanwhile,
-// is stored anew without its client, and nothing of the first attempt stays.
+// If the registry refuses a part because its slots were reassigned to other drives during the write, the part is
+// rewritten from its chunks, without help from the client. The chunks of the first attempt are deleted.
 func TestAPartIsStoredAnewWhenItsSlotsMoved(t *testing.T) {
 	for _, key := range []*CustomerKey{nil, {1, 2, 3}} {
 		b := newDriveBench(t)
@@ -59,7 +59,7 @@ func TestAPartIsStoredAnewWhenItsSlotsMoved(t *testing.T) {
 	}
 }
 
-// A part that cannot be stored anew is refused as the registry did.
+// If a part cannot be rewritten, the write fails with the registry's original error.
 func TestAPartWhoseChunksAreGoneIsRefused(t *testing.T) {
 	b := newDriveBench(t)
 	first, err := b.storePayload(t.Context(), Payload{Body: bytes.NewReader(make([]byte, 100_000)), Size: 100_000}, label{number: 1})
@@ -76,7 +76,8 @@ func TestAPartWhoseChunksAreGoneIsRefused(t *testing.T) {
 	}
 }
 
-// Chunks may go only after a refusal that no delayed copy of the command can overturn.
+// Chunks may be deleted only after a final refusal, when the registry cannot accept a delayed duplicate of the
+// command either.
 func TestOnlyFinalRefusalsFreeChunks(t *testing.T) {
 	b := newDriveBench(t)
 	for refusal, final := range map[error]bool{

@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Registry is what a Service needs of the registry.
+// Registry is the part of the registry, the cluster's metadata store, that every Service needs. *metadata.Raft
+// implements it.
 type Registry interface {
 	CreateBucket(ctx context.Context, b metadata.Bucket) error
 	Bucket(ctx context.Context, name string) (metadata.Bucket, error)
@@ -31,7 +32,8 @@ type Registry interface {
 	ObjectParts(ctx context.Context, bucket, key string) (metadata.Object, []metadata.Part, error)
 }
 
-// Editor is the rest of what a Service needs to serve the S3 and QingStor APIs.
+// Editor holds the additional registry methods that a Service needs to serve the S3 and QingStor APIs.
+// Config.Registry must implement it.
 type Editor interface {
 	BucketRights(ctx context.Context, name string) (metadata.BucketRights, error)
 	DeleteBucket(ctx context.Context, name string) error
@@ -45,8 +47,8 @@ type Editor interface {
 	DeleteObject(ctx context.Context, bucket, key string) error
 }
 
-// Versions is what a Service needs for versioning and object lock. With a Registry that lacks
-// these methods, no bucket can be versioned.
+// Versions holds the registry methods for versioning and object lock. If Config.Registry does not implement it, no
+// bucket can be versioned.
 type Versions interface {
 	ConfigureBucket(ctx context.Context, c metadata.BucketChange) error
 	ObjectVersion(ctx context.Context, bucket, key string, id metadata.VersionID) (metadata.Object, error)
@@ -60,7 +62,8 @@ type Versions interface {
 
 var _ Versions = (*metadata.Raft)(nil)
 
-// registryLacks refuses a write because the Registry cannot make a check that the write needs.
+// registryLacks returns the error for a write that needs the optional interface with the given name, which
+// Config.Registry does not implement.
 func (s *Service) registryLacks(name string) error {
 	return fmt.Errorf("%w: the registry %T does not implement object.%s", errors.ErrUnsupported, s.cfg.Registry, name)
 }
@@ -76,10 +79,12 @@ func versionsOf(r Registry) Versions {
 	return unversioned{r}
 }
 
-// hasVersions reports whether every node knows the commands on versions.
+// hasVersions reports whether the cluster version is high enough for the registry commands that operate on object
+// versions.
 func (s *Service) hasVersions() bool { return s.cfg.Registry.Require(metadata.Version7) == nil }
 
-// versionWriter is for DeleteVersions and ChangeVersion, which must also work during an upgrade.
+// versionWriter returns the implementation of DeleteVersions and ChangeVersion to use. Until all nodes have been
+// upgraded to support versioning, that is an emulation with older commands.
 func (s *Service) versionWriter() Versions {
 	if !s.hasVersions() {
 		return unversioned{s.cfg.Registry}

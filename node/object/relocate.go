@@ -9,19 +9,19 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// A read can outlast the chunks that it was opened with: re-encoding gives a part new ones, and a drain
-// moves them to other drives.
+// The chunks of a part can disappear during a long read: re-encoding replaces them with new ones, and draining a
+// drive moves them to other drives. This file lets a rangeReader continue from the new location.
 
-// partRows reads part records from this node's copy of the registry. Chunks are deleted a grace period
-// after their record has changed, so that copy is recent enough.
+// partRows reads part records from this node's copy of the registry, without a linearizable read. That copy is
+// recent enough, because old chunks are deleted only a grace period after their record has changed.
 type partRows interface {
 	PartRows(upload layout.UploadID, after, limit int) ([]metadata.Part, error)
 }
 
 var _ partRows = (*metadata.Raft)(nil)
 
-// currentLayout returns where a part is stored now. If it has been deleted or replaced, that is
-// where it was.
+// currentLayout returns the current layout of the part p. If the part has been deleted or replaced, or cannot be
+// looked up, it returns p.Layout.
 func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.Layout {
 	registry, ok := s.cfg.Registry.(partRows)
 	if !ok {
@@ -37,8 +37,9 @@ func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.
 	return p.Layout
 }
 
-// relocate reports whether a read that has failed can continue with other chunks, and prepares that.
-// It does so only once for each offset.
+// relocate reports whether a read that failed with err should be retried, because the part may have been
+// re-encoded or moved. If so, it closes the open chunks, so that the next read uses the current layout. It allows
+// only one retry at each offset.
 func (r *rangeReader) relocate(err error) bool {
 	if !errors.Is(err, erasure.ErrTooFewShards) || r.ctx.Err() != nil || r.relocated && r.relocatedAt == r.offset {
 		return false
@@ -48,12 +49,13 @@ func (r *rangeReader) relocate(err error) bool {
 	if moved := r.begun && errors.Is(err, chunkstore.ErrNotFound); !moved && now.Attempt == p.part.Layout.Attempt {
 		return false
 	}
-	_ = r.drop() // what was read is verified
+	_ = r.drop() // the data was verified as it was read, so a close error does not matter
 	r.relocated, r.relocatedAt, r.roomy, r.widest = true, r.offset, false, wider(r.widest, now.Scheme)
 	return true
 }
 
-// located returns a piece with its current layout, once a part of the object has been found to change.
+// located returns p with the current layout of its part. It looks that up only if relocate has already found that
+// a part of this object moved.
 func (r *rangeReader) located(p piece) piece {
 	if r.relocated {
 		p.part.Layout = r.object.service.currentLayout(p.upload, p.part)
@@ -61,7 +63,8 @@ func (r *rangeReader) located(p piece) piece {
 	return p
 }
 
-// wider returns a scheme with as many data and parity shards as either has.
+// wider returns a scheme with the larger number of data shards, and the larger number of parity shards, of a and
+// b.
 func wider(a, b layout.Scheme) layout.Scheme {
 	return layout.Scheme{Data: max(a.Data, b.Data), Parity: max(a.Parity, b.Parity)}
 }

@@ -13,20 +13,22 @@ import (
 // ErrTokenReused reports a client token that an earlier rename used with other parameters.
 var ErrTokenReused = errors.New("the client token was used with other parameters")
 
-// Rename is a conditional move within a bucket that is safe to retry.
+// Rename is a request to move an object within its bucket. It can have conditions, and with a Token it is safe to
+// retry.
 type Rename struct {
-	// Source is the object to rename. The caller may read and delete it.
+	// Source is the object to rename. The caller must have checked the permissions to read and delete it.
 	Source Target
 	// Key is the new key.
 	Key string
-	// Authorize checks that the caller may write this object under the new key.
+	// Authorize checks that the client may write the given object under the new key.
 	Authorize func(metadata.Object) error
-	// Check evaluates the request's conditions. The destination is nil if the new key is free.
+	// Check evaluates the request's conditions. destination is nil if no object has the new key.
 	Check func(source metadata.Object, destination *metadata.Object) error
-	// GuardDestination says that Check depends on the destination. The rename then commits only if
-	// the destination is still absent, or still has the same ETag.
+	// GuardDestination must be set if Check depends on the destination. The rename then commits only if the
+	// destination is still absent, or still has the same ETag.
 	GuardDestination bool
-	// Token identifies the request across retries, or is empty. Parameters must be equal in a retry.
+	// Token is the client's idempotency token, or is empty. Parameters encodes the other arguments of the request.
+	// A retry with the same Token must have the same Parameters.
 	Token, Parameters string
 }
 
@@ -42,7 +44,8 @@ func (s *Service) Rename(ctx context.Context, r Rename) (metadata.Object, error)
 }
 
 func (s *Service) tryRename(ctx context.Context, r Rename) (metadata.Object, error) {
-	// The source is read first: if a concurrent retry has moved it, the destination shows that.
+	// Read the source first. If a concurrent retry has already moved it, the later read of the destination is then
+	// sure to see the result.
 	source, sourceErr := s.Stat(ctx, r.Source)
 	destination, err := s.current(ctx, r.Source.Bucket, r.Key)
 	if err != nil {
@@ -86,7 +89,8 @@ func (s *Service) current(ctx context.Context, bucket, key string) (*metadata.Ob
 	return &o, err
 }
 
-// receipt is the value of renameAttribute, or "" without a token.
+// receipt returns the value to store in the object's renameAttribute: the digests of the token and of the
+// parameters. It returns "" if there is no token.
 func (r Rename) receipt() string {
 	if r.Token == "" {
 		return ""

@@ -8,32 +8,33 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// permission is what it takes to be let in.
+// permission is what a caller needs for an action if no policy matches the request. The value none means that the
+// action is always allowed.
 type permission uint8
 
 const (
 	none   permission = iota
-	known             // a name
-	reader            // a right to read the bucket
-	writer            // a right to write to it
-	owner             // to be its owner
+	known             // any user, but not an anonymous caller
+	reader            // read access to the bucket
+	writer            // write access to the bucket
+	owner             // ownership of the bucket
 )
 
-// anonymity says what may open an action to callers nobody knows.
+// anonymity says what can allow an action for anonymous callers.
 type anonymity uint8
 
 const (
 	never      anonymity = iota // nothing
-	byS3Policy                  // an S3 policy in the current format
-	byPolicy                    // a policy alone
-	byEither                    // a policy or an ACL
+	byS3Policy                  // only an S3 policy in the current format (metadata.PolicyForm)
+	byPolicy                    // any bucket policy
+	byEither                    // a bucket policy or an ACL
 )
 
-// rules says who may have each action.
+// rules gives the requirements for each action.
 var rules = [policy.NumActions]struct {
-	needs     permission // of who is not named in a policy
+	needs     permission // what a caller needs if no policy matches
 	anonymous anonymity
-	policies  bool // QingStor policies have a say; S3 policies do wherever a Need has an S3 action
+	policies  bool // QingStor policies apply; S3 policies apply whenever the request has an S3 action
 }{
 	Public: {}, ListBuckets: {needs: known}, CreateBucket: {needs: known}, DeleteObjects: {needs: known, anonymous: byS3Policy},
 
@@ -62,7 +63,7 @@ var rules = [policy.NumActions]struct {
 	AbortUpload:    {writer, byEither, true},
 }
 
-// Settings reads the documents of buckets in the form in which they are kept.
+// Settings parses the stored documents of bucket settings.
 type Settings interface {
 	Policy(document []byte) (Policy, error)
 	ACL(document []byte) (ACL, error)
@@ -70,37 +71,38 @@ type Settings interface {
 	Lifecycle(document []byte) ([]LifecycleRule, error)
 }
 
-// Judge decides for one request who may do what. It is not safe for concurrent use.
+// Judge authorizes one request: it evaluates bucket policies, identity policies, ACLs and ownership. The embedded
+// Effort limits the work that the request may spend on matching patterns. A Judge is not safe for concurrent use.
 type Judge struct {
 	Effort
 	Settings Settings
 	policies *policyCache[Policy]
 	cors     *policyCache[CORS]
-	ctx      context.Context // of the request
+	ctx      context.Context // the request's context
 	registry Registry
 	service  *Service
 
-	// These two are pointers so that Judge stays comparable, as in earlier releases.
-	grants *[]rowGrant // nil until there is one; see lookup.go
-	served *rowFacts   // of the last lookup; nil before the first
+	// The next two fields are pointers so that Judge stays comparable, which is part of its released API.
+	grants *[]rowGrant // permissions that depended on an object's row, or nil; see lookup.go
+	served *rowFacts   // the result of the last lookup; nil before the first
 
 	log *checkLog // nil unless RecordChecks was called
 
 	outcomes    outcomes
-	explanation *Explanation // nil unless Explain asks
+	explanation *Explanation // nil except during Explain
 }
 
-// NewJudge returns a Judge for one request, whose context it gets.
+// NewJudge returns a Judge for the request with the context ctx.
 func (s *Service) NewJudge(ctx context.Context) *Judge {
 	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
-// May is Check for the plainest request for an action.
+// May is like Check, for a request that needs only the default permissions of the action do.
 func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
 
-// Check returns nil if the caller has the permissions that a request needs on a key of a bucket.
+// Check returns nil if the caller who has the permissions in need on a key of the bucket b.
 func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err == nil {
@@ -115,24 +117,25 @@ func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, ke
 	return err
 }
 
-// Rights are those of somebody to have one action in one bucket.
+// Rights is a partly evaluated permission check for one caller, action and bucket. Its method To completes the
+// check for an object key.
 type Rights struct {
 	bucket    string
 	need      policy.Need
-	policy    policy.Ruling // of the bucket policy
+	policy    policy.Ruling // the statements of the bucket policy that may apply
 	caller    []callerRuling
-	otherwise Layer  // that allows the action if no policy matches; empty for none
-	objectACL bool   // the ACL of the object may allow the action
+	otherwise Layer  // the layer that allows the action if no policy matches; empty if there is none
+	objectACL bool   // the object's ACL may allow the action
 	judge     *Judge // nil if the action needs no permission
 }
 
-// Rights is RightsFor for the plainest request for an action.
+// Rights is like RightsFor, for a request that needs only the default permissions of the action do.
 func (j *Judge) Rights(who Subject, do Action, b metadata.BucketRights) (Rights, error) {
 	return j.RightsFor(who, do.Need(), b)
 }
 
-// RightsFor evaluates all of a request but the key, so that many keys cost little more than one.
-// For CreateBucket, b has only the name.
+// RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
+// more than checking one. For CreateBucket, only the name in b is set.
 func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
 	rule, anonymous := rules[need.Action], who.User == ""
 	switch {
@@ -144,7 +147,7 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 		return Rights{}, j.mayDeleteSomething(who, b)
 	}
 	var p Policy
-	repairs := !anonymous && who.User == b.Owner && need.AboutPolicy() // no bucket policy can lock the owner out
+	repairs := !anonymous && who.User == b.Owner && need.AboutPolicy() // the owner can always manage the bucket policy, to undo a lockout
 	if len(b.Policy) > 0 && rule.needs != known && !repairs && (rule.policies || need.Named()) {
 		if p, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
 			return r, err
@@ -170,8 +173,8 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 	return r, err
 }
 
-// mayDeleteSomething refuses an anonymous DeleteObjects before its body is read, unless the
-// policy can allow some of its keys.
+// mayDeleteSomething refuses an anonymous DeleteObjects request before its body is read, unless the bucket policy
+// could allow the deletion of some keys.
 func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 	r, err := j.RightsFor(who, policy.Needs(DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
 	if err == nil && !r.policy.MayAllow() {
@@ -180,12 +183,13 @@ func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 	return err
 }
 
-// ErrDeniedAbsent is ErrDenied for a read that the object's ACL could have allowed, if the object
-// existed. Only callers who may list the bucket may learn the difference.
+// ErrDeniedAbsent is a kind of ErrDenied. It reports a read of a missing object, which the object's ACL could have
+// allowed if it existed. The API may reveal that the object is missing only to callers that may list the bucket.
 var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 
-// decide is the one place that combines the layers, for a key. It calls row only if the result
-// depends on the object, and may do so once for each layer.
+// decide makes the final decision for an object key. It is the only function that combines the layers, which are
+// the sources of permissions listed in authlayers.go. It calls row to get the object's tags and ACL only if the
+// decision depends on them, and may call it once for each layer.
 func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	j := r.judge
 	if j == nil {
@@ -215,7 +219,7 @@ func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	if g.layer != LayerDefault || !r.objectACL {
 		return j.conclude(g)
 	}
-	f, err := row() // nothing denies the request, and nothing else allows it
+	f, err := row() // no layer has denied or allowed the request, so the object's ACL decides
 	if err != nil {
 		return err
 	}
@@ -228,7 +232,7 @@ func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	return err
 }
 
-// ACL reads the ACL of a bucket, which may not be set.
+// ACL parses the ACL document of a bucket. It returns nil if the document is empty.
 func (j *Judge) ACL(document []byte) (ACL, error) {
 	if len(document) == 0 {
 		return nil, nil
@@ -236,7 +240,7 @@ func (j *Judge) ACL(document []byte) (ACL, error) {
 	return j.Settings.ACL(document)
 }
 
-// withoutPolicies returns the layer that allows an action if no policy matches, or "".
+// withoutPolicies returns the layer that allows an action if no policy matches, or "" if there is none.
 func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
 	rule := rules[need.Action]
 	if rule.needs == known {

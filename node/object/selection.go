@@ -6,11 +6,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Selection is what a request wants of an object. The zero value selects everything, and so does
-// a range that is invalid or that IfRange rules out.
+// Selection says which bytes of an object a request wants. The zero value selects the whole object. The whole
+// object is also selected if Range is invalid or the IfRange condition does not hold.
 type Selection struct {
-	Range, IfRange string // the HTTP headers
-	Part           int    // counted from 1; if set, Range is ignored
+	Range, IfRange string // values of the HTTP headers Range and If-Range
+	Part           int    // position of a part, from 1; if set, Range is ignored
 }
 
 func (w Selection) parts(o *metadata.Object) metadata.PartSelection {
@@ -23,8 +23,9 @@ func (w Selection) parts(o *metadata.Object) metadata.PartSelection {
 	return metadata.PartSelection{Length: o.Size}
 }
 
-// ReadSelected is Read for a request that may want only some bytes. Its cost does not depend on
-// how many other parts the object has. The Reader may be unable to return other bytes or parts.
+// ReadSelected is like Read, but loads only the records of the parts that w selects. Its cost therefore does not
+// depend on how many other parts the object has. The Reader may be unable to return bytes or parts outside the
+// selection.
 func (s *Service) ReadSelected(ctx context.Context, t Target, w Selection) (*Reader, error) {
 	if w.Range == "" && w.Part <= 0 {
 		return s.Read(ctx, t)

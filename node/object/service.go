@@ -13,10 +13,10 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// Service is what a node does for its own clients, however many dialects they speak.
+// Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.
 type Service struct {
 	cfg        Config
-	uploads    tallies // open ones
+	uploads    tallies // cached numbers of open uploads, for Limits.OpenUploads
 	policies   policyCache[Policy]
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]
@@ -24,7 +24,7 @@ type Service struct {
 	forwarders forwarders
 	busy       busyUploads
 
-	identityPolicies policyCache[Policy] // only those that tagsDecide reads
+	identityPolicies policyCache[Policy] // used by tagsDecide for the policies of other users
 }
 
 // New returns a Service.
@@ -33,40 +33,43 @@ func New(cfg Config) *Service { return &Service{cfg: cfg} }
 // Now returns the time on the service's clock.
 func (s *Service) Now() time.Time { return s.cfg.Now() }
 
-// Config says what a Service works with. All but Split, SplitSize, Limits and Hosts is required.
+// Config holds the dependencies and settings of a Service. Sealing, GiveUp, Split, SplitSize, Limits, Hosts and
+// DefaultEncryption are optional.
 type Config struct {
-	Registry Registry // must be an Editor too
+	Registry Registry // must also implement Editor
 	Settings Settings
-	Sealing  sealing.Ring // for data keys
+	Sealing  sealing.Ring // the key-encryption keys, needed for SSE-S3
 	Engine   *erasure.Engine
 	Holders  *holders.Lookup
 	Attempts *Attempts
 
-	// Avoid hears of a store that failed a write, which is to be left alone for a while;
-	// Recheck tries such stores once more.
+	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while. Recheck
+	// tests those drives again, and returns when the result is known.
 	Avoid   func(layout.StoreID, error)
 	Recheck func(context.Context)
-	// GiveUp, if set, reports whether to stop waiting for a store that has made no progress since then.
+	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the
+	// given time.
 	GiveUp func(id layout.StoreID, since time.Time) bool
-	// AvoidReads is the stores to be read from last.
+	// AvoidReads tracks the drives that reads should try last.
 	AvoidReads *Avoidance
-	// Suspect hears of chunks that could not be read.
+	// Suspect is called for each chunk that could not be read, so that it can be checked and repaired.
 	Suspect func(upload layout.UploadID, p metadata.Part, chunk int, err error)
 
-	// Split returns why there may be more than the registry knows of, or nil. Optional.
+	// Split returns an error while the metadata has diverged, which means that another node has changes that this
+	// node lacks. See Service.Doubt.
 	Split func() error
 
-	// SplitSize is the size of the parts of a PUT that is too large for one. Default: metadata.MaxPartSize.
+	// SplitSize is the part size for a PUT that is too large for one part. Default: metadata.MaxPartSize.
 	SplitSize int64
 
-	// Limits bound what users may make.
+	// Limits restricts the number of buckets and open uploads.
 	Limits Limits
-	// Hosts are the names that users cannot take.
+	// Hosts are the cluster's own host names, which users cannot bind to buckets.
 	Hosts Hosts
 
 	// DefaultEncryption encrypts new objects and uploads in every bucket.
 	DefaultEncryption bool
 
-	Now    func() time.Time // wall clock; decides nothing
+	Now    func() time.Time // the wall clock; data safety never depends on it
 	Logger *slog.Logger
 }

@@ -13,8 +13,9 @@ import (
 // ErrReplaced means that a version was deleted or replaced, and that its data can no longer be read.
 var ErrReplaced = errors.New("the object was replaced while it was being copied")
 
-// A Snapshot is a version as it was at one instant, for a transfer that may take hours. Appends do not
-// change it. After an overwrite or a delete, it stays readable until garbage collection frees its chunks.
+// A Snapshot is an object version as it was at one instant, for a transfer that may take hours. Later appends to
+// the object do not affect it. After the object is overwritten or deleted, the snapshot stays readable until
+// garbage collection frees its chunks.
 type Snapshot struct {
 	Object metadata.Object
 	Parts  []metadata.Part
@@ -23,7 +24,7 @@ type Snapshot struct {
 	target  Target
 }
 
-// Snapshot looks up a version. It returns ErrReplaced if there is none, or if it is a delete marker.
+// Snapshot looks up a version. It returns ErrReplaced if the version does not exist or is a delete marker.
 func (s *Service) Snapshot(ctx context.Context, t Target) (*Snapshot, error) {
 	o, parts, err := s.StatParts(ctx, t)
 	if isGone(err) {
@@ -39,8 +40,9 @@ func isGone(err error) bool {
 	return IsAbsent(err) || errors.Is(err, ErrDeleteMarker) || errors.Is(err, metadata.ErrBucketNotFound)
 }
 
-// Open returns a range of the snapshot. It uses the present part records while the version has the same
-// data, because old records may name chunks that have been re-encoded and deleted since.
+// Open returns a reader for a range of the snapshot. As long as the version still has the same data, Open uses its
+// current part records, because the saved ones may reference chunks that have since been re-encoded and deleted.
+// Otherwise it falls back to the saved records.
 func (v *Snapshot) Open(ctx context.Context, offset, size int64) (io.ReadCloser, error) {
 	if size == 0 {
 		return http.NoBody, nil

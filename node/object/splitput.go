@@ -11,11 +11,12 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// A payload that is too large for one part is stored as the parts of a hidden upload. Each part is
-// committed when it ends, so garbage collection leaves it alone however long the rest takes. One
-// command then creates the object, with the ETag and the checksum of the whole payload.
+// The payload of a PUT that is too large for one part is stored as the parts of a hidden upload: a multipart
+// upload that clients cannot see. Each part is committed as soon as it is complete, so garbage collection does not
+// delete its chunks, however long the remaining parts take. One registry command then creates the object, with the
+// ETag and the checksum of the whole payload.
 
-// partsPutter is what a Service needs of the registry to split a payload.
+// partsPutter holds the registry methods that putSplit needs.
 type partsPutter interface {
 	CreateHiddenUpload(ctx context.Context, u metadata.Upload) error
 	PutParts(ctx context.Context, p metadata.PutParts) (metadata.Object, error)
@@ -25,18 +26,18 @@ var _ partsPutter = (*metadata.Raft)(nil)
 
 func (s *Service) splitSize() int64 { return cmp.Or(s.cfg.SplitSize, metadata.MaxPartSize) }
 
-// maySplit reports whether a payload of a size, -1 if that is unknown, may need several parts.
+// maySplit reports whether a payload may need several parts. size is -1 if it is unknown.
 func (s *Service) maySplit(d Draft, size int64) bool {
 	return d.MaxSize > s.splitSize() && (size < 0 || size > s.splitSize())
 }
 
-// putSplit is the rest of Put for a payload that may need several parts.
+// putSplit completes Put for a payload that may need several parts.
 func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payload) (metadata.Object, error) {
 	registry, ok := s.cfg.Registry.(partsPutter)
 	if !ok {
 		return metadata.Object{}, s.registryLacks("partsPutter")
 	}
-	if p.Size >= 0 { // refuse it before its body is read
+	if p.Size >= 0 { // splitting is certain, so check the cluster version before reading the body
 		if err := s.cfg.Registry.Require(metadata.Version9); err != nil {
 			return metadata.Object{}, err
 		}
@@ -49,7 +50,7 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 	if err != nil {
 		return metadata.Object{}, err
 	}
-	if body.ended { // a body of unknown length that fits in one part
+	if body.ended { // the length was unknown, and the body fits in one part
 		first.Checksum = body.checksum()
 		return s.commitPut(ctx, put, first, p.Key)
 	}
@@ -72,15 +73,15 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 		})
 	}
 	if err != nil {
-		s.abortSplit(u.UploadRef) //nolint:contextcheck // see there
+		s.abortSplit(u.UploadRef) //nolint:contextcheck // abortSplit must not use the request's context
 	}
 	return o, err
 }
 
-// storeRest commits the first part to the hidden upload, and adds the others. No quota counts that
-// upload, so the quota is checked between the parts.
+// storeRest commits the first part to the hidden upload, and then stores and commits the others. A hidden upload
+// does not count against the bucket's quota, so storeRest checks the quota between the parts.
 func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload metadata.UploadRef, part stored, body *splitter) (err error) {
-	ctx = shares.Patient(ctx) // a request that has come so far should not lose its work to a full queue
+	ctx = shares.Patient(ctx) // keep waiting for memory under load, because failing now would waste the stored parts
 	for {
 		if _, err := s.commitPart(ctx, upload, part); err != nil || body.ended {
 			return err
@@ -95,8 +96,9 @@ func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload 
 	}
 }
 
-// abortSplit discards the parts of a PUT that failed. If the PUT took effect after all, it does
-// nothing. It cannot use the request's context, which may have ended or be bound to a deleted bucket.
+// abortSplit discards the parts of a PUT that failed. If the PUT took effect despite the error, it does nothing.
+// It cannot use the request's context, which may have ended, or may restrict registry commands to a bucket that
+// has since been deleted.
 func (s *Service) abortSplit(upload metadata.UploadRef) {
 	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 	defer cancel()
@@ -105,17 +107,17 @@ func (s *Service) abortSplit(upload metadata.UploadRef) {
 	}
 }
 
-// splitter cuts a payload into parts. If the payload differs from what its client said of it,
-// reading the last part fails.
+// splitter splits a payload into parts. If the payload does not have the size and digests that the client
+// declared, reading the last part fails.
 type splitter struct {
 	payload  Payload
 	partSize int64
 	whole    *verifyingReader
-	source   *bufio.Reader // reads whole, and looks ahead for its end
+	source   *bufio.Reader // wraps whole, with lookahead to detect its end
 
-	parts int   // that have begun
-	left  int64 // bytes that the current part may still take
-	ended bool  // the current part has been read, and is the last
+	parts int   // number of parts started so far
+	left  int64 // bytes that still fit in the current part
+	ended bool  // the current part has been read completely, and is the last
 }
 
 func newSplitter(p Payload, partSize int64) *splitter {
@@ -130,13 +132,13 @@ func (s *splitter) next() Payload {
 		part.Size = min(s.partSize, s.payload.Size-int64(s.parts)*s.partSize)
 	}
 	if sum := s.payload.Checksum; sum != nil && sum.Algorithm.HasFullObject() {
-		part.DefaultChecksum(sum.Algorithm) // replication needs it to give a multipart copy the same checksum
+		part.DefaultChecksum(sum.Algorithm) // replication needs it to reproduce the object's checksum in a multipart upload
 	}
 	s.parts, s.left = s.parts+1, s.partSize
 	return part
 }
 
-// Read yields the current part.
+// Read reads from the current part, and returns io.EOF at the end of that part.
 func (s *splitter) Read(b []byte) (n int, err error) {
 	if s.left > 0 {
 		n, err = s.source.Read(b[:min(int64(len(b)), s.left)])
@@ -148,7 +150,7 @@ func (s *splitter) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// checksum returns that of the whole payload, once it has ended.
+// checksum returns the checksum of the whole payload. It is valid once s.ended is set.
 func (s *splitter) checksum() metadata.Checksum {
 	if s.payload.Checksum == nil {
 		return metadata.Checksum{}

@@ -16,22 +16,23 @@ import (
 )
 
 const (
-	// slowAfter is how long a client takes for a block of its answer before it is
-	// slow: then nothing is read ahead for it any more, unless there is ample memory.
+	// slowAfter is how long one write to the client may block before the client counts as slow. The node stops
+	// reading ahead for a slow client, unless it has plenty of memory.
 	slowAfter = 250 * time.Millisecond
-	// quickAgain is how much a slow client has to take without a pause to be quick
-	// again: more than the buffers of a connection take at once.
+	// fastAfterBytes is how many bytes a slow client must receive without blocking a write for slowAfter, before
+	// the node reads ahead for it again. It is more than the socket buffers can absorb.
 	quickAgain = 8 << 20
 )
 
-// Range returns length payload bytes from offset on, 0 <= offset, offset+length <= Size.
-// It returns only when the first stripe is in hand, so an error here can still become a
-// status. The reader yields exactly those bytes or an error, never a short clean end.
+// Range returns a reader for length bytes of the object, starting at offset. The range must lie within the object.
+// Range returns only after the first stripe has been read, so the caller can still report an error in the response
+// status. The reader returns exactly the requested bytes or an error; it never returns io.EOF early.
 func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	return o.openRange(ctx, offset, length, false)
 }
 
-// openRange is Range. If reserved is set, the caller holds the memory that erasure.Copy asks for.
+// openRange implements Range. If reserved is set, the read is the source of a copy, whose write has already
+// reserved the memory for reading (see erasure.Copy).
 func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved bool) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
@@ -54,45 +55,49 @@ func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved b
 	return r, nil
 }
 
-// payload is a run of payload bytes.
+// payload is a stream of object data that is returned without copying.
 type payload interface {
-	// Next returns the bytes that follow, as many as lie together, or io.EOF. They stay
-	// as they are until the next call, even if there is a Close before.
+	// Next returns the next contiguous bytes, or io.EOF. They stay valid until the next call of Next, even if
+	// Close is called in between.
 	Next() ([]byte, error)
 	Close() error
 }
 
-// rangeReader reads the pieces of a range one after the other. While one is
-// read, the next is being opened, so that a part's end costs no pause.
+// rangeReader reads a range of an object. It divides the range into pieces, each within one part, and reads them
+// in order. It has two modes:
 //
-// That is for clients that take what they are given. Once half of the memory is in
-// use, one that does not holds the block it is taking and no more, however long: all
-// else is read again when it is wanted. So does one that comes when there is little.
+//   - Normally it reads ahead. It reserves enough memory for that, and opens the next piece in the background, so
+//     that there is no pause at the end of a part.
+//   - In step mode, it reads about one block at a time, and holds memory only for the block that is being sent.
+//
+// It switches to step mode if the client is slow while more than half of the node's memory for requests is in use.
+// The data that was read ahead is then discarded, and is read again when it is needed. A read also starts in step
+// mode if there is not enough free memory for reading ahead.
 type rangeReader struct {
-	ctx      context.Context // of the request: bounds every piece
+	ctx      context.Context // derived from the request's context; canceled by Close
 	cancel   context.CancelFunc
 	object   *Reader
 	reserved bool // see openRange
 
-	mu          sync.Mutex // held by who reads, but while the client takes a block
-	offset, end int64      // of the object, not yet handed out
+	mu          sync.Mutex // held while reading, but released during a write to the client
+	offset, end int64      // the range of the object that has not been returned yet
 	room        *shares.Lease
-	begun       bool        // something was handed out
-	steps       bool        // the pieces are the next few bytes alone
-	wide        bool        // they are read and sent in batches
-	roomy       bool        // and there is memory for the next step
-	taken       int64       // bytes since the client was slow
-	slow        *time.Timer // calls ease
-	pieces      []piece     // not opened yet
+	begun       bool        // some data has been returned
+	steps       bool        // step mode is on
+	wide        bool        // several blocks are read and sent at a time
+	roomy       bool        // in step mode, memory is still reserved for the next step
+	taken       int64       // bytes sent since the client was last found slow
+	slow        *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
+	pieces      []piece     // pieces that are planned, but not opened yet
 	now         payload
-	block       []byte      // of now, handed out in part
-	blocks      [][]byte    // that the client is taking
-	next        chan opened // nil if nothing is being opened
+	block       []byte      // the rest of a block that Read has partly returned
+	blocks      [][]byte    // the blocks being written to the client
+	next        chan opened // delivers the prefetched piece; nil if there is none
 	forget      context.CancelFunc
 	forgotten   sync.WaitGroup
 
-	widest      layout.Scheme // of the parts
-	relocated   bool          // part records have changed since the object was opened
+	widest      layout.Scheme // the maximum numbers of data and parity shards among the parts
+	relocated   bool          // relocate has found that chunks moved during the read
 	relocatedAt int64         // the offset at which that last happened
 }
 
@@ -101,8 +106,8 @@ type opened struct {
 	err error
 }
 
-// plan finds memory for what comes and decides what is read with it: all that is
-// left, or a step.
+// plan chooses the mode, reserves memory for it, and sets r.pieces: to the whole remaining range, or to one step
+// in step mode.
 func (r *rangeReader) plan() error {
 	engine, scheme, left := r.object.service.cfg.Engine, r.widest, r.end-r.offset
 	if r.reserved {
@@ -133,14 +138,15 @@ func (r *rangeReader) plan() error {
 	return nil
 }
 
-// step is the piece that is read next if it is only a few bytes.
+// step returns the single piece to read next in step mode. left is the number of bytes remaining in the range.
 func (r *rangeReader) step(left int64) []piece {
 	p := r.located(r.object.pieces(r.offset, 1)[0])
 	p.length = min(p.step(), left)
 	return []piece{p}
 }
 
-// step is how many bytes of a piece can be had with the least memory.
+// step returns how many bytes at the start of p can be read with the minimum amount of memory: the rest of one
+// block.
 func (p piece) step() int64 {
 	if p.part.Sealed() {
 		return min(layout.SealedBlock-p.offset%layout.SealedBlock, p.part.Size-p.offset)
@@ -148,7 +154,8 @@ func (p piece) step() int64 {
 	return erasure.StepSize(p.part.Layout.Scheme, p.part.Layout.Size, p.offset)
 }
 
-// advance makes the next piece the current one; io.EOF after the last.
+// advance makes the next piece the current one, and starts to prefetch the one after it. It returns io.EOF after
+// the last piece.
 func (r *rangeReader) advance() error {
 	if r.next == nil && len(r.pieces) == 0 {
 		if r.offset == r.end {
@@ -172,7 +179,7 @@ func (r *rangeReader) advance() error {
 	return nil
 }
 
-// nextPiece removes the first of the pieces that are not opened yet.
+// nextPiece removes the first piece from r.pieces and returns it.
 func (r *rangeReader) nextPiece() piece {
 	p := r.located(r.pieces[0])
 	r.pieces = r.pieces[1:]
@@ -190,7 +197,7 @@ func (r *rangeReader) prefetch() {
 	next := make(chan opened, 1)
 	ctx, forget := context.WithCancel(r.ctx)
 	r.next, r.forget = next, forget
-	go func() { // advance waits for it, or Close
+	go func() { // advance or drop receives the result
 		piece, err := r.object.service.openPiece(ctx, p)
 		next <- opened{piece, err}
 	}()
@@ -238,7 +245,7 @@ func (r *rangeReader) Read(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// WriteTo hands each block to w without another copy.
+// WriteTo writes the blocks to w without copying them.
 func (r *rangeReader) WriteTo(w io.Writer) (total int64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -259,12 +266,14 @@ func (r *rangeReader) WriteTo(w io.Writer) (total int64, err error) {
 	}
 }
 
-// buffersWriter takes several blocks at once. It may change the list, but not the blocks.
+// buffersWriter is a writer that accepts several blocks in one call. It may modify the elements of the outer
+// slice, but not the bytes.
 type buffersWriter interface {
 	WriteBuffers(blocks [][]byte) (int, error)
 }
 
-// batch returns a block and those that follow it and are in memory already, if w takes them at once.
+// batch returns the blocks for the next write, starting with block. If r.wide is set and w is a buffersWriter, it
+// adds the following blocks that are already in memory.
 func (r *rangeReader) batch(w io.Writer, block []byte) [][]byte {
 	r.blocks = append(r.blocks[:0], block)
 	plain, ok := r.now.(*erasure.Reader)
@@ -284,7 +293,7 @@ func writeBlocks(w io.Writer, blocks [][]byte) (int, error) {
 	return w.Write(blocks[0])
 }
 
-// held is the most memory behind the blocks that the client is taking.
+// held returns the maximum amount of memory that the blocks of one write to the client can keep in use.
 func (r *rangeReader) held() int64 {
 	if r.wide {
 		return erasure.HeldByBatch(r.widest)
@@ -292,7 +301,8 @@ func (r *rangeReader) held() int64 {
 	return erasure.HeldByPiece
 }
 
-// hand gives the client blocks, and what is not needed for that to others.
+// writeToClient writes blocks to w, with r.mu released. In step mode, and for the last blocks of the range, it
+// first gives up all reserved memory that these blocks do not need.
 func (r *rangeReader) hand(w io.Writer, blocks [][]byte) (int, error) {
 	if r.steps || r.offset == r.end {
 		r.room.Keep(r.held())
@@ -315,14 +325,16 @@ func (r *rangeReader) hand(w io.Writer, blocks [][]byte) (int, error) {
 	return n, err
 }
 
-// ease lets go of all but the block that a slow client is taking.
+// releaseReadAhead runs when a write to the client has blocked for slowAfter. Unless the node has plenty of
+// memory, it discards the data that was read ahead and keeps memory only for the blocks being written. The next
+// call of plan then chooses step mode.
 func (r *rangeReader) ease() {
 	if !r.mu.TryLock() {
-		return // it has taken it
+		return // the write has just finished
 	}
 	defer r.mu.Unlock()
 	if r.ctx.Err() != nil {
-		return // it was closed meanwhile
+		return // the reader was closed meanwhile
 	}
 	if r.object.service.cfg.Engine.Ample() {
 		r.slow.Reset(slowAfter)
@@ -330,12 +342,13 @@ func (r *rangeReader) ease() {
 	}
 	r.taken = 0
 	if !r.steps {
-		_ = r.drop() // what was read is verified; nothing else can be lost
+		_ = r.drop() // the data was verified as it was read, so a close error does not matter
 		r.room.Keep(r.held())
 	}
 }
 
-// drop closes what is open, and forgets what is being opened.
+// drop closes the current piece, cancels the prefetch, and clears the planned pieces. The next read calls plan
+// again.
 func (r *rangeReader) drop() (err error) {
 	if r.now != nil {
 		err = r.now.Close()
@@ -346,7 +359,7 @@ func (r *rangeReader) drop() (err error) {
 		r.forget()
 		r.forgotten.Go(func() {
 			if o := <-next; o.err == nil {
-				_ = o.r.Close() // nobody has read it
+				_ = o.r.Close() // never read, so a close error does not matter
 			}
 		})
 	}

@@ -20,7 +20,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// newObject stores an object of parts of the given sizes, sealed or not.
+// newObject stores an object with parts of the given sizes, encrypted if key is not nil. It returns a Reader and
+// the object's contents.
 func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, sizes ...int) (*Reader, []byte) {
 	t.Helper()
 	o := &Reader{service: b.Service, key: key, widest: layout.Scheme{Data: 4, Parity: 2}}
@@ -41,9 +42,8 @@ func (b *driveBench) newObject(t *testing.T, rnd *rand.Rand, key *CustomerKey, s
 	return o, body
 }
 
-// However long clients take for what they are given, and however many there are, they
-// hold a block each, apart from the first few, which hold batches; and another client is read
-// ahead for without a wait.
+// Many stalled downloads hold only one block of memory each, except for the first few, which hold a batch of
+// blocks. A new client still gets read-ahead without waiting.
 func TestSlowClientsHoldABlock(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const all, clients = 32 << 20, 100
@@ -95,7 +95,7 @@ func TestSlowClientsHoldABlock(t *testing.T) {
 	})
 }
 
-// A client that pauses now and then gets what the others get.
+// A client that pauses at random still receives the correct bytes.
 func TestPausesSpoilNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	for name, key := range map[string]*CustomerKey{"plain": nil, "sealed": &testCustomerKey} {
@@ -103,7 +103,7 @@ func TestPausesSpoilNothing(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
 				b := newDriveBench(t)
 				memory := shares.New(32 << 20)
-				memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(17 << 20) // or nobody needs to save
+				memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(17 << 20) // use over half of the memory, so that slow clients lose their read-ahead
 				b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})
 				t.Cleanup(func() { _ = b.cfg.Engine.Close() }) // waits, and never fails
 				eased := 0
@@ -147,7 +147,8 @@ func TestPausesSpoilNothing(t *testing.T) {
 	}
 }
 
-// pausing is a client that pauses now and then, and looks at a block only then.
+// pausing is a client that pauses at random. It copies a block only after the pause, so it detects a buffer that
+// was reused meanwhile.
 type pausing struct {
 	w   io.Writer
 	rnd *rand.Rand
@@ -160,8 +161,8 @@ func (p pausing) Write(b []byte) (int, error) {
 	return p.w.Write(b)
 }
 
-// Memory becomes scarce while the client takes a batch. The blocks stay intact, the download then
-// holds no more than that batch, and the rest follows.
+// Memory becomes scarce while a write of a batch of blocks is stalled. The blocks must stay intact, the download
+// must release all other memory, and the rest of the object must still arrive.
 func TestAStalledBatchStaysIntact(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const all, others = 32 << 20, 17 << 20
@@ -189,7 +190,7 @@ func TestAStalledBatchStaysIntact(t *testing.T) {
 	})
 }
 
-// stalling is a client that stalls before it takes its first batch.
+// stalling is a client that calls stall before it accepts its first batch of blocks.
 type stalling struct {
 	bytes.Buffer
 	stall func()
@@ -203,8 +204,8 @@ func (s *stalling) WriteBuffers(blocks [][]byte) (int, error) {
 	return s.Write(bytes.Join(blocks, nil))
 }
 
-// Whoever copies holds what it reads and what it writes. Very many copies of one client
-// must not wait for each other.
+// A copy holds memory both for reading and for writing. Many concurrent copies by one client must not deadlock
+// while they wait for each other's memory.
 func TestCopiesDoNotWaitForEachOther(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		memory := shares.New(8 << 20)
@@ -243,7 +244,7 @@ func TestCopiesDoNotWaitForEachOther(t *testing.T) {
 	})
 }
 
-// unhurried takes a moment for each read.
+// slowReader sleeps briefly before each read.
 type unhurried struct{ io.Reader }
 
 func (u unhurried) Read(b []byte) (int, error) {

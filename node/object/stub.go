@@ -11,35 +11,40 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Source is where the stubs of all migrating buckets have their data. Every method gets the stub's
-// row. Clients see any error as 503: a stub exists, whatever its source says.
+// Source gives access to the stores that buckets are being migrated from. A stub is an object version that a
+// migration has listed, but whose data is still at such a source. Every method receives the stub's row from the
+// registry. Clients see any error as status 503, never as 404, because the object exists in this cluster whatever
+// the source responds.
 type Source interface {
-	// Describe returns the headers (as Attributes), tags and lock of a stub. The Service stores them.
+	// Describe fetches the headers (as Attributes), tags and lock of a stub. The Service stores them.
 	Describe(ctx context.Context, stub metadata.Object) (metadata.Description, error)
-	// Open returns length > 0 bytes of the very version that the stub stands for, or fails.
+	// Open returns length bytes, starting at offset, of exactly the version that the stub represents. length is
+	// always positive.
 	Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error)
-	// Part locates the nth part, counted from 1, of a stub with a multipart ETag, and says how many
-	// parts it has. If n is above that count, only the count matters. A count of 0 means that the
-	// source does not tell its part boundaries.
+	// Part returns the byte range of the nth part, counted from 1, of a stub with a multipart ETag, and the total
+	// number of parts. If n exceeds count, the range is ignored. A count of 0 means that the source does not
+	// reveal its part boundaries.
 	Part(ctx context.Context, stub metadata.Object, n int) (part Span, count int, err error)
-	// Fill copies a stub now. It returns nil or metadata.ErrStubGone if the stub no longer exists.
+	// Fill copies the stub's data into this cluster now. If the stub no longer exists, it returns nil or
+	// metadata.ErrStubGone.
 	Fill(ctx context.Context, stub metadata.Object) error
-	// Queue asks for a stub to be copied soon, because a client has read it. It does not block.
+	// Queue requests that a stub be copied soon, because a client has read it. It does not block.
 	Queue(stub metadata.Object)
 }
 
-// stubRegistry is what a Service needs of the registry for stubs.
+// stubRegistry is the registry method that stores the result of Source.Describe.
 type stubRegistry interface {
 	DescribeStub(ctx context.Context, stub metadata.Object, d metadata.Description) (metadata.Object, error)
 }
 
 var _ stubRegistry = (*metadata.Raft)(nil)
 
-// SetSource says where stubs have their data. Until it is called, reading a stub fails with 503.
+// SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
 func (s *Service) SetSource(source Source) { s.source.Store(&source) }
 
-// askSource hides the source's error from the client, which must take it neither for a 404 nor for
-// a fault of its own request, and must not learn the source's address.
+// askSource calls ask with the Source. If that fails, it logs the error and returns metadata.ErrStub instead. The
+// client must not mistake the source's error for a 404 or for a fault in its own request, and must not learn the
+// source's address.
 func (s *Service) askSource(ctx context.Context, stub *metadata.Object, ask func(Source) error) error {
 	source := s.source.Load()
 	if source == nil {
@@ -59,7 +64,8 @@ func (s *Service) sourceError(ctx context.Context, stub *metadata.Object, err er
 	return metadata.ErrStub
 }
 
-// described runs a lookup, and returns a stub only with its headers, tags and lock.
+// described calls lookup and returns its result. If that is a stub whose headers, tags and lock are not known yet,
+// described first fetches and stores them.
 func (s *Service) described(ctx context.Context, lookup func() (metadata.Object, error)) (metadata.Object, error) {
 	for range maxCopyTries {
 		o, err := lookup()
@@ -88,18 +94,19 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 		return stub, cmp.Or(err, metadata.ErrStub)
 	}
 	now, err := r.DescribeStub(ctx, stub, d)
-	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // such as too many tags
+	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the source's metadata is invalid here, such as too many tags
 		err = s.sourceError(ctx, &stub, err)
 	}
 	return now, err
 }
 
-// lookup is ObjectVersion with a stub described.
+// lookup reads a version from the registry, and fetches its metadata if it is a stub. It checks no permissions.
 func (s *Service) lookup(ctx context.Context, t Target) (metadata.Object, error) {
 	return s.described(ctx, func() (metadata.Object, error) { return s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID) })
 }
 
-// fill copies a stub now. Unless that fails, it returns ErrObjectChanged: the caller must look again.
+// fill copies a stub's data now. On success it returns metadata.ErrObjectChanged, because the caller must look up
+// the object again.
 func (s *Service) fill(ctx context.Context, stub metadata.Object) error {
 	err := s.askSource(ctx, &stub, func(source Source) error {
 		if err := source.Fill(ctx, stub); !errors.Is(err, metadata.ErrStubGone) {
@@ -110,7 +117,8 @@ func (s *Service) fill(ctx context.Context, stub metadata.Object) error {
 	return cmp.Or(err, metadata.ErrObjectChanged)
 }
 
-// StatStoredParts is StatParts for a caller that needs the parts: it copies a stub first.
+// StatStoredParts is like StatParts, but if the object is a stub, it first copies the data, so that the object has
+// part records.
 func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
 	for range maxCopyTries {
 		o, parts, err := s.StatParts(ctx, t)
@@ -124,7 +132,8 @@ func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Objec
 	return metadata.Object{}, nil, metadata.ErrStub
 }
 
-// openStub returns a Reader that streams from the source. It knows the nth part, if n > 0.
+// openStub returns a Reader that streams a stub's data from the source. If n > 0, it also finds the range of the
+// nth part, for Reader.Part.
 func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, n int) (*Reader, error) {
 	span, count := Span{Length: stub.Size}, 1
 	if n > 0 && strings.Contains(stub.ETag, "-") {
@@ -139,7 +148,7 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 			return nil, err
 		}
 	}
-	if count <= 0 { // the copy decides where the parts end
+	if count <= 0 { // the part boundaries are unknown, so copy the object and use those of the copy
 		o, parts, err := s.StatStoredParts(ctx, t)
 		if err != nil {
 			return nil, err
@@ -153,7 +162,7 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 	return o, nil
 }
 
-// stubRange is Range for a stub.
+// stubRange implements Range for a stub.
 func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	r := &stubReader{left: length, fail: func(err error) error { return o.service.sourceError(ctx, &o.info, err) }}
 	err := o.service.askSource(ctx, &o.info, func(source Source) (err error) {
@@ -168,7 +177,7 @@ func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCl
 	return r, nil
 }
 
-// stubReader yields exactly the bytes that were asked for, or an error.
+// stubReader returns exactly the requested number of bytes from the source, or an error.
 type stubReader struct {
 	body io.ReadCloser
 	left int64
@@ -187,13 +196,13 @@ func (r *stubReader) Read(p []byte) (int, error) {
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
-	return 0, r.fail(err) // without the bytes, which could complete a response that the source has just found wrong
+	return 0, r.fail(err) // drop the n bytes, which could make a failed response look complete
 }
 
 func (r *stubReader) Close() error { return r.body.Close() }
 
-// deleteVersions is DeleteVersions. In a bucket with object lock, the registry refuses to delete a
-// stub whose lock it does not know, so such stubs are described and deleted again.
+// deleteVersions calls the registry's DeleteVersions. In a bucket with object lock, the registry refuses to delete
+// a stub whose lock it does not know yet. For such stubs, deleteVersions fetches the metadata and tries again.
 func (s *Service) deleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error) {
 	outcomes, err := s.versionWriter().DeleteVersions(ctx, bucket, list, bypass)
 	retries := newDeleters()

@@ -10,16 +10,16 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Where a policy tests a tag of an object, whoever sets it decides who has access. A write that
-// gives the object that tag therefore needs an Allow for s3:PutObjectTagging, as at Amazon. Elsewhere
-// the action must only not be denied, because many clients send tags without it.
+// If a policy tests an object tag, setting that tag changes which users have access. A write that sets such a tag
+// therefore needs an Allow for s3:PutObjectTagging, as in Amazon S3. For all other tags, it is enough that the
+// action is not explicitly denied, because many clients send tags without having that permission.
 
 var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
 
-// CheckTags checks the tags of a write that is otherwise allowed. Check includes it if the Need says
-// that the write sets tags.
+// CheckTags checks that the caller may set the tags of a write that is otherwise allowed. Check calls it if the
+// Need says that the write sets tags.
 func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
-	tagging := *j // with its own effort and outcomes, because the result may not count
+	tagging := *j // a copy with its own Effort and outcomes, because this denial may be ignored
 	tagging.Effort = *NewEffort()
 	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)
 	if refusal == nil {
@@ -57,7 +57,7 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 		return true, nil
 	}
 	registry, ok := j.registry.(mentionRegistry)
-	if !ok { // it has no identity policies
+	if !ok { // such a registry stores no identity policies
 		return false, nil
 	}
 	found, err := registry.Mentions(j.ctx, policy.ExistingTagWord)
@@ -74,8 +74,9 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 		}), nil
 }
 
-// mayHaveAccess reports whether a user may have been granted anything on an object. Otherwise the scope of
-// the user's key decides nothing there, and must not affect the uploads of others.
+// mayHaveAccess reports whether holder, the user of an access key, may have been granted any permission on an
+// object. A key's scope only restricts access. If the user has no access anyway, a tag condition in the scope has
+// no effect, and must not restrict the uploads of other users.
 func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRights, ofBucket Policy, key string) bool {
 	user := holder.User.ID
 	acl, err := j.ACL(b.ACL)
@@ -86,19 +87,19 @@ func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRight
 		}) ||
 		slices.ContainsFunc(holder.Policies, func(named metadata.NamedPolicy) bool {
 			p, err := j.service.identityPolicies.get(named.Document, policy.ParseIdentity)
-			return err != nil || p.MayAllowOn(b.Name, key) // a built-in policy has no document, and names every bucket
+			return err != nil || p.MayAllowOn(b.Name, key) // a built-in policy has no document to parse, and applies to every bucket
 		})
 }
 
-// mentionRegistry finds the policies that are not those of a bucket.
+// mentionRegistry finds the identity policies and key scopes whose text contains a word.
 type mentionRegistry interface {
 	Mentions(ctx context.Context, word string) (*metadata.Mentions, error)
 }
 
 var _ mentionRegistry = (*metadata.Raft)(nil)
 
-// guardTags returns a context in which an append to o is authorized again before it commits, if the
-// object has other tags by then.
+// guardTags returns a context for an append to o. If the object's tags have changed by the time the append is
+// about to commit, authorize is called again with the current object.
 func (s *Service) guardTags(ctx context.Context, o metadata.Object, authorize func(metadata.Object) error) context.Context {
 	outer, _ := ctx.Value(commitCheckKey{}).(func(context.Context) error)
 	return WithCommitCheck(ctx, func(ctx context.Context) error {

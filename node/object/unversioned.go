@@ -7,11 +7,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// unversioned implements Versions with the commands and queries that predate versioning. Every
-// object is the version "null".
+// unversioned implements Versions with the registry commands and queries that predate versioning. It treats every
+// object as having the single version "null". It is used for a Registry without versioning, and during an upgrade
+// from a release without it.
 type unversioned struct{ Registry }
 
-// onlyNull refuses the IDs that no object can have.
+// onlyNull refuses every version ID other than "" and "null".
 func onlyNull(id metadata.VersionID) error {
 	if id != "" && id != metadata.NullVersion {
 		return metadata.ErrInvalidVersionID
@@ -73,7 +74,7 @@ func (u unversioned) DeleteVersions(ctx context.Context, bucket string, list []m
 	return outcomes, nil
 }
 
-// ChangeVersion moves the object onto itself.
+// ChangeVersion changes the tags or the ACL by moving the object onto its own key with the new values.
 func (u unversioned) ChangeVersion(ctx context.Context, c metadata.VersionChange) error {
 	if c.Retention != nil || c.Hold != 0 {
 		return metadata.ErrLockNotEnabled

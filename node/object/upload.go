@@ -9,7 +9,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// ParseUploadRef names an upload. No upload has a malformed ID, so that is ErrUploadNotFound.
+// ParseUploadRef returns the reference to a multipart upload. It returns metadata.ErrUploadNotFound for a
+// malformed ID, because no upload can have that ID.
 func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
 	parsed, err := layout.ParseUploadID(id)
 	if err != nil {
@@ -18,8 +19,8 @@ func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
 	return metadata.UploadRef{Bucket: bucket, Key: key, ID: parsed}, err
 }
 
-// CreateUpload opens an upload, unless its bucket has too many. Its parts will be encrypted
-// with the key, if there is one.
+// CreateUpload starts a multipart upload, unless the bucket has reached Limits.OpenUploads. encryption is the
+// SSE-C key that the parts must be sent with, or nil.
 func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *CustomerKey) (metadata.Upload, error) {
 	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
 		return metadata.Upload{}, err
@@ -50,29 +51,29 @@ func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *Custome
 	return u, s.cfg.Registry.CreateUpload(ctx, u)
 }
 
-// Complete turns an upload into an object.
+// Complete turns a multipart upload into an object.
 func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
 	if err == nil {
 		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
 	}
-	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // the registry recognizes a retry
+	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may be a retry, which CompleteUpload recognizes
 		return metadata.Object{}, err
 	}
-	if err := checkCommit(ctx); err != nil { // verifying its checksums may have taken minutes
+	if err := checkCommit(ctx); err != nil { // authorize again, because the caller may have spent minutes verifying checksums
 		return metadata.Object{}, err
 	}
 	return s.editor().CompleteUpload(ctx, c)
 }
 
-// Abort discards an upload. It succeeds if there is none.
+// Abort discards a multipart upload. It also succeeds if the upload does not exist.
 func (s *Service) Abort(ctx context.Context, ref metadata.UploadRef) error {
 	return s.editor().AbortUpload(ctx, ref)
 }
 
-// UploadProperties returns the headers, tags and data key that an upload gives its object. For a
-// completed upload they are the object's, so that a repeated Complete is authorized like the
-// first. For an unknown upload they are empty.
+// UploadProperties returns the headers, tags and data key that an upload gives its object. If the upload has
+// already been completed, it returns the object's values, so that a retry of Complete is authorized like the first
+// request. For an unknown upload, the results are empty.
 func (s *Service) UploadProperties(ctx context.Context, ref metadata.UploadRef) (metadata.Headers, metadata.Optional, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, ref)
 	if !errors.Is(err, metadata.ErrUploadNotFound) {

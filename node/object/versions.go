@@ -33,11 +33,12 @@ func IsAbsent(err error) bool {
 	return errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrVersionNotFound) || errors.Is(err, ErrDeleteMarker)
 }
 
-// suspendedDocument is how a cluster below version 7 stores that versioning is suspended. It is
-// only reported back, and does not make the bucket versioned.
+// suspendedDocument is the bucket setting with which a cluster below cluster version 7, which lacks versioning,
+// records that a client has suspended versioning. It is only reported back to clients, and does not make the
+// bucket versioned.
 const suspendedDocument = `{"status":"SUSPENDED"}`
 
-// Versioning returns the state to report to a client that asks for it.
+// Versioning returns the versioning state of a bucket, as it is reported to clients.
 func (s *Service) Versioning(ctx context.Context, bucket string) (metadata.VersioningState, error) {
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
 	if err != nil || b.Versioning != metadata.Unversioned {
@@ -69,8 +70,9 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 	return b.Versioning != metadata.Unversioned, err
 }
 
-// checkWritable refuses a write before its payload is stored in vain. It trusts the cached
-// bucket only to let the write go on: the registry decides again at commit.
+// checkWritable refuses a write to a bucket that accepts no writes at present, for example during a restore,
+// before the data is stored. If the cached bucket is writable, the write goes ahead, because the registry checks
+// again at commit. A refusal is confirmed with a linearizable read.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
 	if editor, ok := s.cfg.Registry.(Editor); ok {
 		if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {

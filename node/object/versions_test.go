@@ -95,7 +95,7 @@ func TestConditionalDeletesOfVersions(t *testing.T) {
 		}
 	}
 	always := func(metadata.Object) error { return nil }
-	for range 2 { // the second time, it is absent
+	for range 2 { // the second delete finds no version, and must still succeed
 		if d, err := b.service.Delete(t.Context(), object.Delete{Target: b.target(old), If: always}); err != nil || d.VersionID != old {
 			t.Errorf("delete by ID = %+v, %v", d, err)
 		}

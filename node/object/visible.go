@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Buckets returns a page of the buckets that a user sees, and their total number. It ignores
-// the Owner of the query.
+// Buckets returns a page of the buckets that the caller who may see in a listing, and their total number. It
+// ignores q.Owner.
 func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
 	q.Owner = who.User
 	if who.Identity == nil {
@@ -27,7 +27,8 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 		q.Owner = ""
 	}
 	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
-	// MinIO refuses a caller who sees no bucket. Only a permission for all buckets matches the empty name.
+	// For compatibility with MinIO, an identity that follows its rules is denied if it can see no bucket at all.
+	// The exception is an identity with a permission for all buckets, which is tested with the empty bucket name.
 	refused := who.Identity.FollowsMinIO() && !sees(&j.Effort, "", allOwned)
 	q.Named = func(name string) bool {
 		wanted := named == nil || named(name)

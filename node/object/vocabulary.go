@@ -13,15 +13,16 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Vocabulary is what a dialect calls the things that all dialects have. A test of each
-// dialect holds it to be whole.
+// Vocabulary describes how a client API, S3 or QingStor, covers the actions and errors of this package. A test in
+// each API's package calls Missing to check that nothing is left out.
 type Vocabulary struct {
-	Operations Actions            // what its requests ask for
-	Policies   map[string]Actions // by which names its policies speak of that
-	Errors     []error            // what it has an answer of its own for
+	Operations Actions            // the actions that the API's requests perform
+	Policies   map[string]Actions // the action names in the API's policies, with the actions that each one covers
+	Errors     []error            // the errors that the API maps to an error response
 }
 
-// Missing lists what the dialect has no word for.
+// Missing lists the actions that the API performs but that its policies cannot name, and the errors that it does
+// not map to a response.
 func (v Vocabulary) Missing() (missing []string) {
 	var named Actions
 	for _, a := range v.Policies {
@@ -40,14 +41,14 @@ func (v Vocabulary) Missing() (missing []string) {
 	return missing
 }
 
-// refusals are the errors of this package.
+// refusals lists the errors that errors.go defines.
 var refusals = []error{
 	ErrInvalid, ErrDenied, ErrTooCostly, ErrMayExist, ErrPrecondition, ErrDeleteMarker, ErrRange, ErrBadDigest, ErrBadSHA256, ErrOtherChecksum,
 	ErrTooManyParts, ErrTooManyBuckets, ErrTooManyUploads, ErrNoSealingKey,
 }
 
-// passedOn are the errors that clients of a Service and of the registry may meet besides.
-// Others are bugs of ours.
+// passedOn lists the errors of other packages that a Service or the registry may return for a client's request.
+// Any other error indicates a bug.
 var passedOn = []error{
 	front.ErrIncompleteBody, front.ErrBodyTooLarge,
 	metadata.ErrBucketNotFound, metadata.ErrBucketExists, metadata.ErrBucketNotEmpty, metadata.ErrBucketReplaced,

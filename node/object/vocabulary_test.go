@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// declaredErrors is the names of the errors that a file declares.
+// declaredErrors returns the names of the exported errors that a file declares.
 func declaredErrors(t *testing.T, file string) (names []string) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
@@ -29,7 +29,8 @@ func declaredErrors(t *testing.T, file string) (names []string) {
 	return names
 }
 
-// An error that is new is one that every dialect has to answer.
+// Every error in errors.go must be listed in refusals, which makes each client API's tests require a response for
+// it.
 func TestDialectsHearOfEveryRefusal(t *testing.T) {
 	if declared := declaredErrors(t, "errors.go"); len(declared) != len(refusals) {
 		t.Errorf("errors.go declares %d errors and refusals has %d", len(declared), len(refusals))
@@ -39,7 +40,7 @@ func TestDialectsHearOfEveryRefusal(t *testing.T) {
 	}
 }
 
-// So is one of the registry, unless only operators and nodes meet it.
+// Every error of the registry must be listed in passedOn, unless only operators and nodes can encounter it.
 func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 	others := strings.Fields(`ErrPartChanged ErrGroupsExist ErrIncarnationStale
 		ErrUserNotFound ErrUserExists ErrUserInUse ErrKeyNotFound ErrKeyExists ErrKeyChanged
@@ -49,7 +50,7 @@ func TestErrorsOfTheRegistryArePassedOn(t *testing.T) {
 		ErrConsumerChanged ErrMigrating ErrNoMigration ErrMigrationChanged ErrStubGone ErrStubsLeft ErrNoSlot
 		ErrNotReplica ErrOtherSource ErrReplicaDiverged ErrReplicated ErrHistoryDiverged
 		ErrBeforeHorizon ErrFutureRestore ErrNoRestore ErrRestoreChanged ErrTargetNotFound ErrTargetExists
-		ErrPrecondition`) // domains are QingStor's alone; the last is one of refusals
+		ErrPrecondition`) // only the QingStor API has domains, and ErrPrecondition is in refusals
 	source, err := os.ReadFile("vocabulary.go")
 	if err != nil {
 		t.Fatal(err)
