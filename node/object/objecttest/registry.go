@@ -19,8 +19,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Registry is one that keeps its promises without a cluster. What dialects and the object
-// service do not call is left out.
+// Registry is an in-memory fake of the metadata registry. It implements only the methods that the client APIs and
+// the object service call.
 //
 // Deprecated: use package metadatatest, which runs the real state machine. Registry gets no new features.
 type Registry struct{ *memory }
@@ -30,21 +30,21 @@ type memory struct {
 	state State
 }
 
-// State is what there is, and what goes wrong.
+// State is the contents of a Registry, and the faults that a test injects.
 type State struct {
 	Buckets  map[string]metadata.Bucket
 	Objects  map[string]map[string]Object // by bucket and key
 	Uploads  []*Upload                    // in order of creation
 	Settings map[SettingOf][]byte
 	Domains  map[string]metadata.Domain
-	Now      time.Time // of all that is made
+	Now      time.Time // the modification time of new objects
 
-	Broken     error  // answered by every method while set
-	DeleteErr  error  // answered by DeleteObject while set
-	Cut        bool   // chunks break off
-	Readable   int    // after so many blocks
-	Copies     int    // made by CopyObject
-	BeforeCopy func() // called by CopyObject
+	Broken     error  // if set, every operation returns it
+	DeleteErr  error  // if set, DeleteObject returns it
+	Cut        bool   // if set, reading a chunk fails after Readable blocks
+	Readable   int    // see Cut
+	Copies     int    // number of successful calls of CopyObject
+	BeforeCopy func() // called at the start of CopyObject
 }
 
 // Object is an object and its parts.
@@ -59,7 +59,7 @@ type Upload struct {
 	Parts map[layout.PartNumber]metadata.Part
 }
 
-// New returns an empty Registry at a time.
+// New returns an empty Registry whose clock is fixed at now.
 func New(now time.Time) *Registry {
 	m := &memory{state: State{
 		Buckets: map[string]metadata.Bucket{}, Objects: map[string]map[string]Object{},
@@ -68,20 +68,21 @@ func New(now time.Time) *Registry {
 	return &Registry{m}
 }
 
-// SettingOf names a document of a bucket.
+// SettingOf identifies one setting of one bucket.
 type SettingOf struct {
 	Bucket  string
 	Setting metadata.Setting
 }
 
-// With changes or looks at the state while nobody else does.
+// With calls f with the state, while holding the lock.
 func (r *Registry) With(f func(*State)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f(&r.state)
 }
 
-// enter locks, and refuses if the store is broken or the bucket is missing.
+// enter locks m. It returns an error if State.Broken is set, or if a bucket is named and does not exist. The
+// caller must call leave to unlock m, even after an error.
 func (m *memory) enter(bucket string) (leave func(), err error) {
 	m.mu.Lock()
 	_, ok := m.state.Buckets[bucket]
@@ -227,7 +228,7 @@ func (m *memory) UploadOpen(_ context.Context, ref metadata.UploadRef) (metadata
 	return u.Upload, err
 }
 
-// enterUpload is enter for an open upload. It returns an empty upload with an error.
+// enterUpload is like enter, but also looks up an open upload. On error, u is an empty upload instead of nil.
 func (m *memory) enterUpload(ref metadata.UploadRef) (u *Upload, leave func(), err error) {
 	leave, err = m.enter(ref.Bucket)
 	i := slices.IndexFunc(m.state.Uploads, func(u *Upload) bool { return u.UploadRef == ref })
@@ -294,7 +295,7 @@ func (m *memory) CompleteUpload(_ context.Context, c metadata.CompleteUpload) (m
 	return m.state.give(c.Bucket, c.Key, optional), nil
 }
 
-// Put keeps an object of the given parts.
+// Put stores an object with the given parts.
 func (s *State) Put(ref metadata.UploadRef, etag string, headers metadata.Headers, parts ...metadata.Part) metadata.Object {
 	o := metadata.Object{Bucket: ref.Bucket, Key: ref.Key, ID: ref.ID, ETag: etag, Parts: len(parts), Modified: s.Now, Headers: headers}
 	for _, p := range parts {
@@ -304,7 +305,7 @@ func (s *State) Put(ref metadata.UploadRef, etag string, headers metadata.Header
 	return o
 }
 
-// give says what an object has besides.
+// setOptional sets the optional fields of an object, such as its tags, and returns the object.
 func (s *State) give(bucket, key string, optional metadata.Optional) metadata.Object {
 	o := s.Objects[bucket][key]
 	o.Optional = optional
@@ -314,7 +315,7 @@ func (s *State) give(bucket, key string, optional metadata.Optional) metadata.Ob
 
 func (m *memory) Require(metadata.Version) error { return nil }
 
-// judge decides a condition; the caller has entered.
+// checkCondition evaluates the condition of a write. m.mu must be held.
 func (m *memory) judge(i metadata.Condition, bucket, key string) error {
 	if o, ok := m.state.Objects[bucket][key]; ok {
 		return i.Judge(&o.Object)

@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// faulty is a store whose chunks may break off.
+// faulty is a drive whose reads fail partway through a chunk while State.Cut is set.
 type faulty struct {
 	chunkstore.Store
 	m *memory
@@ -32,7 +32,7 @@ func (f faulty) Open(ctx context.Context, id layout.ChunkID, first, count int64)
 	return r, err
 }
 
-// cutReader yields the first blocks of a chunk.
+// cutReader returns the first blocks of a chunk, and then an error.
 type cutReader struct {
 	chunkstore.Reader
 	left int
@@ -45,7 +45,7 @@ func (r *cutReader) Next(buf []byte) (int, error) {
 	return r.Reader.Next(buf)
 }
 
-// Service is an object service on the registry, with two stores in memory.
+// Service returns an object service that uses the registry and two in-memory drives.
 func (r *Registry) Service(t *testing.T, settings object.Settings, now func() time.Time, limits object.Limits) *object.Service {
 	group := layout.Group{Epoch: 1, Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 1, Parity: 1}}}
 	view := &layout.View{Stores: map[layout.StoreID]layout.StoreState{}}
