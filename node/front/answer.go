@@ -6,23 +6,25 @@ import (
 	"time"
 )
 
-// statusClientGone is the outcome if the client left before its answer. It is never sent.
+// statusClientGone is the status that logs and metrics show if the client disconnected before it had received the
+// response. It is never sent.
 const statusClientGone = 499
 
-// Answer notes what becomes of an answer.
+// Answer is an HTTP response in progress. It wraps an http.ResponseWriter and records the status, the size of the
+// body, and whether the client disconnected.
 type Answer struct {
 	http.ResponseWriter
-	Status int       // that went out, 0 while none did
-	Began  time.Time // when it did
-	Sent   int64     // bytes of its body
+	Status int       // the status that was sent, or 0 if none has been sent yet
+	Began  time.Time // when the status was sent
+	Sent   int64     // body bytes sent so far
 
-	ctx       context.Context // of the request
+	ctx       context.Context // the request's context
 	method    string
-	gone      bool // the client no longer takes it
-	delivered bool // all of it was sent while the client was there
+	gone      bool // a write to the client has failed
+	delivered bool // Body.Leave flushed the whole response before the client disconnected
 }
 
-// NewAnswer returns the answer to a request, of which nothing is written yet.
+// NewAnswer wraps w, the ResponseWriter for r. Nothing may have been written to w yet.
 func NewAnswer(w http.ResponseWriter, r *http.Request) *Answer {
 	return &Answer{ResponseWriter: w, ctx: r.Context(), method: r.Method}
 }
@@ -46,10 +48,10 @@ func (a *Answer) Write(p []byte) (int, error) {
 // Unwrap lets http.ResponseController reach the connection.
 func (a *Answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// Abandoned reports whether nobody waits for the answer any more.
+// Abandoned reports whether the client stopped waiting before the response was complete.
 func (a *Answer) Abandoned() bool { return !a.delivered && (a.gone || a.ctx.Err() != nil) }
 
-// Outcome is the status for those who watch.
+// Outcome returns the status for logs and metrics. It is 499 if the client abandoned the request.
 func (a *Answer) Outcome() int {
 	if a.Abandoned() {
 		return statusClientGone

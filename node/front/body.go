@@ -12,40 +12,42 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Errors of a body.
+// Errors from reading a request body. A document is a body that the handler reads into memory, such as XML or
+// JSON, as opposed to object data, which is streamed.
 var (
 	// ErrIncompleteBody reports a body that ended before its announced length.
 	ErrIncompleteBody = errors.New("body shorter than its declared length")
 	// ErrBodyTooLarge reports a body that grew past the allowed size.
 	ErrBodyTooLarge = errors.New("body too large")
-	// ErrLongDocument reports a body that is longer than whoever reads it whole takes.
+	// ErrLongDocument reports a document that exceeds the limit given to All or Unwrapped.
 	ErrLongDocument = errors.New("document too long")
 	// ErrSlowDocument reports a document or the fields of a form that took too long to arrive.
 	ErrSlowDocument = fmt.Errorf("%w: it was sent too slowly", ErrIncompleteBody)
 )
 
-// Body is the body of a request, counted while it is read.
+// Body wraps the body of a request. It counts the bytes read, enforces size and time limits, and charges the
+// memory that the request uses to its client.
 type Body struct {
 	r         *http.Request
-	limit     int64 // of what it may have
-	announced int64 // -1: chunked
+	limit     int64 // maximum size in bytes
+	announced int64 // the Content-Length, or -1 for a chunked body
 	read      int64
-	ended     bool      // by its end or by an error
-	last      time.Time // when that was
+	ended     bool      // reading has reached EOF or failed
+	last      time.Time // when reading ended
 	room      *shares.Lease
-	timed     time.Time // when the document that is being read began; zero for a payload
+	timed     time.Time // when LimitTime was called; zero if no time limit applies
 
 	authenticated bool
-	reserved      int64 // see Reserve
+	reserved      int64 // bytes that Reserve has obtained and Hold has not used yet
 }
 
-// NewBody returns the body of a request, which may have so many bytes.
+// NewBody wraps the body of r. Reading more than limit bytes fails with ErrBodyTooLarge.
 func NewBody(r *http.Request, limit int64) *Body {
 	return &Body{r: r, limit: limit, announced: r.ContentLength, ended: r.ContentLength == 0}
 }
 
-// Read implements io.Reader. Whatever keeps the body from arriving in full is
-// the client's or its connection's doing, hence ErrIncompleteBody.
+// Read implements io.Reader. A read error is caused by the client or its connection, so Read wraps it in
+// ErrIncompleteBody. The exception is ErrCutOff, which means that this node disconnected a slow client.
 func (b *Body) Read(p []byte) (int, error) {
 	n, err := b.r.Body.Read(p)
 	b.read += int64(n)
@@ -65,15 +67,16 @@ func (b *Body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Received is how many bytes came, and when the last did: zero if some are still to come,
-// and if there are none.
+// Received returns the number of bytes read so far and the time at which the body ended. The time is zero if the
+// body has not ended yet, or if the request has no body.
 func (b *Body) Received() (bytes int64, last time.Time) { return b.read, b.last }
 
-// Announced is the length the client gave, -1 for none.
+// Announced returns the Content-Length of the request, or -1 if it is unknown.
 func (b *Body) Announced() int64 { return b.announced }
 
-// Share says to what clients share whose request this is, and counts what the body keeps in
-// memory as his, until Release. When more is known of him it is called again.
+// Share returns a context that identifies the client to package shares, which divides the node's resources fairly
+// among clients. Until Release is called, the memory that Hold takes from the pool is charged to that client. Call
+// Share again after authentication, when the client's user is known.
 func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.Pool, log *slog.Logger) context.Context {
 	ctx = shares.With(ctx, client, lineOf(ctx, client, log))
 	b.room.Release()
@@ -81,45 +84,49 @@ func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.P
 	return ctx
 }
 
-// Release gives back what the body kept in memory.
+// Release returns all of the request's memory to the pool.
 func (b *Body) Release() { b.room.Release() }
 
-// Hold waits for memory for so many bytes of what the client sends.
+// Hold takes n bytes from the memory pool for data that the request keeps in memory. It waits if the pool does not
+// have them.
 func (b *Body) Hold(n int64) error {
 	covered := min(n, b.reserved)
 	if b.reserved, n = b.reserved-covered, n-covered; n == 0 {
 		return nil
 	}
-	if !b.timed.IsZero() { // the wait is not the client's time
+	if !b.timed.IsZero() { // time spent waiting for memory does not count against the client
 		defer func(began time.Time) { b.timed = b.timed.Add(time.Since(began)) }(time.Now())
 	}
 	return b.room.Queue(b.r.Context(), n)
 }
 
-// Reserve waits for n bytes for the response to a request without a body. Hold uses them first, and
-// Unreserve returns the rest.
+// Reserve takes n bytes from the memory pool in advance, waiting if necessary. It is for a request that has no
+// body but needs memory to build its response. Hold uses the reserved bytes before it takes more, and Unreserve
+// returns the unused ones.
 func (b *Body) Reserve(ctx context.Context, memory *shares.Pool, n int64) error {
 	b.room.Release()
 	b.room, b.reserved = memory.LeaseFor(ctx, shares.Reading), min(n, memory.Total())
 	return b.room.Queue(ctx, n)
 }
 
-// Unreserve returns what is left of Reserve.
+// Unreserve returns the bytes that Reserve took and Hold has not used.
 func (b *Body) Unreserve() {
 	b.room.Return(b.reserved)
 	b.reserved = 0
 }
 
-// documentTime is how long a document may take, in addition to its transfer at leastSpeed.
+// documentTime is how long a client may take to send a document, in addition to the time that the transfer would
+// take at minSpeed bytes per second.
 const documentTime = time.Minute
 
-// LimitTime makes reads fail with ErrSlowDocument if they take too long in total, until end is called.
+// LimitTime applies the time limit for documents (see documentTime) until end is called. Once the limit is
+// exceeded, Read returns ErrSlowDocument.
 func (b *Body) LimitTime() (end func()) {
 	b.timed = time.Now()
 	return func() { b.timed = time.Time{} }
 }
 
-// All reads a body of at most limit bytes.
+// All reads the whole body into memory. It returns ErrLongDocument if the body has more than limit bytes.
 func (b *Body) All(limit int64) ([]byte, error) {
 	if b.announced > limit {
 		return nil, ErrLongDocument
@@ -127,9 +134,9 @@ func (b *Body) All(limit int64) ([]byte, error) {
 	return b.Unwrapped(b, limit)
 }
 
-// Unwrapped reads all that r makes of the body, at most limit bytes. It takes memory as
-// they come, not as they are announced, and twice as much: for what they are copied from,
-// and will be copied to.
+// Unwrapped is like All, but reads from r, a reader that wraps b, for example to decode it. It takes memory from
+// the pool as the bytes arrive and does not trust the announced length. It takes twice the buffer size, because
+// the data is copied when the buffer grows and again when the caller parses it.
 func (b *Body) Unwrapped(r io.Reader, limit int64) ([]byte, error) {
 	defer b.LimitTime()()
 	var text []byte
@@ -154,5 +161,5 @@ func (b *Body) Unwrapped(r io.Reader, limit int64) ([]byte, error) {
 	}
 }
 
-// smallBody is the memory that reading a body begins with.
+// smallBody is the initial size of the buffer in Unwrapped.
 const smallBody = 2 << 10

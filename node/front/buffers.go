@@ -7,11 +7,13 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// net/http has no vectored write, but it passes the argument of a response's ReadFrom on to the
-// ReadFrom of the connection. Where it does not, the buffers are read like any other io.Reader.
+// This file lets a handler send several buffers with one writev system call. net/http has no vectored write, but a
+// ResponseWriter's ReadFrom passes its argument on to the connection's ReadFrom. WriteBuffers uses that to pass a
+// *net.Buffers to framedConn.ReadFrom. When net/http does not pass it on, the buffers are read like any other
+// io.Reader.
 
-// WriteBuffers is Write of each buffer, with one system call where possible. It changes the list,
-// but not the bytes.
+// WriteBuffers writes the buffers in order, with one system call if possible. It may modify the elements of the
+// outer slice, but not the bytes.
 func (a *Answer) WriteBuffers(buffers [][]byte) (int, error) {
 	var n int64
 	var err error
@@ -26,18 +28,19 @@ func (a *Answer) WriteBuffers(buffers [][]byte) (int, error) {
 	return int(n), err
 }
 
-// ReadFrom implements io.ReaderFrom.
+// ReadFrom implements io.ReaderFrom. If r is a *net.Buffers, it writes the buffers together.
 func (c *framedConn) ReadFrom(r io.Reader) (int64, error) {
 	list, ok := r.(*net.Buffers)
 	if secured, is := c.Conn.(*tlsConn); is && ok && c.gathered == nil && secured.stream() == secured.session {
 		return tlsbatch.Write(secured.session, *list...)
 	}
-	// Nothing may bypass TLS, or overtake a gathered header.
+	// Writing directly to the socket is only correct if the connection has no TLS layer, and if Answer.Gather is
+	// not holding back earlier bytes of the response.
 	if !ok || c.Conn != net.Conn(c.paced) || c.gathered != nil {
 		return io.Copy(struct{ io.Writer }{c}, r)
 	}
 	n, err := c.paced.write(func(int) (int, error) {
-		n, err := list.WriteTo(c.paced.Conn) // removes from the list what it wrote
+		n, err := list.WriteTo(c.paced.Conn) // WriteTo consumes what it writes, so a retry continues there
 		return int(n), err
 	})
 	return int64(n), err

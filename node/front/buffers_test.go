@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// The client pauses within buffers for longer than a write deadline, and reuses the connection.
+// The client pauses in the middle of a WriteBuffers call for longer than the write deadline, so the write must
+// resume at the right byte. All requests share one connection.
 func TestBuffersArriveInOrder(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		body := bytes.Repeat([]byte("0123456"), 10_000)

@@ -12,14 +12,14 @@ import (
 	"github.com/partstore/partstore/internal/textfile"
 )
 
-// Certificate is what a node shows to TLS clients. It follows two PEM files, and keeps the
-// pair it has while they hold none that works.
+// Certificate is the certificate and key that a node presents to TLS clients. Reload picks up changes to their PEM
+// files. While the files do not contain a usable pair, the previous pair stays in use.
 type Certificate struct {
 	certFile, keyFile string
 	config            *tls.Config
 	state             atomic.Pointer[certificateState]
 
-	inUse, seen pemPair // for the one caller of Reload
+	inUse, seen pemPair // the pair being served, and the pair last read; only Reload uses them
 }
 
 type certificateState struct {
@@ -27,13 +27,13 @@ type certificateState struct {
 	fault error
 }
 
-// pemPair is the content of the files.
+// pemPair holds the contents of the certificate file and the key file.
 type pemPair struct{ cert, key string }
 
-// LoadCertificate reads a certificate with its chain, and its key. One file may hold both.
-// It accepts a certificate that has expired: other nodes need this one all the same.
+// LoadCertificate reads a certificate chain and its key. One file may contain both. An expired certificate is
+// accepted, because the node must still start: the rest of the cluster depends on it.
 func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
-	if strings.Contains(certFile+keyFile, "-----BEGIN") { // an error of the file system would show the key
+	if strings.Contains(certFile+keyFile, "-----BEGIN") { // an error from opening such a "path" would print the key
 		return nil, errors.New("expected file paths, not the contents of the files")
 	}
 	c := &Certificate{certFile: certFile, keyFile: keyFile}
@@ -49,20 +49,21 @@ func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	c.state.Store(&certificateState{pair: pair})
 	c.config = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
-		NextProtos:     []string{"http/1.1", "http/1.0"}, // HTTP/2 is slower: BenchmarkProtocols
+		NextProtos:     []string{"http/1.1", "http/1.0"}, // no HTTP/2, which BenchmarkProtocols shows to be slower
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.state.Load().pair, nil },
 	}
 	return c, nil
 }
 
-// Leaf is the certificate that new connections get.
+// Leaf returns the certificate that is presented on new connections.
 func (c *Certificate) Leaf() *x509.Certificate { return c.state.Load().pair.Leaf }
 
-// Fault says why the files are not in use; nil if they are.
+// Fault returns the reason why Reload rejected the current files, or nil if they are in use.
 func (c *Certificate) Fault() error { return c.state.Load().fault }
 
-// Reload looks at the files, and reports whether it took a new pair from them. It judges
-// only what two calls in a row have found, because nobody replaces two files at one instant.
+// Reload reads the files and reports whether it switched to a new pair. It validates the contents only once two
+// consecutive calls have read the same ones, because the two files cannot be replaced atomically. It must not be
+// called concurrently.
 func (c *Certificate) Reload(now time.Time) (renewed bool) {
 	files, err := c.read()
 	if files != c.seen {
@@ -80,7 +81,7 @@ func (c *Certificate) Reload(now time.Time) (renewed bool) {
 	return renewed
 }
 
-// successor returns the pair in files if clients would accept it now.
+// parseValid parses files, and returns an error unless the certificate is valid at the time now.
 func (c *Certificate) successor(files pemPair, now time.Time) (*tls.Certificate, error) {
 	pair, err := c.parse(files)
 	switch {
@@ -104,7 +105,7 @@ func (c *Certificate) read() (pemPair, error) {
 }
 
 func (c *Certificate) parse(files pemPair) (*tls.Certificate, error) {
-	if strings.Count(files.cert, "-----BEGIN") != strings.Count(files.cert, "-----END") { // the library would skip that link of the chain
+	if strings.Count(files.cert, "-----BEGIN") != strings.Count(files.cert, "-----END") { // X509KeyPair would silently skip a truncated certificate
 		return nil, fmt.Errorf("%s is truncated", c.certFile)
 	}
 	pair, err := tls.X509KeyPair([]byte(files.cert), []byte(files.key))

@@ -11,22 +11,24 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// conn is a client's connection as it is on the wire. It watches the client's pace.
+// conn is the lowest layer of a client connection, below TLS and HTTP. It measures the client's speed, and fails a
+// read or write if the client makes no progress for the duration stall.
 type conn struct {
 	net.Conn
 	stall   time.Duration
 	pace    pace
-	stream  pace          // waits for as long as an endless response lasts; see BeginStream
-	place   *shares.Lease // among all connections
-	owes    bool          // the client owes more of a body; for the one reader at a time
-	closing atomic.Bool   // the last record of TLS does not wait for a client that takes nothing
+	stream  pace          // counts an endless response as one long wait; see BeginStream
+	place   *shares.Lease // this connection's unit of the node's connection limit
+	owes    bool          // a request body is incomplete; only the reading goroutine uses this
+	closing atomic.Bool   // set on Close, so that the TLS close alert does not wait for a stalled client
 
 	mu       sync.Mutex
-	deadline time.Time // for reading, as the server wants it; zero for none
-	cut      bool      // nothing more is read, and no long answer written
+	deadline time.Time // the read deadline that the HTTP server has set; zero for none
+	cut      bool      // cutOff was called
 }
 
-// Read gives up when the client sent nothing for a while of what it owes.
+// Read reads from the socket. In the middle of a request body, it times out if the client sends nothing for
+// c.stall.
 func (c *conn) Read(p []byte) (n int, err error) {
 	if c.owes {
 		if err := c.limitRead(time.Now().Add(c.stall)); err != nil {
@@ -46,7 +48,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// limitRead sets a deadline of our own, if it is before that of the server.
+// limitRead sets the socket's read deadline to own or to the HTTP server's deadline, whichever is earlier. A zero
+// time means no deadline.
 func (c *conn) limitRead(own time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,7 +62,7 @@ func (c *conn) limitRead(own time.Time) error {
 	return c.Conn.SetReadDeadline(own)
 }
 
-// SetReadDeadline is for the server.
+// SetReadDeadline is called by the HTTP server. It records the deadline for limitRead.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,12 +70,13 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return c.Conn.SetReadDeadline(t)
 }
 
-// cutOff ends what the client sends, or takes of an answer. Who sent may still hear why.
+// cutOff makes pending and future reads fail with ErrCutOff, and also any write that has to wait for the client.
+// Writes that do not wait still succeed, so a client that was uploading can receive an error response.
 func (c *conn) cutOff() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cut = true
-	_ = c.Conn.SetDeadline(time.Unix(1, 0)) // wakes whoever waits; a closed one needs no waking
+	_ = c.Conn.SetDeadline(time.Unix(1, 0)) // wakes blocked calls; fails only if already closed
 }
 
 func (c *conn) isCut() bool {
@@ -85,9 +89,13 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.write(func(written int) (int, error) { return c.Conn.Write(p[written:]) })
 }
 
-// write calls send until it does not time out. It gives up when the client took nothing for a
-// while. What it took shows in what the kernel still holds for it: a large send buffer takes more
-// from us only in large steps, far apart for a slow client.
+// write calls send, with the number of bytes written so far, until send returns without a timeout. Each try has a
+// short deadline, so that the client's progress can be sampled in between. write returns the timeout error if the
+// client has received nothing for c.stall.
+//
+// Progress is measured by how much the kernel's send queue has shrunk, as well as by the bytes written. A large
+// socket buffer accepts new data only in large steps, so the bytes written alone would make a slow client look
+// stalled.
 func (c *conn) write(send func(written int) (int, error)) (n int, err error) {
 	held, idle := -1, time.Duration(0)
 	c.pace.begin()

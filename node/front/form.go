@@ -13,28 +13,29 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Bounds of what comes before the file of a form.
+// Limits on the fields that precede the file in a form.
 const (
 	MaxFormFields = 100
-	MaxFormBytes  = 64 << 10 // of all fields together, with their headers: like those of a request
+	MaxFormBytes  = 64 << 10 // total size of those fields, including their part headers
 )
 
-// Form is a multipart/form-data body up to its file, the last field that counts.
+// Form is a parsed multipart/form-data body, as a browser sends it to upload a file. Fields that follow the file
+// are ignored.
 type Form struct {
-	Fields   map[string]string // names in lower case
-	FileName string            // as the client sent it, in its charset
+	Fields   map[string]string // keyed by lower-case field name
+	FileName string            // as the client sent it, without character set conversion
 	FileType string
 	FileMD5  string // the Content-MD5 header of the file part, if any
 	File     io.Reader
 }
 
-// ErrForm reports a body that is no form with a file. It says why, in words for the client.
+// ErrForm reports a body that is not a valid form with a file. Its text is meant for the client.
 type ErrForm string
 
 func (e ErrForm) Error() string { return string(e) }
 
-// ReadForm reads the fields, for which hold waits for memory, and leaves the file to
-// be read.
+// ReadForm reads the fields up to the one named "file". The caller then reads the file from Form.File. ReadForm
+// calls hold to reserve memory for the fields; see Body.Hold.
 func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form, error) {
 	_, params, err := mime.ParseMediaType(contentType)
 	if err != nil || params["boundary"] == "" {
@@ -51,7 +52,7 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 		disposition := part.Header.Get("Content-Disposition")
 		name := strings.ToLower(formParam(disposition, "name"))
 		if name == "file" {
-			limited.left, limited.hold = math.MaxInt64, nil // the file has limits of its own
+			limited.left, limited.hold = math.MaxInt64, nil // the caller limits the file's size
 			f.FileName, f.FileType = formParam(disposition, "filename"), part.Header.Get("Content-Type")
 			f.FileMD5, f.File = part.Header.Get("Content-Md5"), filePart{part}
 			return f, nil
@@ -67,8 +68,9 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 	}
 }
 
-// ContentMD5 is the digest that the form gives for its file, in a field or in a header of
-// the file part, or "". If the two differ, the result is not a valid digest.
+// ContentMD5 returns the file's digest from the Content-MD5 field or from the header of the file part, or "" if
+// neither is present. If the two differ, it joins them with a comma, so that the caller rejects the result as an
+// invalid digest.
 func (f *Form) ContentMD5() string {
 	field := f.Fields["content-md5"]
 	if field != "" && f.FileMD5 != "" && field != f.FileMD5 {
@@ -77,7 +79,8 @@ func (f *Form) ContentMD5() string {
 	return cmp.Or(field, f.FileMD5)
 }
 
-// formError keeps errors of the body and of bounds, and says what else is wrong.
+// formError returns err if it comes from reading the body or from a limit. It replaces any other error, which
+// comes from the multipart parser, with an ErrForm that has the text otherwise.
 func formError(err error, otherwise string) error {
 	switch own := ErrForm(""); {
 	case errors.As(err, &own), errors.Is(err, ErrIncompleteBody), errors.Is(err, ErrBodyTooLarge), errors.Is(err, shares.ErrBusy):
@@ -86,16 +89,16 @@ func formError(err error, otherwise string) error {
 	return ErrForm(otherwise)
 }
 
-// budget is a reader that refuses to go on after so many bytes, and takes memory for
-// them as they come, twice: a field is copied when it is whole.
+// fieldReader reads the fields of a form. It fails once it has read left bytes. As the bytes arrive, it reserves
+// twice their size in memory, because each field is copied when it is complete.
 type budget struct {
 	r    io.Reader
 	left int64
-	hold func(int64) error // nil: they are not kept
-	held int64             // memory for so many more bytes
+	hold func(int64) error // reserves memory; nil for the file, which is streamed
+	held int64             // bytes that may be read before hold must be called again
 }
 
-// fieldRoom is for how many bytes a form takes memory at a time.
+// fieldMemoryStep is the number of field bytes that one call of hold covers.
 const fieldRoom = 8 << 10
 
 func (b *budget) Read(p []byte) (int, error) {
@@ -113,8 +116,8 @@ func (b *budget) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// filePart is the payload. It ends with the boundary behind it; a form that ends
-// before is cut.
+// filePart reads the file of a form. If the body ends before the boundary that closes the file, Read returns
+// ErrIncompleteBody.
 type filePart struct{ *multipart.Part }
 
 func (f filePart) Read(p []byte) (int, error) {
@@ -125,11 +128,12 @@ func (f filePart) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// formParam is a parameter of a part's Content-Disposition as browsers write it,
-// "" if there is none. To them a backslash is no escape but a character, or half
-// of one in GBK and Big5, where it may stand right before the closing quote. So a
-// quote ends a value only where the header, or another parameter, goes on from
-// there; one before which a program put a backslash is part of the name.
+// formParam returns a parameter of a part's Content-Disposition header, or "" if it is absent.
+//
+// It does not use package mime, because browsers do not escape backslashes. A backslash may be a literal
+// character, or the second byte of a GBK or Big5 character, and so may directly precede the closing quote. A quote
+// therefore ends a value only if the end of the header or another parameter follows it. Some other clients do
+// escape quotes, so \" inside a value is read as a quote.
 func formParam(disposition, name string) string {
 	_, rest, _ := strings.Cut(disposition, ";")
 	for rest != "" {
@@ -151,10 +155,10 @@ func formParam(disposition, name string) string {
 	return ""
 }
 
-// nameBytes are those of a parameter's name, with blanks around it.
+// nameBytes are the bytes that may form a parameter name, including surrounding white space.
 const nameBytes = " \tabcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ*"
 
-// closingQuote is where a quoted value ends.
+// closingQuote returns the index of the quote that ends the value at the start of s, or len(s) if there is none.
 func closingQuote(s string) int {
 	for i := range len(s) {
 		if s[i] != '"' {

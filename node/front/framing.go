@@ -7,40 +7,39 @@ import (
 	"strings"
 )
 
-// errFraming reports a message whose end is doubtful. The server answers it by
-// 400 and closes, as it does with whatever it cannot read.
+// errFraming reports a request whose length is ambiguous. As for any read error, net/http responds with status 400
+// and closes the connection.
 var errFraming = errors.New("the length of the request body is ambiguous")
 
-// maxHeadLines limits the lines of a request's head. net/http limits only its bytes, and keeps about
-// a hundred bytes for the shortest line.
+// maxHeadLines limits the number of lines in a request's head, which is its request line and headers. net/http
+// limits only their total size, but allocates about a hundred bytes for even the shortest header.
 const maxHeadLines = 512
 
 var errManyHeaders = errors.New("the request has too many header lines")
 
-// framing follows the requests on one connection, byte for byte, far enough to
-// know where each ends. net/http does the same and is more tolerant: of two
-// lengths it takes one, and a proxy before us may have taken the other. So a
-// request is refused that has
+// framing prevents HTTP request smuggling. It scans all bytes read from one connection, and parses just enough to
+// know where each request ends. net/http is more tolerant: if a request states its length in two ways, net/http
+// picks one, and a proxy in front of this node may have picked the other. framing refuses a request that has
 //
-//   - both a length and a coding, or either of them twice,
-//   - a length that is not plain digits, or a coding other than chunked,
-//   - a coding in a version of HTTP that has none,
-//   - a line of the head or of a chunk that ends without CR LF, or has a CR elsewhere,
-//   - a header continued on another line.
+//   - both Content-Length and Transfer-Encoding, or either of them twice,
+//   - a Content-Length that is not plain digits, or a Transfer-Encoding other than chunked,
+//   - a Transfer-Encoding, but a version other than HTTP/1.1,
+//   - a header line or chunk-size line that does not end in CR LF, or contains another CR,
+//   - a header that continues on the next line.
 //
-// What it lets through net/http reads as it does.
+// For every request that framing accepts, net/http finds the same end.
 type framing struct {
 	state  state
-	left   int64  // of the body or the chunk
-	line   []byte // begun and not ended, as far as it is kept
-	cut    bool   // line was longer than that
+	left   int64  // bytes remaining in the current body or chunk
+	line   []byte // the incomplete current line, at most keptLine bytes of it
+	cut    bool   // the current line is longer than keptLine
 	cr     bool   // the last byte was a CR
-	lines  int    // of the head so far
-	http11 bool   // as opposed to 1.0, which knows no coding
+	lines  int    // lines seen so far in the current head
+	http11 bool   // the request is HTTP/1.1, so it may use Transfer-Encoding
 
-	length int64 // -1: none given
+	length int64 // the Content-Length, or -1 if there is none
 	coded  bool
-	err    error // for good
+	err    error // once set, it is never cleared
 }
 
 type state int
@@ -54,15 +53,16 @@ const (
 	inTrailer
 )
 
-// keptLine bounds what is kept of a line. No line that says where a message
-// ends is longer.
+// keptLine limits how many bytes of a line are buffered. A longer line is refused if it states the length of a
+// body or chunk.
 const keptLine = 256
 
-// inBody reports whether the client owes more of a body it announced.
+// inBody reports whether the scan is in the middle of a request body.
 func (f *framing) inBody() bool { return f.state != inHead }
 
-// scan reads on and returns how many of the bytes may be handed on: all of them,
-// or those before the one that decided that the message is refused.
+// scan processes the next bytes of the connection, and returns how many of them may be passed to net/http. That is
+// len(p), unless the request is refused: then scan sets f.err, and withholds the offending line and all that
+// follows.
 func (f *framing) scan(p []byte) int {
 	done := 0
 	for done < len(p) && f.err == nil {
@@ -87,7 +87,8 @@ func (f *framing) scan(p []byte) int {
 	return done
 }
 
-// take adds to the line up to its end.
+// take consumes p up to and including the first LF, and adds the text to the current line. It returns the number
+// of bytes consumed and whether the line has ended. It sets f.err for a bare CR or LF.
 func (f *framing) take(p []byte) (n int, ended bool) {
 	n = bytes.IndexByte(p, '\n') + 1
 	if ended = n > 0; !ended {
@@ -118,8 +119,8 @@ func (f *framing) take(p []byte) (n int, ended bool) {
 	return n, ended
 }
 
-// keep adds text to the line: of the first line its end is kept, which has the
-// version, of others the beginning.
+// keep appends text to the current line, up to keptLine bytes. If the request line is too long, keep retains its
+// end, which has the HTTP version. For other lines it retains the beginning.
 func (f *framing) keep(text []byte) {
 	room := keptLine - len(f.line)
 	switch {
@@ -134,7 +135,7 @@ func (f *framing) keep(text []byte) {
 	}
 }
 
-// endLine acts on a whole line.
+// endLine processes the current line, which is now complete.
 func (f *framing) endLine() {
 	line, cut := string(f.line), f.cut
 	f.line, f.cut = f.line[:0], false
@@ -202,7 +203,7 @@ func (f *framing) endHead() {
 	}
 }
 
-// chunk begins a chunk. What may follow its size on the line says nothing.
+// chunk processes a chunk-size line. It ignores chunk extensions.
 func (f *framing) chunk(line string, cut bool) {
 	size, _, _ := strings.Cut(line, ";")
 	size = strings.TrimRight(size, " \t")

@@ -5,26 +5,27 @@ import (
 	"sync"
 )
 
-// net/http writes to a connection whenever its 4 KiB buffer is full. A slightly longer response
-// therefore costs two system calls and two packets, and wakes the client twice.
+// net/http writes to a connection whenever its 4 KiB buffer is full. A slightly longer response therefore costs
+// two system calls and two packets, and wakes the client twice. This file avoids that by gathering such a response
+// in a buffer and sending it with one write.
 
-// Bounds of the bodies that are gathered. Shorter ones fit in that buffer, and longer ones are not
-// worth a copy.
+// The range of body sizes that are gathered. Shorter bodies fit in net/http's buffer, and for longer ones the
+// saving does not justify the copy.
 const (
 	minGathered = 4 << 10
 	maxGathered = 16 << 10
 )
 
-// gatherBuffer has room for a body and a typical header.
+// gatherBuffer is large enough for the largest gathered body and typical headers.
 type gatherBuffer [maxGathered + 4<<10]byte
 
 var gatherBuffers = sync.Pool{New: func() any { return new(gatherBuffer) }}
 
-// framedKey finds the framedConn of a request in its context.
+// framedKey is the context key for the framedConn that a request arrived on.
 type framedKey struct{}
 
-// Gather sends the header and a short body in one write. Call it before WriteHeader. The handler
-// must then write a body of exactly that length, or abort the connection.
+// Gather arranges for the headers and a short body to be sent in one write. Call it before WriteHeader. The
+// handler must then write a body of exactly length bytes, or abort the connection.
 func (a *Answer) Gather(length int64) {
 	if length < minGathered || length > maxGathered || a.Status != 0 || a.method == http.MethodHead {
 		return
@@ -34,7 +35,8 @@ func (a *Answer) Gather(length int64) {
 	}
 }
 
-// Write keeps what it gets while more must follow: with its header, a response is longer than its body.
+// Write writes to the connection. After Answer.Gather, it buffers the data until the total exceeds the length of
+// the body. Up to that point another write is certain to follow, because the response also includes the headers.
 func (c *framedConn) Write(p []byte) (int, error) {
 	if c.gathered == nil {
 		return c.Conn.Write(p)

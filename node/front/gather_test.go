@@ -26,7 +26,8 @@ func (c *writeCounter) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// All requests share one connection, so a byte that was held back would also spoil the next response.
+// All requests share one connection, so a byte that is left in the gather buffer would also corrupt the next
+// response.
 func TestGatheredResponsesArriveWhole(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		content := strings.Repeat("0123456", maxGathered)

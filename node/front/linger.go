@@ -6,23 +6,24 @@ import (
 	"time"
 )
 
-// Limits of what is read and discarded after an error, so that a client that sends everything before
-// it listens still gets the response.
+// Limits on how much of a request body is read and discarded after an error response. Some clients send the whole
+// body before they read, and would otherwise never see the response.
 const (
 	lingerBytes     = 64 << 20
-	userLingerBytes = 6 << 30 // of an authenticated client: the largest part, with its framing
-	// lingerTime is how long the client may pause. An authenticated one earns more time by sending.
+	userLingerBytes = 6 << 30 // for an authenticated client: a 5 GiB part plus encoding overhead
+	// lingerTime limits the total time spent discarding. For an authenticated client, the limit grows by one
+	// second for every minSpeed bytes that it sends.
 	lingerTime = 5 * time.Second
-	// expectTime is how long to wait for the first bytes of a client that has asked for "100 Continue".
-	// It may have stopped waiting before the response reached it.
+	// expectTime is how long to wait for the first body bytes from a client that asked for "100 Continue". Such a
+	// client may have timed out and begun to send before the error response reached it.
 	expectTime = time.Second
-	// smallRest is what net/http discards by itself.
+	// smallRest is an amount of unread body that net/http discards on its own.
 	smallRest = 128 << 10
 )
 
-// Leave answers a request whose body will not be used. A rest too long for
-// net/http to swallow is read on after the answer, for a while: closing the
-// connection under a client that is still sending would cost it the answer.
+// Leave responds to a request whose body will not be used, by calling answer to write the response. If too much of
+// the body is unread for net/http to discard, Leave then reads and discards it for a limited time. Closing the
+// connection while the client is still sending would reset it, and the client could lose the response.
 func (b *Body) Leave(w http.ResponseWriter, answer func()) {
 	expects := strings.EqualFold(b.r.Header.Get("Expect"), "100-continue")
 	small := b.announced >= 0 && b.announced-b.read <= smallRest && !expects
@@ -37,7 +38,7 @@ func (b *Body) Leave(w http.ResponseWriter, answer func()) {
 		return
 	}
 	if a, ok := w.(*Answer); ok {
-		a.delivered = !a.Abandoned() // the client is expected to hang up now
+		a.delivered = !a.Abandoned() // a later disconnect does not count as abandoning the request
 	}
 	first := lingerTime
 	if expects && b.read == 0 {
@@ -46,7 +47,8 @@ func (b *Body) Leave(w http.ResponseWriter, answer func()) {
 	b.discard(rc, first)
 }
 
-// discard reads the rest of the body, if it begins within first.
+// discard reads and drops the rest of the body, within the limits above. It gives up if no data arrives within the
+// duration first.
 func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
 	limit := int64(lingerBytes)
 	if b.authenticated {

@@ -11,29 +11,32 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// NewListener returns ln as the HTTP server of a dialect is to have it. Its
-// connections say no to a message whose end two readers might see in different
-// places (see framing), and break when for about as long as stall the client
-// sends nothing of a body it owes, or takes nothing of an answer. A client that
-// is merely slow is cut off only while others wait for what it holds. No address
-// gets all the places there are for connections: further ones are closed at once.
+// NewListener wraps ln for the HTTP server of a client API. Its connections have these properties:
 //
-// With a certificate it offers TLS, as OfferTLS does.
+//   - A request whose length is ambiguous is refused (see framing).
+//   - A connection fails if, for about the duration stall, the client sends no more of an incomplete request body
+//     or receives no more of a response.
+//   - A client that is merely slow is disconnected only while other requests wait for resources that it holds.
+//   - Each connection takes one unit from the pool conns, which never gives all its units to one address. A
+//     connection that gets no unit is closed immediately.
+//
+// If cert is not nil, the listener offers TLS, as OfferTLS does.
 func NewListener(ln net.Listener, stall time.Duration, places *shares.Pool, cert *Certificate) net.Listener {
 	return listener{ln, stall, places, cert}
 }
 
-// NewPlaces returns the places that clients of all dialects have together.
+// NewPlaces returns the pool that limits the number of client connections, for NewListener. The listeners of all
+// APIs share it.
 func NewPlaces() *shares.Pool { return shares.New(maxConns()) }
 
-// mostConns is as many connections as the memory of a small machine allows.
+// connLimit caps the number of client connections at what a small machine has memory for.
 const mostConns = 32 << 10
 
 type listener struct {
 	net.Listener
 	stall  time.Duration
-	places *shares.Pool // connections
-	cert   *Certificate // nil: plain HTTP
+	places *shares.Pool // limits the number of connections
+	cert   *Certificate // nil for plain HTTP
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -47,13 +50,13 @@ func (l listener) Accept() (net.Conn, error) {
 		if place.Try(1) {
 			return l.frame(&conn{Conn: c, stall: l.stall, place: place}), nil
 		}
-		_ = c.Close() // nothing was said
+		_ = c.Close() // nothing was written, so an error does not matter
 	}
 }
 
-// frame puts the layers of a connection together. TLS lies between the other two: framing
-// needs the plain text, and a TLS session would not survive the write deadlines by which conn
-// watches a client.
+// frame stacks the layers of a connection: conn at the bottom, then TLS if it is enabled, then framedConn.
+// framedConn must be above TLS because it parses plaintext. conn must be below TLS because it retries writes that
+// time out, and a write timeout permanently breaks a tls.Conn.
 func (l listener) frame(c *conn) net.Conn {
 	if l.cert == nil {
 		return &framedConn{Conn: c, paced: c}
@@ -62,20 +65,21 @@ func (l listener) frame(c *conn) net.Conn {
 	return framedTLSConn{&framedConn{Conn: secured, paced: c}, secured}
 }
 
-// framedConn is a client's connection as the HTTP server sees it.
+// framedConn is the top layer of a client connection, which the HTTP server uses. It checks the framing of
+// requests.
 type framedConn struct {
 	net.Conn
-	paced   *conn   // at the bottom of Conn
-	framing framing // of what was read; for the one reader at a time
+	paced   *conn   // the bottom layer of Conn
+	framing framing // only the reading goroutine uses this
 
 	gathered   []byte // the start of a response, not yet written; nil unless Answer.Gather was called
 	gatherUpTo int
 }
 
-// Read hands on what is well framed, then the error for what is not: the server
-// never has the end of a head that is refused.
+// Read returns the bytes that framing accepts, and then framing's error. The HTTP server therefore never sees the
+// complete headers of a refused request.
 func (c *framedConn) Read(p []byte) (int, error) {
-	if errors.Is(c.framing.err, errManyHeaders) { // a line without end makes the server respond with 431
+	if errors.Is(c.framing.err, errManyHeaders) { // fake an endless line, so that net/http responds with 431
 		return copy(p, bytes.Repeat([]byte{'x'}, len(p))), nil
 	}
 	if c.framing.err != nil {
@@ -90,8 +94,8 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	case n == 0:
 		err = c.framing.err
 	case c.paced.owes && !c.framing.inBody():
-		// The server may wait for the next request, or for the client to go away
-		// while it answers: that is no stall.
+		// The body is complete, so remove the stall deadline. The server's next read waits for another request, or
+		// watches for a disconnect while the handler runs. Neither is a stall.
 		err = c.paced.limitRead(time.Time{})
 	}
 	return n, err
@@ -102,7 +106,7 @@ func (c *framedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite lets the server end an answer before it closes.
+// CloseWrite lets the HTTP server shut down the sending side before it closes the connection.
 func (c *framedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func (c *framedConn) framed() *framedConn { return c }

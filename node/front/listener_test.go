@@ -17,15 +17,15 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// What is well framed passes as it is and what is not never passes whole,
-// wherever the segments end.
+// Valid requests pass unchanged, and an invalid request never passes completely, wherever the input is split
+// between two reads.
 func TestFramingDoesNotDependOnSegments(t *testing.T) {
 	const good = "PUT /a HTTP/1.1\r\nHost: h\r\ncontent-length:  3 \r\n\r\nabc" +
 		"PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\na\nc\r\n0\r\nT: v\r\n\r\n" +
 		"GET /a HTTP/1.0\r\n\r\n"
 	for _, c := range []struct {
 		text string
-		pass int // bytes at most
+		pass int // maximum number of bytes that may pass
 	}{
 		{good, len(good)},
 		{good + "GET /b HTTP/1.1\r\nA: b\n\r\n", len(good) + 21},
@@ -88,8 +88,8 @@ func TestStalledBodyIsGivenUp(t *testing.T) {
 	}
 }
 
-// A client may be as slow as it likes, and as silent as it likes once its body is
-// there.
+// A client may be arbitrarily slow as long as it makes progress. Once it has sent its body, it may stay silent for
+// as long as the handler runs.
 func TestSlowClientsAreWaitedFor(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
@@ -140,7 +140,8 @@ func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
 	})
 }
 
-// Over TCP, where the kernel takes the first megabytes itself.
+// This test uses real TCP, where the kernel's buffers accept the first megabytes even though the client reads
+// nothing.
 func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -163,8 +164,8 @@ func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
 	}
 }
 
-// Whatever net/http takes for a whole message ends where framing says it does,
-// and framing says the same however the bytes are cut.
+// Every request that net/http parses must end where framing says that it ends. The result of framing must not
+// depend on how the input is split.
 func FuzzFraming(f *testing.F) {
 	f.Add([]byte("PUT /a HTTP/1.1\r\nHost: h\r\ncontent-length:  3 \r\n\r\nabcGET / HTTP/1.0\r\n\r\n"), 7)
 	f.Add([]byte("PUT /a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\na\nc\r\n0\r\nT: v\r\n\r\nGET /b HTTP/1.1\r\n"), 40)
@@ -206,7 +207,7 @@ func FuzzFraming(f *testing.F) {
 	})
 }
 
-// One address cannot take the connections of all others, and gets them back by closing.
+// One address cannot use up all connections. After it has closed some, it can open new ones.
 func TestConnectionsAreShared(t *testing.T) {
 	conns := make(chan net.Conn)
 	ln := listener{testpipe.Listener(conns), time.Minute, shares.New(8), nil}
@@ -242,7 +243,7 @@ func TestConnectionsAreShared(t *testing.T) {
 	}
 }
 
-// connFrom is a connection from a host of a test network.
+// connFrom is a connection whose remote address is 192.0.2.host.
 type connFrom struct {
 	net.Conn
 	host byte

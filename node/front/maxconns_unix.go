@@ -4,8 +4,8 @@ package front
 
 import "syscall"
 
-// maxConns is how many connections clients have together: half as many as the process
-// may have files, for the rest is for the node itself.
+// maxConns returns the limit on client connections. It is at most half of the process's limit on open files, which
+// leaves the other half for drives, peers and the registry.
 func maxConns() int64 {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {

@@ -1,4 +1,4 @@
 package front
 
-// maxConns is how many connections clients have together. Windows has no limit of open files.
+// maxConns returns the limit on client connections. Windows has no limit on open files to take into account.
 func maxConns() int64 { return mostConns }

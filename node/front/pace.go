@@ -12,29 +12,30 @@ import (
 )
 
 const (
-	// leastSpeed is how many bytes a second a client sends or takes that need not fear
-	// for its connection while others wait for what it holds.
+	// minSpeed is the expected minimum speed of a client, in bytes per second. A slower client may be disconnected
+	// if other requests are waiting for its memory.
 	leastSpeed = 16 << 10
-	// slowAfter is by how much a client is late, against leastSpeed, before it is slow.
+	// slowAfter is how far a client must fall behind minSpeed to count as slow.
 	slowAfter = 5 * time.Second
-	// paceStep is how often it is looked how much a client took of an answer.
+	// paceStep is how often a blocked write samples the client's progress.
 	paceStep = time.Second
 )
 
-// ErrCutOff is what a request hears whose client was cut off.
+// ErrCutOff is the error of a read or write after the node has disconnected a slow client.
 var ErrCutOff = fmt.Errorf("%w, and the client is slow", shares.ErrBusy)
 
-// pace measures a client while the node waits for it.
+// pace measures the speed of a client. It counts only the time during which the node is waiting for the client to
+// send or receive.
 type pace struct {
 	mu    sync.Mutex
-	began time.Time     // when the node began to wait; zero: it does not
-	since time.Time     // when it last looked what came of that
-	late  time.Duration // how much longer the client took than by leastSpeed, lately
-	total time.Duration // of all waits that have ended
-	bytes int64         // sent and taken so far
+	began time.Time     // start of the current wait; zero if the node is not waiting
+	since time.Time     // time of the last sample
+	late  time.Duration // how far the client is behind minSpeed; shrinks to 0 when it is faster
+	total time.Duration // total duration of the waits that have ended
+	bytes int64         // bytes sent and received so far
 }
 
-// begin notes that the node waits for the client.
+// begin records that the node has started to wait for the client.
 func (p *pace) begin() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -42,7 +43,7 @@ func (p *pace) begin() {
 	p.since = p.began
 }
 
-// look notes how many bytes the client sent or took since the last look.
+// sample records that the client has sent or received n bytes since the last sample.
 func (p *pace) look(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -52,7 +53,7 @@ func (p *pace) look(n int) {
 	p.bytes += int64(n)
 }
 
-// end is the last look.
+// end takes a final sample of n bytes and ends the current wait.
 func (p *pace) end(n int) {
 	p.look(n)
 	p.mu.Lock()
@@ -63,7 +64,7 @@ func (p *pace) end(n int) {
 	p.began = time.Time{}
 }
 
-// waited is how long the node has waited for the client so far.
+// waited returns the total time that the node has waited for the client.
 func (p *pace) waited() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,7 +80,7 @@ func (p *pace) slow() bool {
 	return !p.began.IsZero() && p.late+time.Since(p.since) >= slowAfter
 }
 
-// waits reports whether the node has waited for so long.
+// waits reports whether the node is waiting for the client, and has been for at least d.
 func (p *pace) waits(d time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,7 +89,8 @@ func (p *pace) waits(d time.Duration) bool {
 
 type connKey struct{}
 
-// ConnContext is for the server of a dialect: requests find their connection by it.
+// ConnContext must be the http.Server.ConnContext of a server that uses NewListener. It stores the connection in
+// the context, where the other functions of this package look for it.
 func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	if c, ok := c.(interface{ framed() *framedConn }); ok {
 		ctx = context.WithValue(ctx, framedKey{}, c.framed())
@@ -97,15 +99,16 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// WaitsForClient reports whether a request, by its context, has waited for its client for
-// so long: for more of a body, or until it takes more of an answer.
+// WaitsForClient reports whether the request with the context ctx has been waiting for at least d for its client
+// to send more of the body or receive more of the response. It always returns true during an endless response (see
+// BeginStream).
 func WaitsForClient(ctx context.Context, d time.Duration) bool {
 	c, ok := ctx.Value(connKey{}).(*conn)
 	return ok && (c.pace.waits(d) || c.stream.waits(0))
 }
 
-// WaitedForClient returns how long the node has waited for the client on the connection of a
-// request, in total since the connection was opened.
+// WaitedForClient returns the total time that the node has waited for the client since the request's connection
+// was opened.
 func WaitedForClient(ctx context.Context) time.Duration {
 	if c, ok := ctx.Value(connKey{}).(*conn); ok {
 		return c.pace.waited() + c.stream.waited()
@@ -113,8 +116,8 @@ func WaitedForClient(ctx context.Context) time.Duration {
 	return 0
 }
 
-// ClientBytes returns how many bytes the client on the connection of a request has sent in bodies or
-// received, in total since the connection was opened.
+// ClientBytes returns the total number of request body bytes and response bytes that have been transferred since
+// the request's connection was opened.
 func ClientBytes(ctx context.Context) int64 {
 	c, ok := ctx.Value(connKey{}).(*conn)
 	if !ok {
@@ -125,8 +128,8 @@ func ClientBytes(ctx context.Context) int64 {
 	return c.pace.bytes
 }
 
-// lineOf is the connection of a request, by its context, as the clients have it that share
-// what the node has; nil if there is none.
+// lineOf returns the request's connection as a shares.Line, through which a memory pool detects and disconnects a
+// slow client. It returns nil if ctx has no connection.
 func lineOf(ctx context.Context, client shares.Client, log *slog.Logger) shares.Line {
 	if c, ok := ctx.Value(connKey{}).(*conn); ok {
 		return line{c, client, log}

@@ -12,10 +12,10 @@ import (
 	"github.com/partstore/partstore/internal/testpipe"
 )
 
-// A client is slow while the node waits for it and it has moved less than leastSpeed.
+// A client counts as slow if it sends or receives less than minSpeed while the node is waiting for it.
 func TestWhoIsSlow(t *testing.T) {
 	for name, tc := range map[string]struct {
-		speed  int // bytes a second
+		speed  int // bytes per second
 		answer bool
 		want   bool
 	}{
@@ -33,7 +33,7 @@ func TestWhoIsSlow(t *testing.T) {
 					served <- r.Context().Value(connKey{}).(*conn)
 					_, _ = io.Copy(io.Discard, r.Body)
 					if tc.answer {
-						time.Sleep(time.Hour) // our own time is not the client's
+						time.Sleep(time.Hour) // time spent in the handler does not count against the client
 					}
 					_, _ = w.Write(make([]byte, seconds*tc.speed))
 				})}
@@ -42,7 +42,7 @@ func TestWhoIsSlow(t *testing.T) {
 				defer func() {
 					server.Close()
 					<-done
-					time.Sleep(time.Second) // net/http lingers over a connection whose body is unread
+					time.Sleep(time.Second) // net/http delays closing a connection with an unread body
 				}()
 				length := "1"
 				if !tc.answer {

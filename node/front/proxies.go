@@ -12,11 +12,11 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 )
 
-// Proxies are the networks of proxies that are believed when they say whose
-// request they pass on. Whoever else says so is not heard.
+// Proxies lists the networks of trusted proxies. Only they may state a client's address, in X-Forwarded-For or
+// with the PROXY protocol.
 type Proxies []netip.Prefix
 
-// ParseProxies reads networks such as 10.0.0.0/8, and single addresses.
+// ParseProxies parses networks such as 10.0.0.0/8, and single addresses.
 func ParseProxies(networks []string) (Proxies, error) {
 	var p Proxies
 	for _, text := range networks {
@@ -29,7 +29,7 @@ func ParseProxies(networks []string) (Proxies, error) {
 	return p, nil
 }
 
-// ParseNetwork reads a CIDR, or one address.
+// ParseNetwork parses a network in CIDR notation, or a single address.
 func ParseNetwork(s string) (netip.Prefix, error) {
 	if addr, err := netip.ParseAddr(s); err == nil {
 		return addr.Prefix(addr.BitLen())
@@ -41,8 +41,8 @@ func (p Proxies) trusts(a netip.Addr) bool {
 	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(a) })
 }
 
-// Listener lets trusted proxies say by the PROXY protocol for whom they open a
-// connection.
+// Listener wraps ln so that connections from trusted proxies may begin with a PROXY protocol header, which gives
+// the client's address.
 func (p Proxies) Listener(ln net.Listener) net.Listener {
 	if len(p) == 0 {
 		return ln
@@ -55,10 +55,13 @@ func (p Proxies) Listener(ln net.Listener) net.Listener {
 	}}
 }
 
-// Source is the address that a request comes from: the last that is no trusted
-// proxy's, or the first if all are. It is no address if a trusted proxy does not
-// know. Every proxy adds whom it heard to the end of X-Forwarded-For, so what a
-// client writes there itself stands before that and is not reached.
+// Source returns the client address of a request, given the remote address of its connection and its
+// X-Forwarded-For headers.
+//
+// Each proxy appends the address that it received the request from to X-Forwarded-For. Source starts at remote,
+// walks that list backwards, and returns the first address that is not a trusted proxy. It therefore never reaches
+// entries that a client has forged. If all addresses are trusted, it returns the leftmost one. If it reaches an
+// entry that is not an address, such as "unknown", it returns the zero Addr.
 func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
 	from := hostAddr(remote)
 	if !p.trusts(from) {
@@ -79,16 +82,16 @@ func (p Proxies) Untrusted(r *http.Request) bool {
 	return len(h["X-Forwarded-For"])+len(h["X-Real-Ip"])+len(h["Forwarded"]) > 0 && !p.trusts(hostAddr(r.RemoteAddr))
 }
 
-// IsInternal reports whether an address cannot be that of a client on the Internet.
+// IsInternal reports whether a is an address that is not routed on the Internet.
 func IsInternal(a netip.Addr) bool {
 	return a.IsPrivate() || a.IsLoopback() || a.IsLinkLocalUnicast() || sharedAddresses.Contains(a)
 }
 
-// sharedAddresses are those of RFC 6598, which Kubernetes networks and VPNs use.
+// sharedAddresses is the shared address space of RFC 6598, which Kubernetes networks and VPNs use.
 var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 
-// Secure reports whether nobody could listen on a client's way to us, by what we know or a
-// trusted proxy says of its own client.
+// Secure reports whether the client used TLS, either to this node or to a trusted proxy. An X-Forwarded-Proto
+// header from a trusted proxy takes precedence.
 func (p Proxies) Secure(r *http.Request) bool {
 	if said := r.Header.Get("X-Forwarded-Proto"); said != "" && p.trusts(hostAddr(r.RemoteAddr)) {
 		return strings.EqualFold(said, "https")
@@ -117,7 +120,7 @@ func proxyEndedTLS(r *http.Request) bool {
 	})
 }
 
-// Scheme is that of URLs by which a client reaches us as it did.
+// Scheme returns the URL scheme that the client used: "https" or "http".
 func (p Proxies) Scheme(r *http.Request) string {
 	if p.Secure(r) {
 		return "https"
@@ -125,7 +128,7 @@ func (p Proxies) Scheme(r *http.Request) string {
 	return "http"
 }
 
-// hostAddr reads an IP address with or without a port.
+// hostAddr parses an IP address with or without a port. It returns the zero Addr if s is invalid.
 func hostAddr(s string) netip.Addr {
 	if at, err := netip.ParseAddrPort(s); err == nil {
 		return at.Addr().Unmap().WithZone("")
@@ -137,7 +140,7 @@ func hostAddr(s string) netip.Addr {
 	return a.Unmap().WithZone("")
 }
 
-// rawConn is the connection below one that a proxy may have opened.
+// rawConn returns c without its PROXY protocol wrapper, if it has one.
 func rawConn(c net.Conn) net.Conn {
 	if p, ok := c.(*proxyproto.Conn); ok {
 		return p.Raw()

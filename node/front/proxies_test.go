@@ -68,7 +68,7 @@ func TestSchemeBehindAProxy(t *testing.T) {
 	}
 }
 
-// A connection says by the PROXY protocol whose it is, if a trusted proxy opened it.
+// A PROXY protocol header sets the client's address only on a connection from a trusted proxy.
 func TestProxyProtocol(t *testing.T) {
 	const head = "PROXY TCP4 198.51.100.1 127.0.0.1 5 80\r\n"
 	for _, tc := range []struct {

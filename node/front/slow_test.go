@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// dripping yields a byte every ten seconds.
+// dripping is a reader that returns one byte every ten seconds.
 type dripping struct{ left int }
 
 func (t *dripping) Read(p []byte) (int, error) {

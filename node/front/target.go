@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// SplitTarget cuts a request target, in origin or absolute form, into its path
-// and query as sent.
+// SplitTarget splits the target of an HTTP request line, such as "/path?query" or "http://host/path?query", into
+// its path and query. It does not unescape them.
 func SplitTarget(target string) (path, rawQuery string) {
 	if !strings.HasPrefix(target, "/") {
 		if _, rest, ok := strings.Cut(target, "://"); ok {
@@ -37,13 +37,13 @@ func NormalHost(hostport string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// IsIP tells addresses from names.
+// IsIP reports whether host is an IP address.
 func IsIP(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err == nil
 }
 
-// ValidDomain accepts host names in lower case.
+// ValidDomain reports whether s is a valid lower-case host name, and not an IP address.
 func ValidDomain(s string) bool {
 	if len(s) > 253 || IsIP(s) {
 		return false
@@ -57,10 +57,10 @@ func ValidDomain(s string) bool {
 	return true
 }
 
-// Domains are the names by which clients reach the service, as NormalHost has them.
+// Domains are the base domains under which clients reach the service, normalized with NormalHost.
 type Domains []string
 
-// NewDomains normalizes names. The wildcard *.example.com means example.com.
+// NewDomains normalizes names. It treats the wildcard *.example.com as example.com.
 func NewDomains(names []string) (d Domains) {
 	for _, name := range names {
 		d = append(d, NormalHost(strings.TrimPrefix(name, "*.")))
@@ -68,13 +68,14 @@ func NewDomains(names []string) (d Domains) {
 	return d
 }
 
-// Cover reports whether a host is one of the domains, or below one.
+// Cover reports whether host is one of the domains, or a subdomain of one.
 func (d Domains) Cover(host string) bool {
 	return slices.ContainsFunc(d, func(base string) bool { return host == base || strings.HasSuffix(host, "."+base) })
 }
 
-// For returns the base domains that apply to a host. Names below localhost resolve to the
-// loopback address without DNS, so localhost is a base domain for them unless d has one.
+// For returns the base domains that apply to host. That is d, except that a subdomain of localhost that d does not
+// cover gets the base domain localhost. Such names resolve to the loopback address without DNS, so they should
+// work without configuration.
 func (d Domains) For(host string) Domains {
 	if strings.HasSuffix(host, ".localhost") && !d.Cover(host) {
 		return Domains{"localhost"}
@@ -82,7 +83,8 @@ func (d Domains) For(host string) Domains {
 	return d
 }
 
-// Split returns the longest domain that covers a host, and the labels in front of it.
+// Split returns the longest domain that covers host, and the labels in front of it. Both are empty if no domain
+// covers host.
 func (d Domains) Split(host string) (labels, base string) {
 	for _, b := range d {
 		if (host == b || strings.HasSuffix(host, "."+b)) && len(b) > len(base) {

@@ -17,12 +17,12 @@ const handshakeTimeout = 10 * time.Second
 // handshakeRecord is the first byte that a TLS client sends. No HTTP request begins with it.
 const handshakeRecord = 0x16
 
-// TLSRequired is what a client is told that sent plain HTTP to a port for TLS.
+// TLSRequired is the message for a client that sent plain HTTP to a TLS port.
 const TLSRequired = "This port requires TLS: use https:// instead of http://."
 
-// OfferTLS returns a listener that speaks TLS with every client that begins a handshake.
-// It lets plain HTTP through, so that such a client can get an answer that it understands:
-// the handler must ask Unencrypted.
+// OfferTLS returns a listener that uses TLS with every client that begins a handshake. It also lets plain HTTP
+// through, so that such a client can get a readable error. The handler must therefore refuse requests for which
+// Unencrypted returns true.
 func OfferTLS(ln net.Listener, cert *Certificate) net.Listener { return tlsListener{ln, cert} }
 
 // Unencrypted reports whether a request came as plain HTTP to a listener with a certificate.
@@ -45,7 +45,7 @@ func (l tlsListener) Accept() (net.Conn, error) {
 type tlsConn struct {
 	*peekConn
 	session *tls.Conn
-	stream  func() io.ReadWriter // session, or peekConn for a plain client; waits until that is known
+	stream  func() io.ReadWriter // returns session, or peekConn for plain HTTP; blocks until negotiate has decided
 }
 
 func newTLSConn(below net.Conn, cert *Certificate) *tlsConn {
@@ -60,11 +60,11 @@ func (c *tlsConn) negotiate() io.ReadWriter {
 	if first, err := c.peek(); err != nil || first != handshakeRecord {
 		return c.peekConn
 	}
-	_ = c.session.Handshake() // every Read and Write returns its error
+	_ = c.session.Handshake() // after a failure, every Read and Write returns the error
 	return c.session
 }
 
-// ConnectionState gives the HTTP server the value of Request.TLS.
+// ConnectionState gives the HTTP server the value of Request.TLS. For plain HTTP, its HandshakeComplete is false.
 func (c *tlsConn) ConnectionState() tls.ConnectionState {
 	c.stream()
 	return c.session.ConnectionState()
@@ -81,7 +81,7 @@ func (c *tlsConn) Write(p []byte) (int, error) {
 
 func (c *tlsConn) Close() error { return c.session.Close() }
 
-// CloseWrite lets the server end an answer before it closes.
+// CloseWrite lets the HTTP server shut down the sending side before it closes the connection.
 func (c *tlsConn) CloseWrite() error {
 	if c.stream() == c.session {
 		return c.session.CloseWrite()
@@ -89,7 +89,7 @@ func (c *tlsConn) CloseWrite() error {
 	return closeWrite(c.Conn)
 }
 
-// peekConn is a connection whose first byte can be looked at before it is read.
+// peekConn is a connection whose first byte can be inspected without consuming it.
 type peekConn struct {
 	net.Conn
 	unread []byte

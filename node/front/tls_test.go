@@ -18,7 +18,8 @@ import (
 	"github.com/partstore/partstore/internal/testpipe"
 )
 
-// serveOneByTLS is serveOne with a certificate. The client's end is plain so far.
+// serveOneByTLS is like serveOne, but the listener has a certificate. It returns the client's end before any
+// handshake, and a TLS configuration that trusts the certificate.
 func serveOneByTLS(t *testing.T, h http.HandlerFunc) (net.Conn, *tls.Config) {
 	pair := testcert.New(t, time.Hour)
 	ours, theirs := net.Pipe()
@@ -62,7 +63,7 @@ func exchange(t *testing.T, c net.Conn, request string) (status int, body string
 	return resp.StatusCode, string(text)
 }
 
-// trickle is a line that moves 100 bytes after each pause.
+// trickle is a slow connection that transfers 100 bytes after each pause.
 type trickle struct {
 	net.Conn
 	pause time.Duration
@@ -81,7 +82,8 @@ func (c *trickle) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// One TLS record takes this client far longer than the stall timeout, both ways.
+// This client needs far longer than the stall timeout to send or receive a single TLS record. It must not be
+// disconnected, because it makes progress.
 func TestSlowTLSClientsAreWaitedFor(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		raw, trust := serveOneByTLS(t, func(w http.ResponseWriter, r *http.Request) {
@@ -170,7 +172,7 @@ func TestWhatAHandlerKnowsOfATLSPort(t *testing.T) {
 	}
 }
 
-// BenchmarkProtocols compares what a node offers with HTTP/2, which it does not.
+// BenchmarkProtocols compares HTTP/1.1, with and without TLS, against HTTP/2, which nodes do not offer.
 func BenchmarkProtocols(b *testing.B) {
 	pair := testcert.New(b, time.Hour)
 	cert := loaded(b, pair, b.TempDir())

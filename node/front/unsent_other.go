@@ -4,6 +4,6 @@ package front
 
 import "net"
 
-// unsent is how many bytes the kernel holds that the other end has not taken;
-// only Linux says.
+// unsent returns the number of bytes in the socket's send queue. That is only implemented for Linux, so known is
+// always false here.
 func unsent(net.Conn) (held int, known bool) { return 0, false }
