@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// TestAdmission is the table of who may ask whom for what. Encryption changes
-// nothing of it.
+// TestAdmission checks which requests the server accepts, for each combination of cluster IDs, secret and target
+// node. The results must be the same with and without TLS.
 func TestAdmission(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { testAdmission(t, false) })
 	t.Run("TLS", func(t *testing.T) { testAdmission(t, true) })
@@ -24,7 +24,7 @@ func testAdmission(t *testing.T, tls bool) {
 		name               string
 		asker, asked       layout.ClusterID
 		secret             string
-		to                 layout.NodeID // zero: by address
+		to                 layout.NodeID // zero to call by address only
 		chunks, call, form error
 	}{
 		{"same cluster", testCluster, testCluster, testSecret, serverID, nil, nil, nil},
@@ -81,7 +81,8 @@ func testAdmission(t *testing.T, tls bool) {
 	}
 }
 
-// checkChunksRefused makes sure that a refused asker changes and learns nothing.
+// checkChunksRefused checks that every chunk operation on remote fails with want and leaves the drive unchanged.
+// If want is nil, they must all succeed.
 func checkChunksRefused(t *testing.T, remote, local chunkstore.Store, want error) {
 	t.Helper()
 	present := chunkstoretest.ID(1)
@@ -101,9 +102,9 @@ func checkChunksRefused(t *testing.T, remote, local chunkstore.Store, want error
 			t.Errorf("%s = %v, want %v", call, err, want)
 		}
 	}
-	wantChunks := 1 // what was there
+	wantChunks := 1 // only the original chunk
 	if want == nil {
-		wantChunks = 2 // two more, one less
+		wantChunks = 2 // two were written and one was deleted
 	}
 	if infos, err := local.List(t.Context(), layout.ChunkID{}, 10); err != nil || len(infos) != wantChunks {
 		t.Errorf("the store holds %v, %v; want %d chunks", infos, err, wantChunks)

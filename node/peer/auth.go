@@ -12,22 +12,21 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// authScheme names the scheme of the Authorization header, and with it the
-// version of the protocol's handshake.
+// authScheme is the scheme of the Authorization header. It includes the version of the protocol's authentication.
 const authScheme = "Partstore-1"
 
-// deriveToken turns the cluster secret into what is shown to peers, so that the
-// secret itself, which also keys gossip, never travels.
+// deriveToken derives the token that requests carry from the cluster secret. The secret itself, which also
+// encrypts gossip, is never sent.
 func deriveToken(secret string) (string, error) {
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore peer token 1", 32)
 	return hex.EncodeToString(key), err
 }
 
-// credentials are what every request carries: who asks, whom it means to ask,
-// the asker's cluster, and the proof that it knows the secret.
+// credentials are the contents of the Authorization header of every request: the caller's cluster, the calling
+// node, the intended node, and the token that proves knowledge of the cluster secret.
 type credentials struct {
-	cluster  layout.ClusterID // zero: none yet
-	from, to layout.NodeID    // to is zero when the asker knows only an address
+	cluster  layout.ClusterID // zero if the caller has not joined a cluster yet
+	from, to layout.NodeID    // to is zero if the caller knows only an address
 	token    string
 }
 
@@ -53,13 +52,13 @@ func parseCredentials(header string) (c credentials, err error) {
 	return c, nil
 }
 
-// door says how much must be known before a request is let in.
+// accessRule relaxes the checks of Server.admit for one route. The zero value is the strictest.
 type door struct {
-	anyNode   bool // the asker need not know whom it reached
-	formation bool // the asker may have no cluster yet
+	anyNode   bool // the caller may omit the ID of the intended node
+	formation bool // the caller need not have joined a cluster yet
 }
 
-// admit checks the credentials of a request that arrived here.
+// admit checks the credentials of an incoming request, and returns the ID of the calling node.
 func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
 	c, err := parseCredentials(r.Header.Get("Authorization"))
 	if err != nil {
@@ -86,8 +85,7 @@ func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
 	return c.from, mayAsk(c.cluster, own)
 }
 
-// mayAsk returns nil if a node of one cluster may talk to a node of the other:
-// they are the same, or the asker still looks for one.
+// checkCluster returns nil if the caller is in the same cluster as the callee, or has not joined a cluster yet.
 func mayAsk(asker, asked layout.ClusterID) error {
 	if asker.IsZero() || asker == asked {
 		return nil

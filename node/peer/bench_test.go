@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// cpuTime is the CPU time this process has used, for both ends of the wire.
+// cpuTime returns the CPU time that this process has used, which includes both the client and the server.
 func cpuTime(tb testing.TB) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -56,8 +56,7 @@ func writeChunk(b *testing.B, s chunkstore.Store, id layout.ChunkID, blocks int,
 	return w.Commit()
 }
 
-// sink is a store that verifies and forgets, so that the wire is measured and
-// not the memory behind it.
+// sink is a drive that verifies blocks and discards them, so that the benchmark measures only the protocol.
 type sink struct{ chunkstore.Store }
 
 type sinkWriter struct {
@@ -106,7 +105,7 @@ func BenchmarkRead(b *testing.B) {
 	for _, bench := range []struct {
 		blocks, callers int
 		tls             bool
-		run             int // blocks at a time; 0: one, without a run
+		run             int // blocks per call of NextRun; 0 to use Next instead
 	}{
 		{1, 32, false, 0}, {1, 32, false, 1}, {21, 8, false, 0}, {21, 8, false, 4}, {256, 8, false, 0}, {256, 8, false, 2}, {256, 8, false, 4},
 		{1, 32, true, 1}, {256, 8, true, 0}, {256, 8, true, 4},

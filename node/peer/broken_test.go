@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// TestCutConnectionCommitsNothing cuts the connection after ever more bytes of
-// a chunk: before its last byte has been sent, nothing may be committed.
+// TestCutConnectionCommitsNothing breaks the connection at increasing offsets in a chunk write. The chunk may be
+// committed only if its last byte was sent.
 func TestCutConnectionCommitsNothing(t *testing.T) {
 	for _, blocks := range []int{1, 2, 7} {
 		id := chunkstoretest.ID(blocks)
@@ -32,7 +32,7 @@ func TestCutConnectionCommitsNothing(t *testing.T) {
 			if !errors.Is(err, chunkstore.ErrUnavailable) {
 				t.Errorf("%d blocks, cut after %d bytes: %v, want %v", blocks, limit, err, chunkstore.ErrUnavailable)
 			}
-			// Whoever was told must have let go, without committing.
+			// If the server created the chunk, it must abort it.
 			testwait.Until(t, "every chunk is aborted", func() bool { return store.created.Load() == store.aborted.Load() })
 			if n := store.committed.Load(); n != 0 {
 				t.Errorf("%d blocks, cut after %d of %d bytes: %d committed", blocks, limit, total, n)
@@ -41,7 +41,7 @@ func TestCutConnectionCommitsNothing(t *testing.T) {
 	}
 }
 
-// wireSize is how many bytes a chunk takes to the peer.
+// wireSize returns how many bytes the client sends to write a chunk.
 func wireSize(t *testing.T, id layout.ChunkID, content []byte) int64 {
 	t.Helper()
 	count := &wire{limit: 1 << 40}
@@ -76,7 +76,7 @@ func TestRefusalComesEarly(t *testing.T) {
 		store := newWatched(chunkstore.NewMemory())
 		store.refuse = want
 		s := clientTo(t, serverOf(t, store), nil).Store(serverID, storeID)
-		// Never commits: the refusal must show in WriteBlock.
+		// endlessWrite never commits, so the error must come from WriteBlock.
 		if err := endlessWrite(t.Context(), s); !errors.Is(err, want) {
 			t.Errorf("long write = %v, want %v", err, want)
 		}

@@ -14,9 +14,10 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Every linearizable read causes a few tiny calls, which cost far less on an upgraded connection
-// than as HTTP requests. Such a connection is only an optimization: it is opened in the background,
-// and a call that finds none uses HTTP. Earlier releases refuse the upgrade, and so keep getting HTTP.
+// This file implements call connections: connections that are upgraded from HTTP to carry service calls as
+// length-prefixed messages. Every linearizable read causes a few tiny calls, which cost far less this way than as
+// HTTP requests. A call connection is only an optimization: it is opened in the background, and a call that finds
+// none uses HTTP. Nodes of earlier releases refuse the upgrade, so calls to them always use HTTP.
 
 // These constants are part of the protocol and must not change.
 const (
@@ -24,17 +25,17 @@ const (
 	callsUpgrade = "partstore-calls"
 )
 
-// redialAfter is how long a node is not asked again for a call connection after a failure.
+// redialAfter is how long to wait, after failing to open a call connection, before trying that node again.
 const redialAfter = time.Minute
 
-// callConns are a Client's call connections.
+// callConns holds a Client's call connections. They reuse the types chunkConn and connPool.
 type callConns struct {
 	pool   connPool
 	ctx    context.Context //nolint:containedctx // ends background dials when the Client is closed
 	cancel context.CancelFunc
 
 	mu     sync.Mutex
-	dialed map[target]time.Time // start of a dial that is running or has failed
+	dialed map[target]time.Time // start time of each dial that is in progress or has failed
 }
 
 func newCallConns() *callConns {
@@ -47,7 +48,7 @@ func (c *callConns) close() {
 	c.pool.close()
 }
 
-// mayDial reports whether the caller should open a connection now.
+// mayDial reports whether the caller should open a connection now, and if so records the dial.
 func (c *callConns) mayDial(to target) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,8 +60,8 @@ func (c *callConns) mayDial(to target) bool {
 	return true
 }
 
-// dialCalls adds a connection to the pool. It does not use a call's context, which on a slow link
-// could always end before the handshake.
+// dialCalls opens a call connection and adds it to the pool. It does not use the context of the call that
+// triggered it. On a slow link, such a context could end before the handshake every time.
 func (c *Client) dialCalls(to target) {
 	up, err := c.dialUpgrade(c.calls.ctx, to, callsPath, callsUpgrade)
 	if err != nil {
@@ -73,8 +74,9 @@ func (c *Client) dialCalls(to target) {
 	delete(c.calls.dialed, to)
 }
 
-// callOften is Call for frequent, short calls. The service must return without being cancelled,
-// because it is not told when the caller gives up. The code of its error may be lost.
+// callPooled is like Call, but uses a call connection if one is idle. It is for frequent, short calls. The
+// service's handler must not rely on cancellation to return, because the server does not notice when the caller
+// gives up. The code of a *RemoteError from the handler may be lost.
 func (c *Client) callOften(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
 	to, err := c.resolve(node)
 	if err != nil {
@@ -96,8 +98,8 @@ func (c *Client) callOften(ctx context.Context, node layout.NodeID, service stri
 	return response, err
 }
 
-// call makes one call. Only a connection that got its whole response is used again, so a late
-// response is never taken for that of another call.
+// call makes one call on the connection. The connection returns to the pool only if the whole response was read,
+// so a late response is never mistaken for the response to another call.
 func (c *chunkConn) call(ctx context.Context, service string, request []byte) ([]byte, error) {
 	defer c.client.observe("call", time.Now())
 	c.release = context.AfterFunc(ctx, func() { _ = c.conn.Close() })
@@ -132,7 +134,8 @@ func appendMessage(dst, message []byte) []byte {
 	return append(appendHead(dst, len(message)), message...)
 }
 
-// readMessage reads a message, or returns the error of a failure record.
+// readMessage reads a length-prefixed message. If the peer sent a failure record instead, it returns the error in
+// that record.
 func readMessage(in io.Reader) ([]byte, error) {
 	r := records{r: in}
 	if _, err := io.ReadFull(in, r.head[:]); err != nil {
@@ -150,7 +153,7 @@ func readMessage(in io.Reader) ([]byte, error) {
 	return message, err
 }
 
-// upgradeCalls turns a request into a call connection and serves it.
+// upgradeCalls upgrades the request's connection to a call connection and serves it.
 func (s *Server) upgradeCalls(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
 	return s.serveUpgraded(w, r, from, callsUpgrade, func(ctx context.Context, c *serverConn) bool { return c.call(ctx, from) })
 }

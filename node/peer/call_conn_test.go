@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// callRig is a client and a server that counts its HTTP requests.
+// callRig is a client and a server. It counts the HTTP requests that the server receives.
 type callRig struct {
 	t               *testing.T
 	client          *Client

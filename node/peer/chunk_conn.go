@@ -16,28 +16,29 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// chunkConn is a connection for chunks, as its asker sees it: one exchange at
-// a time. An exchange begins with remoteStore.begin and ends with keep or drop.
+// chunkConn is the client's end of a chunk connection, which is upgraded from HTTP to transfer chunks (see
+// "Messages" in DESIGN.md). It carries one exchange, the read or write of one chunk, at a time. An exchange starts
+// with remoteStore.begin and ends with keep or drop.
 type chunkConn struct {
 	client *Client
 	to     target
 	conn   net.Conn
 	in     *bufio.Reader
-	raw    syscall.RawConn // nil if there is no socket to look at
+	raw    syscall.RawConn // nil if conn does not expose its socket
 	reused bool
-	idle   time.Time // since when
+	idle   time.Time // when the connection was returned to the pool
 
-	release func() bool   // of the exchange: its context no longer closes the connection
-	stream  *links.Stream // of the exchange; it enforces the timeout
+	release func() bool   // stops the exchange's context from closing the connection
+	stream  *links.Stream // tracks the exchange's progress and enforces the timeout
 	vector  net.Buffers
 }
 
-// errDead is joined to the error of a connection that broke before the first
-// byte of an answer: the peer may have closed it while it was idle.
+// errDead is joined to the error of a connection that broke before the first byte of a response. The peer may have
+// closed the connection while it was idle.
 var errDead = errors.New("connection is dead")
 
-// begin starts an exchange on an idle connection, unless fresh demands another,
-// or on a new one. When ctx ends the connection is closed.
+// begin starts an exchange. It uses an idle connection if there is one and fresh is false, and otherwise opens a
+// new one. If ctx ends during the exchange, the connection is closed.
 func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, fresh bool) (*chunkConn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -55,7 +56,8 @@ func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, f
 		case err == nil:
 			conn = &chunkConn{client: c, to: to, conn: up.Conn, in: up.in, raw: links.Socket(up.Conn)}
 		case time.Since(began) >= c.cfg.Timeout && time.Since(stream.Progress().Alive) < c.cfg.Timeout/2:
-			// A full link has lost the handshake, and the peer is still working.
+			// The dial timed out, but the peer has shown signs of life recently. The link is probably congested
+			// and dropped the handshake, so dial again.
 		default:
 			stream.End(false)
 			return nil, err
@@ -67,7 +69,7 @@ func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, f
 	return conn, nil
 }
 
-// keep ends an exchange that is complete.
+// keep ends a completed exchange, and returns the connection to the pool if it is still usable.
 func (c *chunkConn) keep() {
 	c.stream.End(true)
 	if !c.release() || c.in.Buffered() > 0 || c.conn.SetDeadline(time.Time{}) != nil {
@@ -77,14 +79,14 @@ func (c *chunkConn) keep() {
 	c.client.pool.put(c)
 }
 
-// drop ends an exchange that is not.
+// drop ends an incomplete or failed exchange, and closes the connection.
 func (c *chunkConn) drop() {
 	c.stream.End(false)
 	c.release()
-	_ = tlsbatch.Abort(c.conn) // what was sent is worthless, or answered
+	_ = tlsbatch.Abort(c.conn) // unsent data may be discarded
 }
 
-// send writes all of bufs, in one system call if the connection can.
+// send writes all of bufs, with one system call if the connection supports that.
 func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 	var size int64
 	for _, b := range bufs {
@@ -99,7 +101,8 @@ func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 	return markDead(err)
 }
 
-// gather writes c.vector. A connection that hides its socket gets the buffers joined, about a block at a time.
+// gather writes c.vector. A vectored write needs the socket. If the connection does not expose it, gather copies
+// the buffers together and writes about one block at a time.
 func (c *chunkConn) gather() error {
 	if c.raw != nil {
 		c.stream.Wait(true)
@@ -122,8 +125,9 @@ func (c *chunkConn) gather() error {
 	return c.writeJoined(all)
 }
 
-// writeJoined writes one TLS record at a time, which costs no more system calls. It shows progress
-// even where the socket does not.
+// writeJoined writes b in pieces of the size of a TLS record, and reports each piece to c.stream as progress.
+// Without access to the socket, that is the only sign of progress. It costs no extra system calls, because TLS
+// writes each record separately anyway.
 func (c *chunkConn) writeJoined(b []byte) error {
 	for record := range slices.Chunk(b, 16<<10) {
 		c.stream.Wait(true)
@@ -135,7 +139,8 @@ func (c *chunkConn) writeJoined(b []byte) error {
 	return nil
 }
 
-// request sends a read request. It does not count as progress, because a frozen peer would take it too.
+// request sends a read request. The write does not count as progress, because the kernel of a frozen peer would
+// accept it too.
 func (c *chunkConn) request(b []byte) error {
 	c.stream.Wait(false)
 	defer c.stream.Done(0)
@@ -156,8 +161,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
-// answer reads the head of an answer to one who writes: headAgreed, headDone, or
-// a failure, which it returns as the error it stands for.
+// readResponse reads the server's response to a chunk write, and returns headAgreed or headDone. If the server
+// sent a failure record, it returns the error in that record.
 func (c *chunkConn) answer() (uint32, error) {
 	c.stream.Wait(false)
 	defer c.stream.Done(0)
@@ -178,14 +183,14 @@ func (c *chunkConn) answer() (uint32, error) {
 	}
 }
 
-// answered reports whether there is something to read, the end of the
-// connection included. It never waits, and may miss what shows later.
+// hasInput reports whether data or EOF is ready to be read. It never blocks. It may return false although input
+// has arrived, in which case a later read finds the input.
 func (c *chunkConn) answered() (yes bool) {
 	if c.in.Buffered() > 0 {
 		return true
 	}
 	if c.raw == nil {
-		return false // it shows later
+		return false // the socket cannot be polled
 	}
 	err := c.raw.Read(func(fd uintptr) bool {
 		yes = readable(fd)
@@ -194,9 +199,9 @@ func (c *chunkConn) answered() (yes bool) {
 	return yes || err != nil
 }
 
-// exchange sends a chunk in one message and waits until it is committed. A
-// connection that turns out to have died while idle is replaced: if the first
-// message was carried out after all, the second says chunkstore.ErrExists.
+// exchange sends a whole chunk in one message and waits until the server has committed it. If a pooled connection
+// turns out to be dead, exchange sends the message again on a new one. If the server had committed the first
+// message after all, the result is chunkstore.ErrExists.
 func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) error {
 	for fresh := false; ; fresh = true {
 		conn, err := s.begin(ctx, to, links.Send, fresh)

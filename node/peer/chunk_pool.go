@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// maxIdleConns is how many connections for chunks to one node are kept idle.
+// maxIdleConns limits the idle connections that a pool keeps for each node.
 const maxIdleConns = 128
 
-// connPool keeps idle connections for chunks. One that has died meanwhile is
-// not handed out, so a peer that restarted costs nobody an error.
+// connPool keeps idle upgraded connections for reuse.
 type connPool struct {
 	mu     sync.Mutex
-	idle   map[target][]*chunkConn // the one used last at the end
-	timer  *time.Timer             // closes those that were idle for too long
+	idle   map[target][]*chunkConn // for each target, the most recently used connection is last
+	timer  *time.Timer             // runs prune; nil if it is not scheduled
 	closed bool
 }
 
-// take returns a connection that seems alive, or nil.
+// take returns an idle connection that appears to be alive, or nil. An idle connection has input only if the peer
+// has closed it, so take discards such connections. A restart of the peer therefore causes no errors.
 func (p *connPool) take(to target) *chunkConn {
 	for {
 		c := p.pop(to)
@@ -59,8 +59,8 @@ func (p *connPool) put(c *chunkConn) {
 	}
 }
 
-// prune closes what has been idle for too long; a connection is gone before
-// the other side hangs up.
+// prune closes the connections that have been idle for half of idleTimeout. The client thus closes a connection
+// before the server does, which waits for the whole idleTimeout.
 func (p *connPool) prune() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,38 +16,38 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// ClientConfig says how to reach other nodes. The zero value of every optional
-// field is a working default; required fields are marked.
+// ClientConfig configures a Client. Fields that are not marked as required have working defaults.
 type ClientConfig struct {
-	// Self is the asking node. Required.
+	// Self is the ID of this node. Required.
 	Self layout.NodeID
 
-	// Cluster is the cluster Self belongs to now; zero while it has none.
-	// Required; called for every request.
+	// Cluster returns the ID of this node's cluster, or zero if it has not joined one yet. It is called for every
+	// request. Required.
 	Cluster func() layout.ClusterID
 
 	// Secret is the cluster secret. Required.
 	Secret string
 
-	// TLS is as in ServerConfig.
+	// TLS enables mutual TLS; see ServerConfig.TLS.
 	TLS bool
 
-	// Resolve finds the address a node is believed to have now. Required.
+	// Resolve returns the last known address of a node. Required.
 	Resolve func(layout.NodeID) (hostport string, ok bool)
 
-	// Dial opens connections. Default: a net.Dialer that notices dead hosts.
+	// Dial opens connections. Default: a net.Dialer with TCP keep-alive, which detects dead hosts.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	// Numeric, if set, returns ip:port for a host:port whose host is a name with a known
-	// address, and "" otherwise. That address is tried first, so that DNS may be down.
+	// Numeric, if set, maps a host:port to an ip:port if the IP address of that host name is already known, and
+	// returns "" otherwise. The IP address is dialed first, so that nodes stay reachable while DNS is down.
 	Numeric func(hostport string) string
 
-	// Timeout bounds one small request, and every wait for progress in a chunk
-	// stream. Default 5s.
+	// Timeout limits each call, stat, delete or list request, and each wait for progress in a chunk transfer.
+	// Default: 5s.
 	Timeout time.Duration
 
-	// Observe, if set, hears how long other nodes took, or failed, to answer a "call", to
-	// begin the "read" of a chunk, and to "commit" one; it must not block.
+	// Observe, if set, receives the duration of each request, whether or not it succeeded. The first argument is
+	// "call" for a small request, "read" for opening a chunk, or "commit" for committing one. Observe must not
+	// block.
 	Observe func(do string, took time.Duration)
 
 	// Logger receives all logs of the client. Default: discard.
@@ -61,8 +61,8 @@ func (c ClientConfig) withDefaults() ClientConfig {
 	if c.Dial == nil {
 		dialer := &net.Dialer{
 			Timeout: c.Timeout,
-			// A host that lost power never says goodbye; find out before its
-			// idle connections are handed to requests.
+			// A host that loses power does not close its connections. Keep-alive probes detect that, usually
+			// before a request picks one of the idle connections.
 			KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 3},
 		}
 		c.Dial = dialer.DialContext
@@ -98,12 +98,12 @@ func (c ClientConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Client talks to other nodes. All methods may be called concurrently.
+// Client sends requests to other nodes. All methods may be called concurrently.
 type Client struct {
 	cfg       ClientConfig
 	log       *slog.Logger
 	token     string
-	certs     *issuer // nil: plain
+	certs     *issuer // nil without TLS
 	transport *http.Transport
 	pool      connPool
 	calls     *callConns
@@ -126,7 +126,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 			DialContext:         cfg.Dial,
 			DisableCompression:  true,
 			MaxIdleConnsPerHost: 64,
-			IdleConnTimeout:     idleTimeout / 2, // gone before the server hangs up
+			IdleConnTimeout:     idleTimeout / 2, // close before the server does
 		},
 	}
 	c.links = links.NewMonitor(cfg.Timeout, c.ping)
@@ -139,7 +139,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return c, nil
 }
 
-// Close releases idle connections. Requests under way go on.
+// Close releases idle connections. It does not interrupt requests in progress.
 func (c *Client) Close() error {
 	c.links.Close()
 	c.transport.CloseIdleConnections()
@@ -148,23 +148,24 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Links returns what the client has measured about its peers.
+// Links returns the monitor that tracks the latency and progress of the client's peers.
 func (c *Client) Links() *links.Monitor { return c.links }
 
-// ping reports whether a node responds. Every release refuses this service at once, without using a drive.
+// ping reports whether a node responds. No release has a service named "ping", so a live node immediately returns
+// ErrUnknownService, without touching a drive.
 func (c *Client) ping(ctx context.Context, node layout.NodeID) bool {
 	_, err := c.Call(ctx, node, "ping", nil)
 	return err == nil || errors.Is(err, ErrUnknownService)
 }
 
-// observe reports something that began then and ends now.
+// observe reports the time since began to ClientConfig.Observe.
 func (c *Client) observe(do string, began time.Time) {
 	if c.cfg.Observe != nil {
 		c.cfg.Observe(do, time.Since(began))
 	}
 }
 
-// target is where a request goes.
+// target is the destination of a request.
 type target struct {
 	node layout.NodeID // zero if only the address is known
 	addr string
@@ -178,10 +179,9 @@ func (c *Client) resolve(node layout.NodeID) (target, error) {
 	return target{node: node, addr: addr}, nil
 }
 
-// Call asks a service of a node and returns its answer. The error of its
-// Handler is a *RemoteError. After ErrUnreachable the request may or may not
-// have been carried out; it may also have been carried out twice, so services
-// must not mind that.
+// Call calls a service on a node and returns the response. An error from the service's Handler is returned as a
+// *RemoteError. After ErrUnreachable, the request may or may not have been executed. A request may also be
+// executed twice, so services must be idempotent.
 func (c *Client) Call(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
 	to, err := c.resolve(node)
 	if err != nil {
@@ -190,7 +190,7 @@ func (c *Client) Call(ctx context.Context, node layout.NodeID, service string, r
 	return c.call(ctx, to, service, request)
 }
 
-// CallAddr is Call of whatever node lives at an address.
+// CallAddr is like Call, but calls whichever node listens at hostport.
 func (c *Client) CallAddr(ctx context.Context, hostport, service string, request []byte) ([]byte, error) {
 	return c.call(ctx, target{addr: hostport}, service, request)
 }
@@ -206,7 +206,7 @@ func (c *Client) call(ctx context.Context, to target, service string, request []
 	return answer, nil
 }
 
-// ask makes one small request within Timeout.
+// doRequest makes one small HTTP request, limited by Timeout, and returns the response body.
 func (c *Client) ask(ctx context.Context, to target, method, path string, body []byte) ([]byte, error) {
 	defer c.observe("call", time.Now())
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
@@ -215,8 +215,8 @@ func (c *Client) ask(ctx context.Context, to target, method, path string, body [
 	if err != nil {
 		return nil, err
 	}
-	// A connection that turns out to be dead before anything came back is
-	// replaced and the request sent again. The key itself need not travel.
+	// This header makes net/http resend the request if a reused connection turns out to be dead before any
+	// response arrives. With a nil value, the header itself is not sent.
 	req.Header["Idempotency-Key"] = nil
 	resp, err := c.roundTrip(ctx, to, req)
 	if err != nil {
@@ -248,8 +248,8 @@ func (c *Client) request(ctx context.Context, to target, method, path string, bo
 	return req, nil
 }
 
-// roundTrip sends a request and returns a good answer, whose body is the
-// caller's to close. ctx is the caller's, without bounds of our own.
+// roundTrip sends a request and returns the response if it is a success. The caller must close its body. ctx must
+// be the caller's original context, without the client's Timeout; see transportError.
 func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*http.Response, error) {
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
@@ -262,9 +262,9 @@ func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*
 	return resp, nil
 }
 
-// lost is the error of an exchange that broke off. It keeps only the words of
-// err, a deadline of our own must not look like one of the caller's, unless
-// the peer has reported what is wrong.
+// transportError converts the error of an interrupted request. It returns ctx.Err() if the caller's context has
+// ended, and the *peerError if err contains one. Otherwise it returns ErrUnreachable with the text of err. It does
+// not wrap err, so that the client's own timeout cannot be mistaken for the caller's deadline.
 func (c *Client) lost(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -276,8 +276,8 @@ func (c *Client) lost(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: %s", ErrUnreachable, err.Error())
 }
 
-// checkAnswer turns an answer that is an error into one. Whoever does not
-// speak the protocol, or is not the node that was meant, has told us nothing.
+// checkResponse returns the error that a response reports, or nil for a success. It also rejects a response that
+// does not follow the peer protocol or that comes from a node other than the intended one.
 func checkAnswer(to target, resp *http.Response) error {
 	node := resp.Header.Get(headerNode)
 	if node == "" {
@@ -297,7 +297,7 @@ func checkAnswer(to target, resp *http.Response) error {
 		}
 		return fmt.Errorf("%w: status %d", ErrUnreachable, resp.StatusCode)
 	}
-	// The whole text is read, so that the connection can be used again.
+	// Read the body to its end, so that the connection can be reused.
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText+1))
 	if err != nil {
 		text = nil

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// confirm is what node/erasure asks of a writer.
+// confirm calls the writer's optional Confirm method, as package erasure does.
 func confirm(t *testing.T, w chunkstore.Writer) error {
 	t.Helper()
 	c, ok := w.(interface{ Confirm() error })

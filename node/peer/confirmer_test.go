@@ -2,5 +2,6 @@ package peer
 
 import "github.com/partstore/partstore/node/erasure"
 
-// The engine skips the confirmation for a writer that lacks the method.
+// Package erasure silently skips the confirmation for a writer without a Confirm method, so check at compile time
+// that remoteWriter has one.
 var _ erasure.Confirmer = (*remoteWriter)(nil)

@@ -22,13 +22,14 @@ var (
 	storeID     = layout.StoreID{0x57}
 )
 
-// serverOf serves one store until the end of the test and returns its address.
+// serverOf serves one drive until the end of the test, and returns the server's address.
 func serverOf(t testing.TB, store chunkstore.Store) string {
 	t.Helper()
 	return serve(t, peer.ServerConfig{Stores: func(id layout.StoreID) (chunkstore.Store, bool) { return store, id == storeID }})
 }
 
-// serve fills in what cfg leaves out and serves until the end of the test.
+// serve starts a server that runs until the end of the test, and returns its address. Required fields that are
+// unset in cfg get test defaults.
 func serve(t testing.TB, cfg peer.ServerConfig) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -67,7 +68,7 @@ func serveOn(t testing.TB, ln net.Listener, cfg peer.ServerConfig) (s *peer.Serv
 	}
 }
 
-// clientTo returns a client for which every node lives at addr.
+// clientTo returns a client that resolves every node to addr.
 func clientTo(t testing.TB, addr string, change func(*peer.ClientConfig)) *peer.Client {
 	t.Helper()
 	cfg := peer.ClientConfig{
@@ -116,14 +117,15 @@ func TestDiskOverTLSConforms(t *testing.T) {
 	})
 }
 
-// remote is store as another node sees it.
+// remote serves store, and returns a client's handle for it.
 func remote(t testing.TB, store chunkstore.Store, tls bool) chunkstore.Store {
 	t.Helper()
 	addr := serve(t, peer.ServerConfig{TLS: tls, Stores: func(id layout.StoreID) (chunkstore.Store, bool) { return store, id == storeID }})
 	return clientTo(t, addr, func(cfg *peer.ClientConfig) { cfg.TLS = tls }).Store(serverID, storeID)
 }
 
-// plain hides that a store's writers and readers can take frames.
+// plain wraps a drive so that its writers and readers do not implement chunkstore.FrameWriter and
+// chunkstore.FrameReader.
 type plain struct{ chunkstore.Store }
 
 func (s plain) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {

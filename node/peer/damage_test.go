@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// flippy damages one byte on its way to the peer.
+// flippy is a connection that flips a bit in the byte that it sends at the offset at.
 type flippy struct {
 	net.Conn
 	at, seen int64
@@ -51,7 +51,7 @@ func TestDamageOnTheWireIsNotStored(t *testing.T) {
 	}
 }
 
-// rotten yields an error after some blocks.
+// rotten is a drive whose readers return err after good blocks.
 type rotten struct {
 	chunkstore.Store
 	good int
@@ -88,7 +88,7 @@ func TestReadErrorsKeepTheirMeaning(t *testing.T) {
 			c := clientTo(t, serverOf(t, rotten{memory, good, want}), nil)
 			r, err := c.Store(serverID, storeID).Open(t.Context(), id, 0, -1)
 			if good == 0 && errors.Is(err, want) {
-				continue // it came first, and so was the answer to Open
+				continue // an error before the first block is returned by Open
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -7,31 +7,31 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// Errors of this package. A remote Store wraps them in chunkstore.ErrUnavailable.
+// Errors of this package. The Store that Client.Store returns wraps them in chunkstore.ErrUnavailable.
 var (
-	// ErrUnreachable reports a node that could not be asked, or whose answer
-	// was lost: the request may or may not have been carried out.
+	// ErrUnreachable reports that a node could not be reached, or that its response was lost. The request may or
+	// may not have been executed.
 	ErrUnreachable = errors.New("node unreachable")
-	// ErrUnauthorized reports a node that does not share our cluster secret.
+	// ErrUnauthorized reports that the two nodes do not have the same cluster secret.
 	ErrUnauthorized = errors.New("cluster secret refused")
-	// ErrWrongCluster reports a node of another cluster, or of none.
+	// ErrWrongCluster reports that the two nodes are in different clusters, or that one of them has not joined a
+	// cluster yet.
 	ErrWrongCluster = errors.New("node of another cluster")
-	// ErrWrongNode reports an address where another node lives now.
+	// ErrWrongNode reports that the address now belongs to a node other than the intended one.
 	ErrWrongNode = errors.New("a different node is at this address")
-	// ErrUnknownStore reports a node that does not hold the store.
+	// ErrUnknownStore reports that the node does not have the requested drive.
 	ErrUnknownStore = errors.New("drive not on this node")
 	// ErrUnknownService reports a Call of a service the node does not offer.
 	ErrUnknownService = errors.New("unknown service")
-	// ErrTooLarge reports a Call whose request or answer exceeds MaxCallSize.
+	// ErrTooLarge reports a Call whose request or response exceeds MaxCallSize.
 	ErrTooLarge = errors.New("message too large")
-	// ErrBadRequest reports a message that breaks the protocol.
+	// ErrBadRequest reports a message that violates the protocol.
 	ErrBadRequest = errors.New("malformed peer message")
 )
 
-// codes is the only place where an error becomes a code on the wire, and a
-// code an error again. The first row that matches wins; an error with no row
-// travels as codeInternal. Codes are part of the protocol and must not change.
-// The status is for people with a packet dump: only the code is ever looked at.
+// codes maps errors to the codes that are sent on the wire, and back. The first matching row wins, and an error
+// without a row is sent as codeInternal. The codes are part of the protocol and must not change. The HTTP status
+// only helps people who read a packet capture; clients use the code.
 var codes = []struct {
 	code   string
 	err    error
@@ -63,8 +63,8 @@ func codeOf(err error) (code string, status int) {
 	return codeInternal, http.StatusInternalServerError
 }
 
-// errorOf is the error that a peer reported. A code from a newer peer, which
-// we do not know, says no more than that we got no answer.
+// errorOf converts an error code and text from a peer into an error. An unknown code, such as one from a newer
+// release, becomes ErrUnreachable, because it does not tell whether the request was executed.
 func errorOf(code, text string) error {
 	for _, row := range codes {
 		if row.code == code {
@@ -74,7 +74,8 @@ func errorOf(code, text string) error {
 	return &reported{text: code + ": " + text, err: ErrUnreachable}
 }
 
-// reported is an error of a peer: its words, our sentinel.
+// peerError is an error that a peer has reported, or that the TLS handshake has diagnosed. It has its own message,
+// and wraps the matching sentinel error.
 type reported struct {
 	text string
 	err  error
@@ -83,11 +84,11 @@ type reported struct {
 func (e *reported) Error() string { return e.text }
 func (e *reported) Unwrap() error { return e.err }
 
-// RemoteError is the error of a Handler as its caller sees it. A Handler that
-// wants the caller to know more than "internal" returns one, wrapped or not.
+// RemoteError is the error of a Handler as the calling node sees it. A Handler sets the code by returning a
+// RemoteError, which may be wrapped. Any other error arrives with the code "internal".
 type RemoteError struct {
 	Code string // short and stable, such as "no_leader": lower-case letters, digits and _
-	Text string // for people
+	Text string // a human-readable message
 }
 
 func (e *RemoteError) Error() string {

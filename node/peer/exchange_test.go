@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// slowCommit is a store whose commits call a function once they are done.
+// slowCommit is a drive that calls done after each commit, before Commit returns.
 type slowCommit struct {
 	chunkstore.Store
 	done func()
@@ -76,9 +76,9 @@ func TestShutdownFinishesChunkUnderWay(t *testing.T) {
 	}
 }
 
-// TestAnswerLostAfterCommit breaks the connection between commit and answer. A
-// message on a connection that had been idle is sent again, and finds that it
-// was carried out; any other writer cannot know.
+// TestResponseLostAfterCommit breaks the connection after the server has committed a chunk, but before it
+// responds. A one-message write on a reused connection is sent again, and gets ErrExists. In the other cases, the
+// client cannot know the outcome and gets ErrUnavailable.
 func TestAnswerLostAfterCommit(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -115,8 +115,8 @@ func TestAnswerLostAfterCommit(t *testing.T) {
 	}
 }
 
-// TestPeerRestartsInMidStream ends the peer, with all its connections, between
-// two blocks: nothing is committed, and the next chunk finds its successor.
+// TestPeerRestartsInMidStream restarts the server between two blocks of a chunk. That chunk must not be committed,
+// and the next write must reach the new server.
 func TestPeerRestartsInMidStream(t *testing.T) {
 	memory := newWatched(chunkstore.NewMemory())
 	cfg := peer.ServerConfig{Stores: func(layout.StoreID) (chunkstore.Store, bool) { return memory, true }}

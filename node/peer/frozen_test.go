@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// frozen listens, accepts, and never reads or answers.
+// frozen returns the address of a listener that accepts connections, but never reads or responds.
 func frozen(t *testing.T) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -45,7 +45,7 @@ func frozen(t *testing.T) string {
 	return ln.Addr().String()
 }
 
-// endlessWrite writes blocks until that fails.
+// endlessWrite writes blocks until a write fails.
 func endlessWrite(ctx context.Context, s chunkstore.Store) error {
 	w, err := s.Create(ctx, chunkstoretest.ID(1), nil)
 	if err != nil {
@@ -60,7 +60,7 @@ func endlessWrite(ctx context.Context, s chunkstore.Store) error {
 	}
 }
 
-// confirmOne asks whether the store would take a chunk.
+// confirmOne creates a chunk and returns the result of Confirm.
 func confirmOne(ctx context.Context, s chunkstore.Store) error {
 	w, err := s.Create(ctx, chunkstoretest.ID(1), nil)
 	if err != nil {
@@ -70,7 +70,7 @@ func confirmOne(ctx context.Context, s chunkstore.Store) error {
 	return w.(interface{ Confirm() error }).Confirm()
 }
 
-// everything is every way to wait for a peer.
+// everything runs every operation that waits for a peer, and returns their errors by name.
 func everything(ctx context.Context, c *peer.Client) map[string]error {
 	s := c.Store(serverID, storeID)
 	_, statErr := s.Stat(ctx, chunkstoretest.ID(1))
@@ -120,7 +120,7 @@ func TestContextFreesFromFrozenPeer(t *testing.T) {
 	}
 }
 
-// stallingStore has readers that give one block and then nothing until their context ends.
+// stallingStore is a drive whose readers return one block and then block until their context ends.
 type stallingStore struct{ chunkstore.Store }
 
 type stallingReader struct {

@@ -22,18 +22,19 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Invitation lets somebody ask a cluster for its secrets who has none of them yet. It is
-// derived from the cluster secret, so every node knows it, and nobody keeps it.
+// Invitation is a join token. It lets a machine that does not have the cluster's secrets request them from a node.
+// A token is derived from the cluster secret and its expiry time, so every node can verify it and no node stores
+// it.
 //
-// Whoever holds one and the node that is asked prove to each other that they know it, as
-// nodes do that they know the cluster secret: by certificates signed with a key that is
-// derived from it. So it also says whom to trust.
+// The joining machine and the node prove to each other that they know the token, by presenting TLS certificates
+// signed with a key that is derived from it. The token therefore also authenticates the cluster to the joining
+// machine. See "Join tokens" in DESIGN.md.
 type Invitation struct {
-	until uint32 // Unix time in minutes
+	until uint32 // expiry, as Unix time in minutes
 	key   [17]byte
 }
 
-// NewInvitation returns the invitation of a cluster that ends at until, to the minute.
+// NewInvitation returns the join token for a cluster secret that expires at until, rounded down to the minute.
 func NewInvitation(secret string, until time.Time) (i Invitation, err error) {
 	i.until = uint32(until.Unix() / 60)
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore invitation 1 "+strconv.Itoa(int(i.until)), len(i.key))
@@ -41,14 +42,14 @@ func NewInvitation(secret string, until time.Time) (i Invitation, err error) {
 	return i, err
 }
 
-// Until is when the invitation ends.
+// Until returns when the token expires.
 func (i Invitation) Until() time.Time { return time.Unix(60*int64(i.until), 0) }
 
-// An invitation is one word of small letters and digits, so that it is copied whole: the
-// mark, then 4 bytes of until, the key and a CRC-32C of both in base32.
+// The text form of a token is one word of lower-case letters and digits, so that it is easy to copy whole. It is
+// invitationMark followed by the base32 encoding of the expiry (4 bytes), the key, and a CRC-32C of both.
 const (
 	invitationMark = "join"
-	invitationSize = 4 + len(Invitation{}.key) + 4 // fills its letters
+	invitationSize = 4 + len(Invitation{}.key) + 4 // a multiple of 5, so base32 has no spare bits
 )
 
 var errInvitation = errors.New("invalid join token: copy the whole token, or create one with \"partctl node invite\"")
@@ -62,7 +63,7 @@ func (i Invitation) String() string {
 	return invitationMark + invitationLetters().EncodeToString(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))))
 }
 
-// ParseInvitation reads what String wrote, also if a terminal broke the line.
+// ParseInvitation parses the output of String. It ignores white space, in case a terminal has wrapped the line.
 func ParseInvitation(text string) (i Invitation, err error) {
 	word := strings.Join(strings.Fields(text), "")
 	b, err := invitationLetters().DecodeString(strings.TrimPrefix(word, invitationMark))
@@ -77,8 +78,8 @@ func ParseInvitation(text string) (i Invitation, err error) {
 	return i, nil
 }
 
-// invitationName ends the name that a guest asks for in its first message, and that is in
-// the certificates of both. It begins with until, by which the node knows the invitation.
+// invitationName is the suffix of the TLS server name that a joining machine requests, and that the certificates
+// of both ends contain. The name begins with the token's expiry, from which the node derives the token.
 const invitationName = ".invitation.partstore"
 
 func (i Invitation) name() string { return strconv.Itoa(int(i.until)) + invitationName }
@@ -87,7 +88,8 @@ func (i Invitation) issuer(self layout.NodeID) (*issuer, error) {
 	return newIssuer(self, i.name(), string(i.key[:]))
 }
 
-// invited returns the invitation with such a name; false if it is none.
+// invited derives the join token that belongs to a TLS server name. ok is false if the name is not a token's name,
+// or if this server does not accept join requests.
 func (s *Server) invited(name string) (i Invitation, ok bool) {
 	until, ok := strings.CutSuffix(name, invitationName)
 	minutes, err := strconv.ParseUint(until, 10, 32)
@@ -98,8 +100,8 @@ func (s *Server) invited(name string) (i Invitation, ok bool) {
 	return i, err == nil
 }
 
-// serveInvited answers a guest. On such a connection it is let in nowhere else, for it
-// does not have the token of peers.
+// serveInvited serves the request of a joining machine, which the TLS handshake has already authenticated. The
+// machine cannot use any other route, because those require the peer token (see deriveToken).
 func (s *Server) serveInvited(w http.ResponseWriter, r *http.Request) {
 	w.Header()[headerNode] = []string{s.cfg.Self.String()}
 	var err error = ErrUnauthorized
@@ -115,10 +117,10 @@ func (s *Server) serveInvited(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Accept asks the node at an address, which answers with what its ServerConfig.Invited
-// returns. A node that does not know the invitation is ErrUnauthorized.
+// Accept uses the token to send a join request to the node at addr, and returns the response of that node's
+// ServerConfig.Invited. It returns ErrUnauthorized if the token is not from that node's cluster.
 func (i Invitation) Accept(ctx context.Context, addr string, request []byte) ([]byte, error) {
-	certs, err := i.issuer(layout.NewNodeID()) // a node needs some name, and keeps none before it is let in
+	certs, err := i.issuer(layout.NewNodeID()) // certificates need a node ID, and this machine has none yet
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +141,7 @@ func (i Invitation) Accept(ctx context.Context, addr string, request []byte) ([]
 	return answer, err
 }
 
-// exchange makes the one request of a guest.
+// sendJoinRequest sends the join request on conn and reads the response.
 func exchange(conn *tls.Conn, addr string, request []byte) ([]byte, error) {
 	req, err := http.NewRequest(http.MethodPost, "https://"+addr+invitedPath, bytes.NewReader(request))
 	if err != nil {

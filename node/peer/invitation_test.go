@@ -23,7 +23,7 @@ func invitation(t *testing.T, secret string) Invitation {
 	return i
 }
 
-// startHost serves guests, and returns the address.
+// startHost starts a server that accepts join requests, and returns its address.
 func startHost(t *testing.T, encrypt bool) string {
 	t.Helper()
 	s, err := NewServer(ServerConfig{
@@ -71,7 +71,7 @@ func TestAnInvitationLetsAGuestAskOneThing(t *testing.T) {
 		t.Errorf("by a port without TLS: %v", err)
 	}
 
-	// A guest gets in nowhere else, and who is no guest not there.
+	// A join token gives access to no other route, and a peer certificate gives no access to the join route.
 	certs, err := i.issuer(tlsAsker)
 	if err != nil {
 		t.Fatal(err)
@@ -107,7 +107,7 @@ func FuzzParseInvitation(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(i.String())
-	f.Add(" " + i.String()[:9] + "\r\n" + i.String()[9:] + "\n") // as terminals break long lines
+	f.Add(" " + i.String()[:9] + "\r\n" + i.String()[9:] + "\n") // as if a terminal had wrapped the line
 	f.Add(i.String()[1:])
 	f.Add(strings.ToUpper(i.String()))
 	f.Fuzz(func(t *testing.T, text string) {

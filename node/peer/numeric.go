@@ -8,12 +8,13 @@ import (
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// numericTimeout is how long the known address of a name has to answer before the name is
-// resolved. It leaves time to send a lost SYN again.
+// numericTimeout limits the dial of a known IP address, before the host name is tried instead. It is long enough
+// for one retransmission of a lost SYN.
 const numericTimeout = 1500 * time.Millisecond
 
-// numericFirst dials the known address of a name, and the name itself if that fails: the
-// node may have moved, or listen for peers on another interface than it gossips from.
+// numericFirst wraps dial so that it first tries the IP address that numeric returns for a host name (see
+// ClientConfig.Numeric). If that fails, it dials the name itself, because the node may have moved, or may use
+// different interfaces for peer connections and for gossip.
 func numericFirst(dial dialFunc, numeric func(string) string) dialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if known := numeric(addr); known != "" {

@@ -13,8 +13,8 @@ import (
 // maxRaftBacklog is how many Raft connections may wait to be accepted.
 const maxRaftBacklog = 64
 
-// DialRaft opens a raw connection to the Raft listener of a node: a request to
-// switch protocols, after which the connection belongs to the caller.
+// DialRaft opens a connection to the Raft listener of a node. It sends an HTTP upgrade request and returns the raw
+// connection, which the caller must close.
 func (c *Client) DialRaft(ctx context.Context, node layout.NodeID) (net.Conn, error) {
 	to, err := c.resolve(node)
 	if err != nil {
@@ -27,7 +27,7 @@ func (c *Client) DialRaft(ctx context.Context, node layout.NodeID) (net.Conn, er
 	return conn, nil
 }
 
-// upgradeRaft turns a request into a connection for the Raft listener.
+// upgradeRaft upgrades the request's connection and passes it to the Raft listener.
 func (s *Server) upgradeRaft(w http.ResponseWriter, r *http.Request, _ layout.NodeID) error {
 	if err := checkUpgrade(r, raftUpgrade); err != nil {
 		return err

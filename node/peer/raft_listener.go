@@ -7,15 +7,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// raftListener is the net.Listener whose connections arrive as requests.
+// raftListener is the net.Listener that Raft accepts connections from. It has no socket of its own:
+// Server.upgradeRaft reserves a place in its queue, upgrades an HTTP connection, and delivers it.
 type raftListener struct {
 	node  layout.NodeID
-	queue chan *upgradedConn // has room for every reservation
+	queue chan *upgradedConn // has capacity for every reservation, so sends never block
 
 	mu       sync.Mutex
 	done     chan struct{} // closed by Close
 	closed   bool
-	reserved int // places in queue that are taken or promised
+	reserved int // places in queue that are filled or reserved
 	open     map[*upgradedConn]struct{}
 }
 
@@ -42,7 +43,7 @@ func (l *raftListener) unreserve() {
 	l.reserved--
 }
 
-// deliver queues a connection that has a reservation.
+// deliver queues a connection for Accept. The caller must have called reserve.
 func (l *raftListener) deliver(c *upgradedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +77,7 @@ func (l *raftListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. Connections nobody accepted are dropped.
+// Close implements net.Listener. It closes the connections that have not been accepted yet.
 func (l *raftListener) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -105,12 +106,12 @@ func (l *raftListener) dropAll() error {
 	}
 	l.mu.Unlock()
 	for _, c := range open {
-		_ = c.Close() // a connection closed twice is closed
+		_ = c.Close() // Raft may have closed it already
 	}
 	return nil
 }
 
-// Addr implements net.Listener. A Raft connection is addressed by node.
+// Addr implements net.Listener. It returns the node ID, because Raft addresses nodes by ID.
 func (l *raftListener) Addr() net.Addr { return nodeAddr(l.node) }
 
 type nodeAddr layout.NodeID

@@ -37,8 +37,8 @@ func testRaftConnection(t *testing.T, tls bool) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Both directions, the asked side first: its bytes may arrive together
-		// with the answer of the handshake.
+		// Test both directions. The server sends first, because its bytes may arrive together with the upgrade
+		// response.
 		talk(t, accepted, conn, fmt.Sprintf("welcome %d", n))
 		talk(t, conn, accepted, fmt.Sprintf("thanks %d", n))
 		if err := errors.Join(conn.Close(), accepted.Close()); err != nil {
@@ -58,8 +58,8 @@ func talk(t *testing.T, from, to net.Conn, text string) {
 	}
 }
 
-// TestRaftBytesAfterTheHandshakeAreKept plays a node whose first Raft bytes
-// come in the same segment as the answer of the handshake.
+// TestRaftBytesAfterTheHandshakeAreKept simulates a server whose first Raft bytes arrive in the same TCP segment
+// as its upgrade response.
 func TestRaftBytesAfterTheHandshakeAreKept(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -107,7 +107,7 @@ func TestClosedRaftListenerRefuses(t *testing.T) {
 	defer stop()
 	raft := s.RaftListener()
 	c := clientTo(t, ln.Addr().String(), nil)
-	waiting, err := c.DialRaft(t.Context(), serverID) // nobody accepts it
+	waiting, err := c.DialRaft(t.Context(), serverID) // this connection is never accepted
 	if err != nil {
 		t.Fatal(err)
 	}

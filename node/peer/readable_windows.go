@@ -1,4 +1,5 @@
 package peer
 
-// readable reports false, so the next read finds what has arrived.
+// readable always returns false on Windows, where the socket is not polled. Pending input or EOF is then only
+// noticed by the next ordinary read.
 func readable(uintptr) bool { return false }

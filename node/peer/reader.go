@@ -45,7 +45,8 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 	}
 }
 
-// watchedReader reads a response, and reports its progress.
+// watchedReader reads a response from a chunk connection, and reports its progress to the links.Stream that
+// enforces the timeout.
 type watchedReader struct {
 	conn  *chunkConn
 	begun bool
@@ -61,19 +62,20 @@ func (w *watchedReader) Read(b []byte) (int, error) {
 
 var _ chunkstore.RunReader = (*remoteReader)(nil)
 
-// remoteReader reads the blocks of one chunk as they stream in.
+// remoteReader reads the blocks of one chunk from a drive on another node, as they arrive. It is the client's side
+// of a read exchange; see "Reading a chunk" in DESIGN.md.
 type remoteReader struct {
 	store   *remoteStore
-	ctx     context.Context // the caller's; bounds the life of the reader, see Store.Open
+	ctx     context.Context // the context passed to Open; reads fail once it ends
 	id      layout.ChunkID
-	count   int64      // of blocks that were asked for; all that follow if negative
+	count   int64      // number of blocks requested; negative for all remaining blocks
 	conn    *chunkConn // nil once the exchange has ended
 	records records
-	err     error // the first one, io.EOF included; sticky
+	err     error // the first error, which may be io.EOF; later reads return it too
 }
 
-// begin waits for the start of the answer; a failure that comes first is the
-// answer to Open.
+// begin waits for the start of the response. If the response starts with a failure record, begin returns that
+// error, so that Open fails.
 func (r *remoteReader) begin() error {
 	if err := r.records.begin(); err != nil {
 		return markDead(err)
@@ -95,8 +97,8 @@ func (r *remoteReader) Next(buf []byte) (int, error) {
 		r.end(err)
 		return 0, r.err
 	}
-	// The end comes along with the last block. To know of it now gives the
-	// connection to the next exchange, even if nobody asks for another block.
+	// The end record arrives together with the last block. Consuming it now returns the connection to the pool
+	// even if the caller does not call Next again.
 	if r.records.complete() {
 		_, err := r.records.next()
 		r.end(err)
@@ -144,7 +146,7 @@ func (r *remoteReader) readRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	return r.records.run(buf, left, dst)
 }
 
-// end ends the exchange with its first error, which may be that all went well.
+// end ends the exchange and sets r.err. err is errEndOfRecords if the read succeeded.
 func (r *remoteReader) end(err error) {
 	r.release(err)
 	switch {
@@ -157,8 +159,8 @@ func (r *remoteReader) end(err error) {
 	r.err = r.store.fail("read chunk "+r.id.String(), err)
 }
 
-// release gives the connection back if the answer is complete: it ended, or
-// with a failure that the other side reported.
+// release returns the connection to the pool if the response was read completely, up to its end record or a
+// failure record. Otherwise it closes the connection.
 func (r *remoteReader) release(err error) {
 	if r.conn == nil {
 		return

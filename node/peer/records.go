@@ -11,21 +11,23 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// records reads the records of a chunk stream.
+// records parses a chunk stream: a sequence of block records, followed by an end record or a failure record. Each
+// record starts with a 4-byte head, which is the payload size of a block, headEnd or headFailure. A block
+// continues with its frame, which is its payload and checksum. See "Messages" in DESIGN.md.
 type records struct {
 	r       io.Reader
 	seal    chunkstore.Seal
-	first   int64 // number of the first block
-	blocks  int64 // seen so far
+	first   int64 // number of the stream's first block within the chunk
+	blocks  int64 // blocks read so far
 	head    [headSize]byte
 	started bool
-	ahead   []byte // of a record that is no block, read together with one
+	ahead   []byte // bytes of an end or failure record that run has read ahead
 }
 
 // errEndOfRecords reports that the stream is complete.
 var errEndOfRecords = errors.New("end of records")
 
-// begin reads the head of the first record.
+// begin reads the head of the next record into r.head, unless it is there already.
 func (r *records) begin() error {
 	if r.started {
 		return nil
@@ -37,9 +39,8 @@ func (r *records) begin() error {
 	return nil
 }
 
-// next returns the payload size of the next block, or errEndOfRecords once the
-// stream is known to be complete, or the failure the other side reported. After
-// a size, the caller takes the block with frame or payload.
+// next returns the payload size of the next block, which the caller must then read with frame or payload. At a
+// valid end record it returns errEndOfRecords, and at a failure record it returns the peer's error.
 func (r *records) next() (int, error) {
 	if err := r.begin(); err != nil {
 		return 0, err
@@ -56,9 +57,9 @@ func (r *records) next() (int, error) {
 	}
 }
 
-// frame reads the frame of a block of size payload bytes to the begin of room. It
-// takes the head of the next record along if that has arrived, which saves a read. It does not wait
-// for it, because the drive cannot free its buffer meanwhile.
+// frame reads the frame of a block with size payload bytes into the start of buf, without verifying it. If the
+// head of the next record has already arrived, frame reads that too, which saves a system call. It does not wait
+// for that head, because buf may be a drive's write buffer, which the drive cannot release until frame returns.
 func (r *records) frame(room []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
@@ -73,7 +74,8 @@ func (r *records) frame(room []byte, size int) error {
 	return r.fill(r.head[copy(r.head[:], room[n:got]):])
 }
 
-// payload reads a block of size payload bytes straight into buf and verifies it.
+// payload reads a block with size payload bytes directly into buf, and verifies its checksum. It also reads the
+// head of the next record.
 func (r *records) payload(buf []byte, size int) error {
 	var tail [chunkstore.ChecksumSize + headSize]byte
 	if err := r.fill(buf[:size]); err != nil {
@@ -87,14 +89,14 @@ func (r *records) payload(buf []byte, size int) error {
 	return r.seal.Verify(r.first+r.blocks-1, buf[:size], tail[:])
 }
 
-// run reads blocks into buf, which has layout.BlockRoom for each, and appends
-// their payloads, verified, to dst: one, and then as many as have arrived. left
-// is how many may come at most, -1 if that is not known.
+// run reads blocks into buf, verifies them, and appends their payloads to dst. It waits for one block, and
+// continues while more have begun to arrive and fit in buf. buf needs layout.BlockRoom bytes for each block. left
+// is the maximum number of blocks remaining in the stream, or -1 if that is unknown.
 func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
-	const size = chunkstore.MaxFrameSize + headSize // with the head of the next record
+	const size = chunkstore.MaxFrameSize + headSize // a frame and the head of the next record
 	const _ = uint(layout.BlockRoom - size - endSize)
 	if room := int64(len(buf) / layout.BlockRoom); left < 0 || left > room {
-		buf = buf[:room*size] // nothing of the block after
+		buf = buf[:room*size] // do not read part of a block that would not fit
 	} else {
 		buf = buf[:left*size+endSize]
 	}
@@ -131,7 +133,7 @@ func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
 	}
 }
 
-// fill reads all of b.
+// fill fills b, first from r.ahead and then from the stream.
 func (r *records) fill(b []byte) error {
 	n := copy(b, r.ahead)
 	r.ahead = r.ahead[n:]
@@ -156,10 +158,10 @@ func (r *records) end() error {
 	return errEndOfRecords
 }
 
-// complete reports whether the end record is all that is left.
+// complete reports whether the next record is the end record.
 func (r *records) complete() bool { return binary.LittleEndian.Uint32(r.head[:]) == headEnd }
 
-// failed reports whether a failure is all that is left.
+// failed reports whether the next record is a failure record.
 func (r *records) failed() bool { return binary.LittleEndian.Uint32(r.head[:]) == headFailure }
 
 func (r *records) failure() error {
@@ -182,7 +184,7 @@ func (r *records) failure() error {
 	return errorOf(string(code[:size[0]]), string(text))
 }
 
-// noEOF makes a stream that just stops an error: only its end record ends it.
+// noEOF converts io.EOF to io.ErrUnexpectedEOF, because a stream is only complete after its end record.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -6,15 +6,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// The services of registries, besides Raft's own connections.
+// The services through which the nodes' copies of the registry (the Raft metadata store) call each other. Raft's
+// own traffic uses DialRaft instead.
 const (
 	ServicePropose   = "registry/propose"
 	ServiceReadIndex = "registry/read-index"
 	ServiceTerm      = "registry/term"
-	ServiceMembers   = "registry/members" // a read, so it takes a quorum
+	ServiceMembers   = "registry/members" // a linearizable read, so it needs a quorum
 )
 
-// Registry calls the registries of other nodes: it is a metadata.Peers.
+// Registry calls the registry services of other nodes. It implements metadata.Peers.
 type Registry struct{ *Client }
 
 // Propose implements metadata.Peers.

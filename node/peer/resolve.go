@@ -2,8 +2,9 @@ package peer
 
 import "github.com/partstore/partstore/internal/layout"
 
-// WithResolve returns a client that finds the addresses of nodes with resolve. It shares
-// the connections for calls with c, and needs no Close unless it is used for chunks.
+// WithResolve returns a client that uses resolve instead of ClientConfig.Resolve. It shares c's connections for
+// calls, but has its own pool of chunk connections. It therefore only needs to be closed if it is used to transfer
+// chunks.
 func (c *Client) WithResolve(resolve func(layout.NodeID) (hostport string, ok bool)) *Client {
 	cfg := c.cfg
 	cfg.Resolve = resolve

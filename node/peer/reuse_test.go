@@ -13,9 +13,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// TestConnectionsAreReused makes sure that a complete exchange leaves its
-// connection for the next one: one for HTTP and one for chunks are enough.
-// Refusals of reads and small requests are complete.
+// TestConnectionsAreReused checks that a connection is reused after each completed request, so that one HTTP
+// connection and one chunk connection are enough. A read or small request that gets an error response also counts
+// as completed.
 func TestConnectionsAreReused(t *testing.T) {
 	w := &wire{}
 	c := clientTo(t, serverOf(t, chunkstore.NewMemory()), func(cfg *peer.ClientConfig) { cfg.Dial = w.dial })
@@ -50,15 +50,15 @@ func TestConnectionsAreReused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// On a starved machine net/http gives up a connection now and then, because it does
-	// not hear within 50 ms that the request was written.
+	// On an overloaded machine, net/http occasionally discards a connection, because its goroutine does not
+	// confirm within 50 ms that the request was written.
 	if n := w.dialled(); n > 10 {
 		t.Errorf("%d connections were opened for 20 rounds, want 2", n)
 	}
 }
 
-// readBlock reads the first block of a chunk and never asks whether that was
-// all, as a reader of ranges does.
+// readBlock reads the first block of a chunk, and closes the reader without waiting for io.EOF, as a range read
+// does.
 func readBlock(ctx context.Context, s chunkstore.Store, id layout.ChunkID) error {
 	r, err := s.Open(ctx, id, 0, 1)
 	if err != nil {
@@ -69,7 +69,7 @@ func readBlock(ctx context.Context, s chunkstore.Store, id layout.ChunkID) error
 	return err
 }
 
-// TestRestartedPeer restarts the peer behind idle connections, again and again.
+// TestRestartedPeer repeatedly restarts the server while the client has idle connections to it.
 func TestRestartedPeer(t *testing.T) {
 	memory := chunkstore.NewMemory()
 	cfg := peer.ServerConfig{Stores: func(layout.StoreID) (chunkstore.Store, bool) { return memory, true }}

@@ -19,50 +19,47 @@ import (
 )
 
 const (
-	// idleTimeout is how long a connection may rest between requests.
+	// idleTimeout is how long the server keeps an idle connection open.
 	idleTimeout = 2 * time.Minute
-	// headerTimeout is how long the header of a request may take.
+	// headerTimeout limits the time to read the headers of a request.
 	headerTimeout = 10 * time.Second
-	// stallTimeout is how long a chunk stream may make no progress before the
-	// asker counts as gone. It is long because a slow client's body or download
-	// sets the pace; an asker that died breaks its connection at once.
+	// stallTimeout is how long a chunk transfer may make no progress before the server aborts it. It is long
+	// because the transfer runs at the speed of an end user's upload or download. A crashed peer does not cause
+	// such a wait, because its connections are closed immediately.
 	stallTimeout = 10 * time.Minute
 )
 
-// Handler serves one service. The error it returns travels to the caller, with
-// its code if it wraps a *RemoteError. It must not mind being called twice for
-// one request.
+// Handler serves the calls of one service. Its error is sent to the caller, with a code if it wraps a
+// *RemoteError. A Handler must be idempotent, because a request may be delivered twice.
 type Handler func(ctx context.Context, from layout.NodeID, request []byte) ([]byte, error)
 
-// ServerConfig says what a node offers to its peers. The zero value of every
-// optional field is a working default; required fields are marked.
+// ServerConfig configures a Server. Fields that are not marked as required have working defaults.
 type ServerConfig struct {
 	// Self is this node. Required.
 	Self layout.NodeID
 
-	// Cluster is the cluster Self belongs to now; zero while it has none.
-	// Required; called for every request.
+	// Cluster returns the ID of this node's cluster, or zero if it has not joined one yet. It is called for every
+	// request. Required.
 	Cluster func() layout.ClusterID
 
 	// Secret is the cluster secret. Required.
 	Secret string
 
-	// TLS encrypts every connection and demands that both ends prove by
-	// certificate which node of which cluster they are. The same on every node.
+	// TLS encrypts every connection, and requires both ends to prove their node ID and cluster ID with a
+	// certificate. It must be the same on every node.
 	TLS bool
 
-	// Stores finds the stores of this node. Default: it has none.
+	// Stores looks up a drive of this node. Default: the node has no drives.
 	Stores func(layout.StoreID) (chunkstore.Store, bool)
 
 	// Calls are the services for nodes of the same cluster, by name.
 	Calls map[string]Handler
 
-	// FormationCalls are further services, for nodes of the same cluster and
-	// for those that have none yet.
+	// FormationCalls are additional services that nodes may also call before they have joined a cluster.
 	FormationCalls map[string]Handler
 
-	// Invited answers whoever holds an invitation, which ends at until: that is for it to
-	// judge. It is asked by TLS only. Default: nobody is invited.
+	// Invited handles a request from a machine that has a join token (see Invitation). until is the token's
+	// expiry, which Invited must check. It is only reachable over TLS. Default: join requests are refused.
 	Invited func(ctx context.Context, until time.Time, request []byte) ([]byte, error)
 
 	// Logger receives all logs of the server. Default: discard.
@@ -93,18 +90,18 @@ func (c ServerConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Server answers other nodes: chunks, calls and Raft on one listener.
+// Server serves other nodes. It handles chunk transfers, service calls and Raft connections on one listener.
 type Server struct {
 	cfg   ServerConfig
 	log   *slog.Logger
 	token string
-	tls   *tls.Config // nil: plain
+	tls   *tls.Config // nil without TLS
 	http  *http.Server
 	raft  *raftListener
 
 	transfers atomic.Int64
 	chunks    *chunkConns
-	links     *links.Monitor // for the send windows of read responses
+	links     *links.Monitor // limits the data in flight when chunks are sent to a peer
 }
 
 // NewServer returns a Server that does not listen yet.
@@ -141,7 +138,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	return s, nil
 }
 
-// Serve answers what comes in on ln until Shutdown or Close, then returns nil.
+// Serve serves connections from ln. After Shutdown or Close it returns nil.
 func (s *Server) Serve(ln net.Listener) error {
 	if s.tls != nil {
 		ln = tls.NewListener(tlsbatch.Listener{Listener: ln}, s.tls)
@@ -152,13 +149,13 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// Shutdown stops listening and waits for requests in flight until ctx ends.
-// Raft connections stay open; they belong to those who accepted them.
+// Shutdown stops listening, and waits until the requests in flight have finished or ctx ends. Raft connections
+// that were already accepted stay open, because Raft owns them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	return errors.Join(s.raft.Close(), s.http.Shutdown(ctx), s.chunks.shutdown(ctx))
 }
 
-// Close drops everything at once, Raft connections included.
+// Close immediately closes the listener and all connections, including Raft's.
 func (s *Server) Close() error {
 	s.chunks.end(true)
 	return errors.Join(s.raft.Close(), s.http.Close(), s.raft.dropAll())
@@ -167,7 +164,7 @@ func (s *Server) Close() error {
 // Transfers returns how many chunks other nodes are reading or writing here.
 func (s *Server) Transfers() int { return int(s.transfers.Load()) }
 
-// RaftListener accepts the connections that peers open with Client.DialRaft.
+// RaftListener returns the listener for the connections that peers open with Client.DialRaft.
 func (s *Server) RaftListener() net.Listener { return s.raft }
 
 func (s *Server) routes() http.Handler {
@@ -184,11 +181,11 @@ func (s *Server) routes() http.Handler {
 	return mux
 }
 
-// handler answers one admitted request, or returns an error while nothing has
-// been answered.
+// handler serves one authenticated request. It may return an error only if it has not written a response.
 type handler func(w http.ResponseWriter, r *http.Request, from layout.NodeID) error
 
-// handle lets in who may enter and turns the handler's error into an answer.
+// handle returns an HTTP handler that checks the request's credentials, calls h, and sends any error as the
+// response.
 func (s *Server) handle(door door, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header()[headerNode] = []string{s.cfg.Self.String()}
@@ -213,5 +210,5 @@ func (s *Server) answerError(w http.ResponseWriter, r *http.Request, err error) 
 	text := err.Error()
 	w.Header().Set(header, code)
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text[:min(len(text), maxErrorText)]) // the asker may have gone
+	_, _ = io.WriteString(w, text[:min(len(text), maxErrorText)]) // fails only if the caller has disconnected
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// serveCall finds the service first, because it decides who may enter.
+// serveCall serves a service call over HTTP. It looks up the service before it checks the credentials, because
+// only the services in FormationCalls accept a caller that has not joined a cluster.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	service := r.PathValue("service")
 	door := door{anyNode: true}
@@ -42,7 +43,7 @@ func runCall(w http.ResponseWriter, r *http.Request, from layout.NodeID, h Handl
 	if len(answer) > MaxCallSize {
 		return fmt.Errorf("response of %d bytes: %w", len(answer), ErrTooLarge)
 	}
-	_, _ = w.Write(answer) // the asker may have gone
+	_, _ = w.Write(answer) // fails only if the caller has disconnected
 	return nil
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// sendBufferSize is how much of a chunk is sent at a time, in bytes.
+// sendBufferSize is the size of the buffer through which serverConn.read sends a chunk: four block records, plus
+// space for an end or failure record.
 const sendBufferSize = 4*maxRecordSize + 4<<10
 
 var (
@@ -64,7 +65,7 @@ func (s *Server) statChunk(w http.ResponseWriter, r *http.Request, _ layout.Node
 	if err != nil {
 		return err
 	}
-	_, _ = w.Write(appendInfo(nil, info)) // the asker may have gone
+	_, _ = w.Write(appendInfo(nil, info)) // fails only if the caller has disconnected
 	return nil
 }
 
@@ -87,6 +88,6 @@ func (s *Server) listChunks(w http.ResponseWriter, r *http.Request, _ layout.Nod
 	for _, info := range infos {
 		answer = appendInfo(answer, info)
 	}
-	_, _ = w.Write(answer) // the asker may have gone
+	_, _ = w.Write(answer) // fails only if the caller has disconnected
 	return nil
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// chunkConns are a Server's connections for chunks. They have left the HTTP
-// server, so somebody else must end them with it.
+// chunkConns tracks a Server's chunk connections and call connections. They were hijacked from the http.Server,
+// which therefore does not close them at shutdown.
 type chunkConns struct {
 	mu      sync.Mutex
 	open    map[net.Conn]*connState
 	closing bool
-	empty   chan struct{} // closed when closing and none is open
+	empty   chan struct{} // closed once closing is set and no connection is open
 }
 
 type connState struct {
@@ -26,7 +26,8 @@ func newChunkConns() *chunkConns {
 	return &chunkConns{open: map[net.Conn]*connState{}, empty: make(chan struct{})}
 }
 
-// add admits a connection, and returns the context of all that is done for it.
+// add registers a connection, and returns a context that is canceled when the connection is closed. It returns
+// false if the server is shutting down.
 func (c *chunkConns) add(ctx context.Context, conn net.Conn) (context.Context, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,8 +39,8 @@ func (c *chunkConns) add(ctx context.Context, conn net.Conn) (context.Context, b
 	return ctx, true
 }
 
-// setBusy says whether an exchange is under way, and reports whether the
-// connection may go on.
+// setBusy records whether a request is in progress on conn. It returns false if the server is shutting down, in
+// which case the caller must stop using conn.
 func (c *chunkConns) setBusy(conn net.Conn, busy bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,9 +48,9 @@ func (c *chunkConns) setBusy(conn net.Conn, busy bool) bool {
 	return !c.closing
 }
 
-// remove closes and forgets a connection.
+// remove closes a connection and unregisters it.
 func (c *chunkConns) remove(conn net.Conn) {
-	_ = conn.Close() // what mattered has been answered
+	_ = conn.Close() // all responses have been written
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open[conn].cancel()
@@ -57,8 +58,7 @@ func (c *chunkConns) remove(conn net.Conn) {
 	c.settle()
 }
 
-// shutdown lets nobody in, closes idle connections and waits for the others
-// until ctx ends.
+// shutdown refuses new connections, closes the idle ones, and waits until the busy ones have finished or ctx ends.
 func (c *chunkConns) shutdown(ctx context.Context) error {
 	c.end(false)
 	select {
@@ -69,7 +69,7 @@ func (c *chunkConns) shutdown(ctx context.Context) error {
 	}
 }
 
-// end lets nobody in and breaks off idle connections, or all.
+// end refuses new connections and aborts the idle ones. If all is set, it aborts the busy ones too.
 func (c *chunkConns) end(all bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *chunkConns) end(all bool) {
 	c.settle()
 }
 
-// settle says when there is nobody left. c.mu must be held.
+// signalIfEmpty closes c.empty if the server is shutting down and no connection is open. c.mu must be held.
 func (c *chunkConns) settle() {
 	if !c.closing || len(c.open) > 0 {
 		return

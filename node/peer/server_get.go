@@ -10,9 +10,10 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// read sends the blocks of a range, several at a time, or why there are none.
-// It reports whether the asker can go on from there: an asker that is gone does
-// not care, and one that is there learns everything in the stream.
+// read serves a request to read a chunk. It sends the requested blocks, several per write, and then an end record.
+// If refusal is not nil, or if the drive fails, it sends a failure record instead of the remaining blocks. read
+// reports whether the connection can be reused. That is also the case after a failure record, and is only false if
+// a write to the client failed.
 func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request chunkRequest, refusal error) bool {
 	if refusal != nil {
 		return c.send(appendFailure(nil, refusal)) == nil
@@ -57,13 +58,14 @@ func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request c
 	}
 }
 
-// outgoing makes records of blocks.
+// outgoing encodes the blocks of a chunk as records for the wire.
 type outgoing struct {
 	seal chunkstore.Seal
 	next int64 // number of the next block
 }
 
-// appendNext appends the record of the next block of in.
+// appendNext reads the next block from in, and appends its record to buf. buf must have at least maxRecordSize
+// bytes of spare capacity.
 func (o *outgoing) appendNext(buf []byte, in chunkstore.Reader) ([]byte, error) {
 	head := len(buf)
 	space := buf[head+headSize : head+maxRecordSize]

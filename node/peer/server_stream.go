@@ -16,7 +16,8 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// upgradeStream turns a request into a connection for chunks and serves it.
+// upgradeStream upgrades the request's connection to a chunk connection and serves it. On such a connection, a
+// peer reads and writes chunks one at a time; see "Messages" in DESIGN.md.
 func (s *Server) upgradeStream(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
 	return s.serveUpgraded(w, r, from, streamUpgrade, func(ctx context.Context, c *serverConn) bool { return c.exchange(ctx) })
 }
@@ -33,7 +34,7 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layo
 	}
 	ctx, ok := s.chunks.add(r.Context(), up.Conn)
 	if !ok {
-		_ = up.Conn.Close() // the server is closing
+		_ = up.Conn.Close() // the server is shutting down
 		return nil
 	}
 	defer s.chunks.remove(up.Conn)
@@ -44,7 +45,7 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layo
 	return nil
 }
 
-// serverConn is a connection for chunks, as the asked node sees it.
+// serverConn is the server's end of a chunk connection or a call connection.
 type serverConn struct {
 	server *Server
 	from   layout.NodeID
@@ -92,7 +93,7 @@ func (c *serverConn) serve(ctx context.Context, b *[requestSize]byte) bool {
 	return c.say(headDone) == nil
 }
 
-// say sends an answer that is all head.
+// sendHead sends a response that consists only of a record head: headAgreed or headDone.
 func (c *serverConn) say(head uint32) error {
 	return c.send(binary.LittleEndian.AppendUint32(make([]byte, 0, headSize), head))
 }
@@ -105,23 +106,22 @@ func (c *serverConn) send(b []byte) error {
 	return err
 }
 
-// lingerTime is how long a refused asker may go on sending. To close under it
-// would cost it the answer.
+// lingerTime is how long the server keeps reading after it has refused a write. Closing the connection while the
+// client is still sending would reset it, and the client could lose the error.
 const lingerTime = 500 * time.Millisecond
 
-// refuse answers one who writes with an error, perhaps while it is still
-// sending. The connection is of no more use.
+// refuse sends an error to a client that may still be sending a chunk. The connection cannot be reused afterwards.
 func (c *serverConn) refuse(err error) {
 	code, _ := codeOf(err)
 	c.server.log.Debug("refused chunk", "peer", c.conn.RemoteAddr(), "code", code, "err", err)
 	if c.send(appendFailure(nil, err)) != nil || c.conn.SetReadDeadline(time.Now().Add(lingerTime)) != nil {
 		return
 	}
-	_, _ = io.Copy(io.Discard, c.in) // until the asker hangs up
+	_, _ = io.Copy(io.Discard, c.in) // until the client disconnects or lingerTime has passed
 }
 
-// write takes one chunk. Whatever ends the stream before its end record aborts
-// the chunk.
+// write receives one chunk and commits it to the drive. If the stream stops before its end record, the chunk is
+// aborted.
 func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request chunkRequest) error {
 	if err := c.conn.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return broken(err)
@@ -147,7 +147,7 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 	return out.Commit()
 }
 
-// receive copies records to out until the end record.
+// receive copies blocks from the connection to out, up to the end record.
 func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error {
 	in := records{r: c.in, seal: seal}
 	for {
@@ -167,8 +167,9 @@ func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error 
 	}
 }
 
-// copyBlock reads a block of size payload bytes to a store: with the checksum it came
-// with, and to where the store wants it, if the store can.
+// copyBlock reads a block with size payload bytes and writes it to out. If out is a FrameWriter, the payload and
+// its checksum are read directly into the drive's buffer, and the drive verifies them. Otherwise copyBlock
+// verifies the block itself.
 func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 	read := func(room []byte) error {
 		if err := r.frame(room, size); err != nil {
@@ -191,7 +192,8 @@ func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 	return out.WriteBlock(payload)
 }
 
-// broken is the error of a stream that stopped or made no sense.
+// streamError converts the error of an interrupted or malformed stream. It wraps err in ErrBadRequest unless err
+// already has a wire code.
 func broken(err error) error {
 	if code, _ := codeOf(err); code != codeInternal {
 		return err

@@ -11,13 +11,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Store returns a store of another node. It costs nothing; whether node and
-// store are there shows when it is used.
+// Store returns a handle for a drive on another node. It does no I/O, so an unreachable node or unknown drive
+// causes an error only when the handle is used.
 func (c *Client) Store(node layout.NodeID, store layout.StoreID) chunkstore.Store {
 	return &remoteStore{client: c, node: node, store: store}
 }
 
-// remoteStore is a chunkstore.Store on another node.
+// remoteStore implements chunkstore.Store for a drive on another node.
 type remoteStore struct {
 	client *Client
 	node   layout.NodeID
@@ -28,8 +28,9 @@ func (s *remoteStore) chunkURL(prefix string, id layout.ChunkID) string {
 	return prefix + s.store.String() + "/" + id.String()
 }
 
-// fail makes err one of the seam: everything a store does not say itself only
-// means that it could not be asked.
+// fail adds the operation and node to err, and maps it to the errors of chunkstore.Store. Errors from the remote
+// drive and from the caller's context keep their identity. Any other error only means that the drive could not be
+// reached, so it is wrapped in chunkstore.ErrUnavailable.
 func (s *remoteStore) fail(op string, err error) error {
 	for _, known := range []error{
 		chunkstore.ErrNotFound, chunkstore.ErrExists, chunkstore.ErrCorrupt, chunkstore.ErrFull,

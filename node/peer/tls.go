@@ -20,27 +20,26 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// tlsName is the one name in every certificate of a node. It says nothing about the node,
-// because the first message of a handshake shows it to whoever listens.
+// tlsName is the DNS name in the certificates of all nodes. It does not identify the node, because the TLS
+// handshake sends the server name unencrypted.
 const tlsName = "peer.partstore"
 
-// issuer makes this node's certificates and judges those of others.
+// issuer creates this node's certificates and verifies the certificates of other nodes.
 //
-// There are no files: the key that signs certificates is derived from the
-// cluster secret, so every node has it, and each signs for itself. A certificate
-// proves that its maker knows the secret, and names node and cluster. Its own
-// key is made at the start of the process and never leaves it.
+// There are no certificate files. The CA key is derived from the cluster secret, so every node has it and signs
+// its own certificate. A certificate proves that its holder knows the secret, and states the holder's node ID and
+// cluster ID. The certificate's private key is generated at startup and stays in memory. See "TLS" in DESIGN.md.
 type issuer struct {
 	self     layout.NodeID
-	name     string // in every certificate
+	name     string // the DNS name in every certificate
 	signer   *x509.Certificate
 	signKey  ed25519.PrivateKey
 	accepted *x509.CertPool
 	key      ed25519.PrivateKey
 
 	mu      sync.Mutex
-	cluster layout.ClusterID // that current names
-	current *tls.Certificate // nil before the first
+	cluster layout.ClusterID // the cluster ID in current
+	current *tls.Certificate // nil until the first certificate is created
 }
 
 func newIssuer(self layout.NodeID, name, secret string) (*issuer, error) {
@@ -59,14 +58,14 @@ func newIssuer(self layout.NodeID, name, secret string) (*issuer, error) {
 	return i, err
 }
 
-// validAlways begins a certificate that no clock can make invalid. Whoever can
-// take a node's key can take the secret beside it, so an end would protect
-// nothing; and a node whose clock is wrong must not lose its cluster.
+// neverExpiring returns a certificate template that is valid at any time. Expiry would protect nothing, because an
+// attacker who can steal a node's key can also steal the cluster secret from the same memory. It would also
+// disconnect a node whose clock is wrong from its cluster.
 func validAlways(subject pkix.Name) *x509.Certificate {
 	return &x509.Certificate{
 		Subject:   subject,
 		NotBefore: time.Unix(0, 0),
-		NotAfter:  time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // "no end", RFC 5280 4.1.2.5
+		NotAfter:  time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // means no expiry; RFC 5280, 4.1.2.5
 	}
 }
 
@@ -78,7 +77,8 @@ func sign(template, parent *x509.Certificate, key any, signKey ed25519.PrivateKe
 	return x509.ParseCertificate(der)
 }
 
-// certificate is this node's, as a member of cluster.
+// certificate returns this node's certificate as a member of cluster. It creates a new one if the cluster ID has
+// changed.
 func (i *issuer) certificate(cluster layout.ClusterID) (tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -98,8 +98,8 @@ func (i *issuer) certificate(cluster layout.ClusterID) (tls.Certificate, error) 
 	return *i.current, nil
 }
 
-// config is for one end of a connection of this node as a member of cluster.
-// The standard library checks who signed; check looks at the names.
+// config returns a TLS configuration, for a client or a server, that presents this node as a member of cluster.
+// crypto/tls verifies the signature on the other end's certificate, and check validates the IDs in it.
 func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID, cluster layout.ClusterID) error) (*tls.Config, error) {
 	cert, err := i.certificate(cluster)
 	if err != nil {
@@ -110,7 +110,7 @@ func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID,
 		Certificates: []tls.Certificate{cert},
 		RootCAs:      i.accepted, ServerName: i.name,
 		ClientCAs: i.accepted, ClientAuth: tls.RequireAndVerifyClientCert,
-		// Every connection proves both ends anew; connections are few and long.
+		// Every connection does a full handshake. That costs little, because connections are few and long-lived.
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
@@ -123,7 +123,7 @@ func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID,
 	}, nil
 }
 
-// names are the node and the cluster in the certificate of the other end.
+// certificateIDs returns the node ID and cluster ID in the other end's certificate.
 func names(state tls.ConnectionState) (node layout.NodeID, cluster layout.ClusterID, err error) {
 	subject := state.PeerCertificates[0].Subject
 	if node, err = layout.ParseNodeID(subject.CommonName); err == nil {
@@ -135,7 +135,8 @@ func names(state tls.ConnectionState) (node layout.NodeID, cluster layout.Cluste
 	return node, cluster, err
 }
 
-// server is the configuration of the asked end.
+// tlsConfig returns the server's TLS configuration. A client that requests the server name of a join token is
+// authenticated with that token instead of the cluster secret.
 func (s *Server) server(certs *issuer) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -151,7 +152,7 @@ func (s *Server) server(certs *issuer) *tls.Config {
 	}
 }
 
-// certified returns nil if the certificate of the connection says the same.
+// matchCertificate returns nil if the client's certificate has the same node ID and cluster ID as the credentials.
 func (c credentials) certified(state tls.ConnectionState) error {
 	node, cluster, err := names(state)
 	switch {
@@ -165,14 +166,13 @@ func (c credentials) certified(state tls.ConnectionState) error {
 	return nil
 }
 
-// poolName stands for an address in URLs, by which the transport keeps its idle
-// connections. It names both ends too, so that no request takes a connection
-// that was opened to another node at the same address, or before this node had
-// its cluster.
+// poolName returns the host for the URL of a request: NODE.CLUSTER.HOST:PORT. http.Transport pools connections by
+// that host. Including the IDs ensures that a request never uses a connection that was opened to another node at
+// the same address, or that was opened before this node joined its cluster.
 func poolName(to target, own layout.ClusterID) string {
 	host, port, err := net.SplitHostPort(to.addr)
 	if err != nil {
-		return to.addr // dialPooled says what is wrong with it
+		return to.addr // dialPooled will report the malformed address
 	}
 	return net.JoinHostPort(to.node.String()+"."+own.String()+"."+host, port)
 }
@@ -191,7 +191,7 @@ func parsePoolName(name string) (to target, own layout.ClusterID, err error) {
 	return to, own, err
 }
 
-// dialPooled opens a connection between the ends that a poolName names.
+// dialPooled opens a TLS connection for http.Transport. name is a result of poolName.
 func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn, error) {
 	to, own, err := parsePoolName(name)
 	if err != nil {
@@ -210,8 +210,8 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 	return secured, nil
 }
 
-// secure makes conn a TLS connection to the node it was opened for, or returns
-// what is wrong as an error of this package.
+// secure performs the client's TLS handshake on conn. It verifies that the server is the node want and is in the
+// cluster own; a zero ID matches any. It converts known handshake failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
 	config, err := i.config(own, func(node layout.NodeID, asked layout.ClusterID) error {
 		if !want.IsZero() && node != want {

@@ -23,7 +23,7 @@ var (
 	tlsAsker, tlsServer = layout.NodeID{0xa1}, layout.NodeID{0xb2}
 )
 
-// startTLS serves one service, counts its calls, and returns the address.
+// startTLS starts a server with echo services, and returns its address and a counter of the calls.
 func startTLS(t *testing.T, encrypt bool, cluster func() layout.ClusterID) (addr string, calls *atomic.Int32) {
 	t.Helper()
 	calls = new(atomic.Int32)
@@ -77,7 +77,7 @@ func tlsIssuer(t *testing.T, node layout.NodeID, secret string) *issuer {
 	return i
 }
 
-// badCertificates are what neither end may accept.
+// badCertificates returns certificates that both the client and the server must refuse.
 func badCertificates(t *testing.T, node layout.NodeID) map[string]tls.Certificate {
 	i, foreign := tlsIssuer(t, node, tlsSecret), tlsIssuer(t, node, "another secret!!")
 	issue := func(by *issuer, change func(*x509.Certificate)) tls.Certificate {
@@ -110,7 +110,8 @@ func badCertificates(t *testing.T, node layout.NodeID) map[string]tls.Certificat
 	}
 }
 
-// ask makes a request with a certificate and credentials of the test's choice.
+// ask sends a request with the given TLS configuration and credentials, and returns the error code in the
+// response.
 func ask(t *testing.T, addr string, config *tls.Config, cred credentials) (code string, err error) {
 	t.Helper()
 	transport := &http.Transport{TLSClientConfig: config}
@@ -167,8 +168,8 @@ func TestServerRefusesBadCertificates(t *testing.T) {
 	}
 }
 
-// TestHeadersMustSayWhatTheCertificateSays plays nodes that know the secret and
-// pretend to be others.
+// TestHeadersMustSayWhatTheCertificateSays simulates nodes that know the secret, but whose Authorization header
+// claims another node ID or cluster ID than their certificate.
 func TestHeadersMustSayWhatTheCertificateSays(t *testing.T) {
 	addr, _ := startTLS(t, true, inCluster)
 	cred := goodCredentials
@@ -176,7 +177,7 @@ func TestHeadersMustSayWhatTheCertificateSays(t *testing.T) {
 	if code, err := ask(t, addr, goodConfig(t), cred); code != "unauthorized" || err != nil {
 		t.Errorf("another node's name = %q, %v", code, err)
 	}
-	unborn := goodConfig(t) // is let in to look for a cluster
+	unborn := goodConfig(t) // a node without a cluster passes the handshake
 	cert, err := tlsIssuer(t, tlsAsker, tlsSecret).certificate(layout.ClusterID{})
 	if err != nil {
 		t.Fatal(err)
@@ -250,8 +251,8 @@ func TestPlainAndTLSDoNotTalk(t *testing.T) {
 	}
 }
 
-// TestConnectionsFollowTheCluster: what was opened while node had no cluster
-// cannot be used by a member, so it must not be tried.
+// TestConnectionsFollowTheCluster checks that a connection that was opened before the node joined a cluster is not
+// reused afterwards. The server would refuse it, because its certificate has no cluster ID.
 func TestConnectionsFollowTheCluster(t *testing.T) {
 	var cluster atomic.Pointer[layout.ClusterID]
 	cluster.Store(&layout.ClusterID{})
@@ -268,8 +269,8 @@ func TestConnectionsFollowTheCluster(t *testing.T) {
 	}
 }
 
-// TestConnectionsBelongToANode: an idle connection to the node that lived at an
-// address is not used for the one that is believed to live there now.
+// TestConnectionsBelongToANode checks that an idle connection to one node is not reused for another node that
+// resolves to the same address.
 func TestConnectionsBelongToANode(t *testing.T) {
 	addr, calls := startTLS(t, true, inCluster)
 	dials := new(atomic.Int32)

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// dialUpgrade opens a connection to a node and switches it from HTTP to another
-// protocol, after which it belongs to the caller.
+// dialUpgrade opens a connection to a node and upgrades it from HTTP to another protocol. The caller must close
+// the connection.
 func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol string) (*upgradedConn, error) {
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
@@ -20,7 +20,7 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 	if err != nil {
 		return nil, c.lost(ctx, err)
 	}
-	// Breaks the handshake off, wherever it is, when the context ends.
+	// Closing the connection interrupts the TLS handshake or the upgrade when the context ends.
 	release := context.AfterFunc(bounded, func() { conn.Close() })
 	upgraded, err := c.secureAndUpgrade(bounded, conn, to, path, protocol)
 	if !release() && err == nil {
@@ -34,7 +34,8 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 	return upgraded, nil
 }
 
-// explain keeps what the peer said and calls everything else unreachable.
+// classify returns err unchanged if the peer reported it. Any other error becomes ErrUnreachable, or ctx.Err() if
+// ctx has ended.
 func (c *Client) explain(ctx context.Context, err error) error {
 	if said := (*reported)(nil); errors.As(err, &said) {
 		return err
@@ -86,7 +87,7 @@ func checkUpgrade(r *http.Request, protocol string) error {
 	return nil
 }
 
-// takeOver answers a request to switch protocols and takes its connection.
+// takeOver hijacks the connection of an upgrade request, and sends the 101 response.
 func (s *Server) takeOver(w http.ResponseWriter, protocol string) (*upgradedConn, error) {
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -105,15 +106,15 @@ func (s *Server) takeOver(w http.ResponseWriter, protocol string) (*upgradedConn
 	return &upgradedConn{Conn: conn, in: rw.Reader}, nil
 }
 
-// upgradedConn is a connection whose first bytes may already have been read
-// together with the last line of the handshake.
+// upgradedConn is a connection after an HTTP upgrade. Its first bytes may already be in the buffered reader that
+// parsed the HTTP message.
 type upgradedConn struct {
 	net.Conn
 	in     *bufio.Reader
-	closed func(*upgradedConn) // may be nil
+	closed func(*upgradedConn) // called by Close; may be nil
 }
 
-// Read hands out what the handshake left over, then reads the connection itself.
+// Read returns any buffered bytes first, and then reads from the connection directly.
 func (c *upgradedConn) Read(b []byte) (int, error) {
 	if c.in.Buffered() > 0 {
 		return c.in.Read(b)

@@ -11,12 +11,12 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// watched tells how the writers of a store ended.
+// watched is a drive that counts how many of its writers were created, aborted and committed.
 type watched struct {
 	chunkstore.Store
 	created, aborted, committed atomic.Int32
-	refuse                      error         // of every WriteBlock
-	ended                       chan struct{} // one for each writer
+	refuse                      error         // if set, every WriteBlock returns it
+	ended                       chan struct{} // receives a value when a writer commits or aborts
 }
 
 type watchedWriter struct {
@@ -58,11 +58,11 @@ func (w *watchedWriter) Abort() {
 	w.once.Do(func() { w.store.aborted.Add(1); w.store.ended <- struct{}{} })
 }
 
-// wire dials connections that can be cut, or slowed to a given number of bytes.
+// wire dials connections that a test can break, either on demand or after a given number of bytes.
 type wire struct {
 	mu    sync.Mutex
 	conns []*wireConn
-	limit int64 // bytes a connection carries to the peer before it breaks; 0: no limit
+	limit int64 // bytes that a connection sends before it breaks; 0 for no limit
 }
 
 type wireConn struct {

@@ -9,11 +9,11 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// MaxCallSize bounds the request and the answer of a Call, in bytes.
+// MaxCallSize limits the size of a Call's request and of its response, in bytes.
 const MaxCallSize = 8 << 20
 
-// These constants are part of the protocol and must not change. DESIGN.md has
-// the picture.
+// These constants are part of the protocol and must not change. "Messages" in DESIGN.md shows the routes and the
+// record layouts.
 const (
 	chunkPath   = "/v1/chunk/"
 	statPath    = "/v1/stat/"
@@ -26,38 +26,38 @@ const (
 	streamPath    = "/v1/chunks"
 	streamUpgrade = "partstore-chunks"
 
-	headerNode        = "Partstore-Node"         // of an answer: who gave it
-	headerError       = "Partstore-Error"        // code of an error of the protocol or a store
-	headerRemoteError = "Partstore-Remote-Error" // code of an error of a Handler
+	headerNode        = "Partstore-Node"         // the ID of the responding node
+	headerError       = "Partstore-Error"        // the code of a protocol error or a drive's error
+	headerRemoteError = "Partstore-Remote-Error" // the code of a Handler's error
 
-	// A chunk stream is a sequence of records. A record begins with its head, a
-	// little-endian uint32: the payload size of a block, or one of these.
-	headEnd     = 1 << 31   // a count of the blocks, and its checksum: complete
-	headFailure = 1<<31 + 1 // a code and a text: no more blocks will come
-	headAgreed  = 1<<31 + 2 // to one who writes: the store takes the chunk, as far as it can tell at the start
-	headDone    = 1<<31 + 3 // to one who writes: the chunk is committed
+	// A chunk stream is a sequence of records. A record begins with its head, a little-endian uint32 that is
+	// either the payload size of a block or one of the following values.
+	headEnd     = 1 << 31   // the stream is complete; the block count and its checksum follow
+	headFailure = 1<<31 + 1 // no more blocks will come; an error code and text follow
+	headAgreed  = 1<<31 + 2 // response to a write: the drive has accepted the label and awaits the blocks
+	headDone    = 1<<31 + 3 // response to a write: the chunk is committed
 
 	headSize      = 4
-	endSize       = 8 + chunkstore.ChecksumSize        // after the head
-	maxRecordSize = headSize + chunkstore.MaxFrameSize // of a block
+	endSize       = 8 + chunkstore.ChecksumSize        // size of the end record, without its head
+	maxRecordSize = headSize + chunkstore.MaxFrameSize // size of the record of a full block
 	maxListPage   = 1000
 	maxErrorText  = 1024
 
-	endNumber = chunkstore.LabelNumber - 2 // in place of a block number in the end's checksum
+	endNumber = chunkstore.LabelNumber - 2 // used as the block number in the end record's checksum
 )
 
-// A chunkRequest opens every exchange on a connection for chunks.
+// A chunkRequest is the first message of every read or write on a chunk connection.
 type chunkRequest struct {
 	op           byte
 	store        layout.StoreID
 	chunk        layout.ChunkID
-	first, count int64 // of opRead: blocks; a negative count means all that follow
+	first, count int64 // the range of blocks for opRead; a negative count means all remaining blocks
 }
 
 const (
 	opRead   = 1
-	opWrite  = 2 // a chunk in one message: no agreement is awaited
-	opStream = 3 // a chunk of unknown length
+	opWrite  = 2 // write a chunk in one message; the server does not send headAgreed
+	opStream = 3 // write a chunk of unknown length as a stream
 
 	requestSize = 1 + 16 + 16 + 1 + 8 + 8
 )
@@ -83,7 +83,7 @@ func parseChunkRequest(b *[requestSize]byte) (chunkRequest, error) {
 	return r, nil
 }
 
-// appendLabel appends what precedes the records of a chunk that is written.
+// appendLabel appends a chunk's label, with its size and checksum. In a write, the label precedes the blocks.
 func appendLabel(dst []byte, seal chunkstore.Seal, label []byte) []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(label)))
 	return seal.AppendChecksum(append(dst, label...), chunkstore.LabelNumber, label)
@@ -105,13 +105,13 @@ func readLabel(r io.Reader, seal chunkstore.Seal) ([]byte, error) {
 	return b[:size], seal.Verify(chunkstore.LabelNumber, b[:size], b[size:])
 }
 
-// appendHead appends the head of the record of a block of size payload bytes;
-// the block's frame follows it.
+// appendHead appends the head of the record of a block with size payload bytes. The block's payload and checksum
+// must follow it.
 func appendHead(dst []byte, size int) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(size))
 }
 
-// appendEnd appends the record that says a stream of so many blocks is complete.
+// appendEnd appends the end record, which marks a stream as complete and states its number of blocks.
 func appendEnd(dst []byte, seal chunkstore.Seal, blocks int64) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, headEnd)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(blocks))
@@ -128,7 +128,8 @@ func appendFailure(dst []byte, err error) []byte {
 	return append(dst, text...)
 }
 
-// An Info travels as attempt, index, size, label size, label.
+// infoHeadSize is the size of the fixed fields of an encoded chunkstore.Info: attempt ID, chunk index, chunk size
+// and label size. The label follows them.
 const infoHeadSize = 16 + 1 + 8 + 2
 
 func appendInfo(dst []byte, info chunkstore.Info) []byte {
@@ -138,7 +139,7 @@ func appendInfo(dst []byte, info chunkstore.Info) []byte {
 	return append(dst, info.Label...)
 }
 
-// parseInfos reads any number of Infos.
+// parseInfos parses a sequence of Infos that appendInfo has encoded.
 func parseInfos(b []byte) ([]chunkstore.Info, error) {
 	var infos []chunkstore.Info
 	for len(b) > 0 {

@@ -21,8 +21,8 @@ func appendBlock(dst []byte, n int64, payload []byte) []byte {
 	return fuzzSeal.AppendFrame(appendHead(dst, len(payload)), n, payload)
 }
 
-// readStream reads a stream the way the client or the server does, and returns
-// how many bytes it is long.
+// readStream reads a stream block by block, as the server does if frames is set, and otherwise as the client does.
+// size is the number of bytes that it consumed from b.
 func readStream(b []byte, frames bool) (payload []byte, blocks int64, size int, err error) {
 	r := bytes.NewReader(b)
 	in := records{r: r, seal: fuzzSeal}
@@ -47,7 +47,7 @@ func readStream(b []byte, frames bool) (payload []byte, blocks int64, size int, 
 	}
 }
 
-// readRuns reads a stream as the client reads blocks for a range.
+// readRuns reads a stream in runs of up to atOnce blocks, as the client's NextRun does.
 func readRuns(b []byte, left int64, atOnce int) (payload []byte, size int, err error) {
 	r := bytes.NewReader(b)
 	in := records{r: r, seal: fuzzSeal}
@@ -78,8 +78,8 @@ func FuzzRecords(f *testing.F) {
 		if err == nil || (errors.Is(err, errEndOfRecords) != errors.Is(otherErr, errEndOfRecords)) {
 			t.Fatalf("as payloads: %v, as frames: %v", err, otherErr)
 		}
-		// Runs must see what single blocks show. They may refuse more: blocks that
-		// nobody asked for, and what follows the end.
+		// Reading in runs must return the same bytes as reading single blocks. It may reject more streams: those
+		// with more blocks than were requested, or with bytes after the end record.
 		for _, left := range []int64{-1, 1, blocks} {
 			run, runSize, runErr := readRuns(b, left, 2)
 			if !bytes.HasPrefix(payload, run) {
@@ -117,8 +117,8 @@ func TestStreamWithoutItsEndIsNeverComplete(t *testing.T) {
 	}
 }
 
-// A run that arrived together with what ends the stream leaves nothing of it
-// behind, and takes nothing of what is not its own.
+// If the end or failure record arrives together with a run of blocks, it must be processed correctly, and no bytes
+// beyond it may be consumed.
 func TestRunsEndWithTheStream(t *testing.T) {
 	full := bytes.Repeat([]byte{7}, layout.BlockSize)
 	var blocks []byte
@@ -151,7 +151,7 @@ func TestRunsEndWithTheStream(t *testing.T) {
 			}
 		}
 	}
-	// The asker knows that five will come: the byte behind the end is not its own.
+	// The client knows that five blocks will come, so it must not consume the byte after the end record.
 	if _, size, err := readRuns(append(appendEnd(bytes.Clone(blocks), fuzzSeal, 5), 9), 5, 8); !errors.Is(err, errEndOfRecords) || size != len(blocks)+headSize+endSize {
 		t.Errorf("with a byte behind the end: took %d bytes, %v", size, err)
 	}

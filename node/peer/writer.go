@@ -13,9 +13,8 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// messageSize is how much of a chunk is collected before it is sent, in bytes:
-// one block, as most chunks of small parts have. A chunk that fits goes out as
-// one message when it is committed.
+// messageSize is the size of a complete write request for a chunk with one block, which is what most small parts
+// have. Such a chunk is buffered, and sent as one message when it is committed.
 const messageSize = requestSize + 2 + chunkstore.MaxLabelSize + chunkstore.ChecksumSize + maxRecordSize + headSize + endSize
 
 var messages = sync.Pool{New: func() any { return new([messageSize]byte) }}
@@ -25,8 +24,8 @@ var (
 	errAnswered = fmt.Errorf("%w: response before the end of the chunk", ErrUnreachable)
 )
 
-// Create implements chunkstore.Store. Nothing is sent before the second block
-// or the commit, and so a refusal shows there.
+// Create implements chunkstore.Store. Nothing is sent until the second block is written, or Confirm or Commit is
+// called. If the remote drive refuses the chunk, one of those later calls returns the error.
 func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error) {
 	op := "create chunk " + id.String()
 	if err := ctx.Err(); err != nil {
@@ -50,23 +49,23 @@ func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byt
 
 var _ chunkstore.RunWriter = (*remoteWriter)(nil)
 
-// remoteWriter sends one chunk: in one message if it is short, else as a stream
-// of blocks that are sent from where they lie.
+// remoteWriter writes one chunk to a drive on another node. A chunk with one block is sent as one message. A
+// longer chunk is sent as a stream, directly from the caller's buffers. See "Writing a chunk" in DESIGN.md.
 type remoteWriter struct {
 	store *remoteStore
 	to    target
-	ctx   context.Context // bounds the life of the writer, see Store.Create
+	ctx   context.Context // the context passed to Create; writes fail once it ends
 	id    layout.ChunkID
 	seal  chunkstore.Seal
 	seq   chunkstore.Sequence
 
-	message *[messageSize]byte // nil once it has been sent
+	message *[messageSize]byte // buffers the request, label and first block; nil once they are sent
 	buf     []byte             // the part of message that is filled
-	conn    *chunkConn         // nil while all there is lies in buf
-	agreed  bool               // the other side takes the chunk
-	edges   []byte             // heads and checksums of the blocks being sent
-	pieces  [][]byte           // all that is being sent
-	err     error              // the first one; sticky
+	conn    *chunkConn         // nil until the chunk is being sent as a stream
+	agreed  bool               // the server has sent headAgreed
+	edges   []byte             // record heads and checksums of the blocks being sent
+	pieces  [][]byte           // the buffers of the current vectored write
+	err     error              // the first error; later calls return it too
 }
 
 func (w *remoteWriter) fail(err error) error {
@@ -79,8 +78,7 @@ func (w *remoteWriter) fail(err error) error {
 // WriteBlock implements chunkstore.Writer.
 func (w *remoteWriter) WriteBlock(block []byte) error { return w.WriteRun([][]byte{block}) }
 
-// WriteRun implements chunkstore.RunWriter. It takes as few system calls as the
-// connection can do with.
+// WriteRun implements chunkstore.RunWriter. It sends the blocks with as few system calls as the connection allows.
 func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	if w.err != nil {
 		return w.err
@@ -91,7 +89,7 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	}
 	for _, block := range blocks {
 		if err := w.seq.Add(len(block)); err != nil {
-			w.err = fmt.Errorf("write chunk %s: %w", w.id, err) // the caller's mistake, not the store's
+			w.err = fmt.Errorf("write chunk %s: %w", w.id, err) // the caller's error, so the drive is not reported as unavailable
 			return w.err
 		}
 	}
@@ -117,14 +115,14 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	return nil
 }
 
-// send sends records of blocks from a number on; the blocks are sent from where
-// they lie.
+// send sends blocks as records, without copying them. number is the block number of the first one.
 func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	const size = headSize + chunkstore.ChecksumSize
 	w.edges = slices.Grow(w.edges[:0], len(blocks)*size)
 	for i, block := range blocks {
 		w.edges = w.seal.AppendChecksum(appendHead(w.edges, len(block)), number+int64(i), block)
-		// A head goes with the checksum before it, because each piece is a TLS record.
+		// Each piece becomes at least one TLS record, so a head shares a piece with the checksum of the previous
+		// block.
 		w.pieces = append(w.pieces, w.edges[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
 	}
 	w.pieces = append(w.pieces, w.edges[len(w.edges)-chunkstore.ChecksumSize:])
@@ -134,7 +132,8 @@ func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	return err
 }
 
-// stream makes sure that the chunk is being sent as a stream.
+// stream switches to sending the chunk as a stream, unless that has been done already. It takes a connection and
+// sends the buffered data.
 func (w *remoteWriter) stream() (err error) {
 	if w.conn != nil {
 		return nil
@@ -150,7 +149,8 @@ func (w *remoteWriter) stream() (err error) {
 	return nil
 }
 
-// hearRefusal looks for an answer that has come early.
+// checkEarlyResponse reads a response if one has already arrived, so that a refusal is noticed before more blocks
+// are sent.
 func (w *remoteWriter) hearRefusal() error {
 	if !w.conn.answered() {
 		return nil
@@ -158,10 +158,11 @@ func (w *remoteWriter) hearRefusal() error {
 	return w.hear(headAgreed)
 }
 
-// refusal is why a stream broke, if the other side said so before it hung up.
+// refusal is called after a send has failed with the error broken. It returns the error that the server sent
+// before closing the connection, or broken if the server sent none.
 func (w *remoteWriter) refusal(broken error) error {
 	if isTimeout(broken) {
-		return broken // nothing was said, and nothing will be soon
+		return broken // the server is stalled, so do not wait for it again
 	}
 	for {
 		if err := w.hear(headAgreed); err != nil {
@@ -174,7 +175,8 @@ func (w *remoteWriter) refusal(broken error) error {
 	}
 }
 
-// hear reads answers up to the one wanted. Agreement comes first, once.
+// awaitResponse reads responses until it gets want, which is headAgreed or headDone. The server sends headAgreed
+// exactly once, before headDone.
 func (w *remoteWriter) hear(want uint32) error {
 	for {
 		head, err := w.conn.answer()
@@ -192,8 +194,7 @@ func (w *remoteWriter) hear(want uint32) error {
 	}
 }
 
-// Confirm returns nil once the other side has agreed to take the chunk. It
-// sends what there is so far.
+// Confirm sends the buffered data, and waits until the remote drive has accepted the chunk's label.
 func (w *remoteWriter) Confirm() error {
 	if w.err != nil {
 		return w.err
@@ -212,7 +213,7 @@ func (w *remoteWriter) Confirm() error {
 
 // Commit implements chunkstore.Writer.
 func (w *remoteWriter) Commit() error {
-	defer w.Abort() // drops what a failure leaves; nothing after success
+	defer w.Abort() // cleans up; does not undo a successful commit
 	if w.err != nil {
 		return w.err
 	}
@@ -238,8 +239,8 @@ func (w *remoteWriter) Commit() error {
 	return nil
 }
 
-// Abort implements chunkstore.Writer. The other side drops a chunk whose
-// stream breaks off before its end record.
+// Abort implements chunkstore.Writer. It closes the connection, and the server discards a chunk whose stream stops
+// before the end record.
 func (w *remoteWriter) Abort() {
 	if w.err == nil {
 		w.err = fmt.Errorf("write chunk %s: %w", w.id, errEnded)
