@@ -28,14 +28,14 @@ var (
 // Body wraps the body of a request. It counts the bytes read, enforces size and time limits, and charges the
 // memory that the request uses to its client.
 type Body struct {
-	r         *http.Request
-	limit     int64 // maximum size in bytes
-	announced int64 // the Content-Length, or -1 for a chunked body
-	read      int64
-	ended     bool      // reading has reached EOF or failed
-	last      time.Time // when reading ended
-	room      *shares.Lease
-	timed     time.Time // when LimitTime was called; zero if no time limit applies
+	r          *http.Request
+	limit      int64 // maximum size in bytes
+	announced  int64 // the Content-Length, or -1 for a chunked body
+	read       int64
+	ended      bool      // reading has reached EOF or failed
+	last       time.Time // when reading ended
+	lease      *shares.Lease
+	limitStart time.Time // when LimitTime was called; zero if no time limit applies
 
 	authenticated bool
 	reserved      int64 // bytes that Reserve has obtained and Hold has not used yet
@@ -55,7 +55,7 @@ func (b *Body) Read(p []byte) (int, error) {
 		return n, ErrBodyTooLarge
 	}
 	switch {
-	case err == nil && !b.timed.IsZero() && time.Since(b.timed) > documentTime+time.Duration(b.read)*(time.Second/leastSpeed):
+	case err == nil && !b.limitStart.IsZero() && time.Since(b.limitStart) > documentTime+time.Duration(b.read)*(time.Second/minSpeed):
 		return n, ErrSlowDocument
 	case err == nil:
 		return n, nil
@@ -79,13 +79,13 @@ func (b *Body) Announced() int64 { return b.announced }
 // Share again after authentication, when the client's user is known.
 func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.Pool, log *slog.Logger) context.Context {
 	ctx = shares.With(ctx, client, lineOf(ctx, client, log))
-	b.room.Release()
-	b.room, b.authenticated = memory.Lease(ctx), client.User != ""
+	b.lease.Release()
+	b.lease, b.authenticated = memory.Lease(ctx), client.User != ""
 	return ctx
 }
 
 // Release returns all of the request's memory to the pool.
-func (b *Body) Release() { b.room.Release() }
+func (b *Body) Release() { b.lease.Release() }
 
 // Hold takes n bytes from the memory pool for data that the request keeps in memory. It waits if the pool does not
 // have them.
@@ -94,24 +94,24 @@ func (b *Body) Hold(n int64) error {
 	if b.reserved, n = b.reserved-covered, n-covered; n == 0 {
 		return nil
 	}
-	if !b.timed.IsZero() { // time spent waiting for memory does not count against the client
-		defer func(began time.Time) { b.timed = b.timed.Add(time.Since(began)) }(time.Now())
+	if !b.limitStart.IsZero() { // time spent waiting for memory does not count against the client
+		defer func(began time.Time) { b.limitStart = b.limitStart.Add(time.Since(began)) }(time.Now())
 	}
-	return b.room.Queue(b.r.Context(), n)
+	return b.lease.Queue(b.r.Context(), n)
 }
 
 // Reserve takes n bytes from the memory pool in advance, waiting if necessary. It is for a request that has no
 // body but needs memory to build its response. Hold uses the reserved bytes before it takes more, and Unreserve
 // returns the unused ones.
 func (b *Body) Reserve(ctx context.Context, memory *shares.Pool, n int64) error {
-	b.room.Release()
-	b.room, b.reserved = memory.LeaseFor(ctx, shares.Reading), min(n, memory.Total())
-	return b.room.Queue(ctx, n)
+	b.lease.Release()
+	b.lease, b.reserved = memory.LeaseFor(ctx, shares.Reading), min(n, memory.Total())
+	return b.lease.Queue(ctx, n)
 }
 
 // Unreserve returns the bytes that Reserve took and Hold has not used.
 func (b *Body) Unreserve() {
-	b.room.Return(b.reserved)
+	b.lease.Return(b.reserved)
 	b.reserved = 0
 }
 
@@ -122,8 +122,8 @@ const documentTime = time.Minute
 // LimitTime applies the time limit for documents (see documentTime) until end is called. Once the limit is
 // exceeded, Read returns ErrSlowDocument.
 func (b *Body) LimitTime() (end func()) {
-	b.timed = time.Now()
-	return func() { b.timed = time.Time{} }
+	b.limitStart = time.Now()
+	return func() { b.limitStart = time.Time{} }
 }
 
 // All reads the whole body into memory. It returns ErrLongDocument if the body has more than limit bytes.

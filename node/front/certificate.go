@@ -73,7 +73,7 @@ func (c *Certificate) Reload(now time.Time) (renewed bool) {
 	pair := c.state.Load().pair
 	if err == nil && files != c.inUse {
 		var next *tls.Certificate
-		if next, err = c.successor(files, now); err == nil {
+		if next, err = c.parseValid(files, now); err == nil {
 			c.inUse, pair, renewed = files, next, true
 		}
 	}
@@ -82,7 +82,7 @@ func (c *Certificate) Reload(now time.Time) (renewed bool) {
 }
 
 // parseValid parses files, and returns an error unless the certificate is valid at the time now.
-func (c *Certificate) successor(files pemPair, now time.Time) (*tls.Certificate, error) {
+func (c *Certificate) parseValid(files pemPair, now time.Time) (*tls.Certificate, error) {
 	pair, err := c.parse(files)
 	switch {
 	case err != nil:

@@ -38,7 +38,7 @@ func TestABadPairLeavesTheOldOneInUse(t *testing.T) {
 				os.Remove(key)
 			}
 			if c.Reload(time.Now()) || c.Fault() != nil {
-				t.Errorf("files that may be half written were judged: %v", c.Fault())
+				t.Errorf("files that may be half written were validated: %v", c.Fault())
 			}
 			if c.Reload(time.Now()) || c.Leaf() != first || c.Fault() == nil || !strings.Contains(c.Fault().Error(), want) {
 				t.Errorf("old one kept: %v, fault: %v", c.Leaf() == first, c.Fault())

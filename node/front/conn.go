@@ -15,12 +15,12 @@ import (
 // read or write if the client makes no progress for the duration stall.
 type conn struct {
 	net.Conn
-	stall   time.Duration
-	pace    pace
-	stream  pace          // counts an endless response as one long wait; see BeginStream
-	place   *shares.Lease // this connection's unit of the node's connection limit
-	owes    bool          // a request body is incomplete; only the reading goroutine uses this
-	closing atomic.Bool   // set on Close, so that the TLS close alert does not wait for a stalled client
+	stall      time.Duration
+	pace       pace
+	stream     pace          // counts an endless response as one long wait; see BeginStream
+	lease      *shares.Lease // this connection's unit of the node's connection limit
+	awaitsBody bool          // a request body is incomplete; only the reading goroutine uses this
+	closing    atomic.Bool   // set on Close, so that the TLS close alert does not wait for a stalled client
 
 	mu       sync.Mutex
 	deadline time.Time // the read deadline that the HTTP server has set; zero for none
@@ -30,7 +30,7 @@ type conn struct {
 // Read reads from the socket. In the middle of a request body, it times out if the client sends nothing for
 // c.stall.
 func (c *conn) Read(p []byte) (n int, err error) {
-	if c.owes {
+	if c.awaitsBody {
 		if err := c.limitRead(time.Now().Add(c.stall)); err != nil {
 			return 0, err
 		}
@@ -44,7 +44,7 @@ func (c *conn) Read(p []byte) (n int, err error) {
 }
 
 func (c *conn) Close() error {
-	c.place.Release()
+	c.lease.Release()
 	return c.Conn.Close()
 }
 
@@ -117,7 +117,7 @@ func (c *conn) write(send func(written int) (int, error)) (n int, err error) {
 			}
 			held = now
 		}
-		c.pace.look(took)
+		c.pace.sample(took)
 		if idle += step; took > 0 {
 			idle = 0
 		}

@@ -41,7 +41,7 @@ func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form
 	if err != nil || params["boundary"] == "" {
 		return nil, ErrForm("The Content-Type of a form needs a boundary")
 	}
-	limited := &budget{r: body, left: MaxFormBytes, hold: hold}
+	limited := &fieldReader{r: body, left: MaxFormBytes, hold: hold}
 	parts := multipart.NewReader(limited, params["boundary"])
 	f := &Form{Fields: map[string]string{}}
 	for {
@@ -91,7 +91,7 @@ func formError(err error, otherwise string) error {
 
 // fieldReader reads the fields of a form. It fails once it has read left bytes. As the bytes arrive, it reserves
 // twice their size in memory, because each field is copied when it is complete.
-type budget struct {
+type fieldReader struct {
 	r    io.Reader
 	left int64
 	hold func(int64) error // reserves memory; nil for the file, which is streamed
@@ -99,17 +99,17 @@ type budget struct {
 }
 
 // fieldMemoryStep is the number of field bytes that one call of hold covers.
-const fieldRoom = 8 << 10
+const fieldMemoryStep = 8 << 10
 
-func (b *budget) Read(p []byte) (int, error) {
+func (b *fieldReader) Read(p []byte) (int, error) {
 	if b.left <= 0 {
 		return 0, ErrForm(fmt.Sprintf("The fields of the form have more than %d bytes", MaxFormBytes))
 	}
 	if b.hold != nil && b.held <= 0 {
-		if err := b.hold(2 * fieldRoom); err != nil {
+		if err := b.hold(2 * fieldMemoryStep); err != nil {
 			return 0, err
 		}
-		b.held = fieldRoom
+		b.held = fieldMemoryStep
 	}
 	n, err := b.r.Read(p[:min(int64(len(p)), b.left)])
 	b.left, b.held = b.left-int64(n), b.held-int64(n)

@@ -122,16 +122,16 @@ func (f *framing) take(p []byte) (n int, ended bool) {
 // keep appends text to the current line, up to keptLine bytes. If the request line is too long, keep retains its
 // end, which has the HTTP version. For other lines it retains the beginning.
 func (f *framing) keep(text []byte) {
-	room := keptLine - len(f.line)
+	space := keptLine - len(f.line)
 	switch {
-	case len(text) <= room:
+	case len(text) <= space:
 		f.line = append(f.line, text...)
 	case f.state == inHead && f.lines == 0:
 		f.line = append(f.line, text...)
 		f.line = append(f.line[:0], f.line[len(f.line)-keptLine:]...)
 	default:
 		f.cut = true
-		f.line = append(f.line, text[:room]...)
+		f.line = append(f.line, text[:space]...)
 	}
 }
 

@@ -21,19 +21,19 @@ const (
 	smallRest = 128 << 10
 )
 
-// Leave responds to a request whose body will not be used, by calling answer to write the response. If too much of
+// Leave responds to a request whose body will not be used, by calling respond to write the response. If too much of
 // the body is unread for net/http to discard, Leave then reads and discards it for a limited time. Closing the
 // connection while the client is still sending would reset it, and the client could lose the response.
-func (b *Body) Leave(w http.ResponseWriter, answer func()) {
+func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	expects := strings.EqualFold(b.r.Header.Get("Expect"), "100-continue")
 	small := b.announced >= 0 && b.announced-b.read <= smallRest && !expects
 	rc := http.NewResponseController(w)
 	if b.r.ProtoMajor != 1 || b.ended || small || rc.EnableFullDuplex() != nil {
-		answer()
+		respond()
 		return
 	}
 	w.Header().Set("Connection", "close")
-	answer()
+	respond()
 	if rc.Flush() != nil {
 		return
 	}
@@ -61,7 +61,7 @@ func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
 			return
 		}
 		if read, allowed = read+int64(n), lingerTime; b.authenticated {
-			allowed += time.Duration(read) * (time.Second / leastSpeed)
+			allowed += time.Duration(read) * (time.Second / minSpeed)
 		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 //     connection that gets no unit is closed immediately.
 //
 // If cert is not nil, the listener offers TLS, as OfferTLS does.
-func NewListener(ln net.Listener, stall time.Duration, places *shares.Pool, cert *Certificate) net.Listener {
-	return listener{ln, stall, places, cert}
+func NewListener(ln net.Listener, stall time.Duration, conns *shares.Pool, cert *Certificate) net.Listener {
+	return listener{ln, stall, conns, cert}
 }
 
 // NewPlaces returns the pool that limits the number of client connections, for NewListener. The listeners of all
@@ -30,13 +30,13 @@ func NewListener(ln net.Listener, stall time.Duration, places *shares.Pool, cert
 func NewPlaces() *shares.Pool { return shares.New(maxConns()) }
 
 // connLimit caps the number of client connections at what a small machine has memory for.
-const mostConns = 32 << 10
+const connLimit = 32 << 10
 
 type listener struct {
 	net.Listener
-	stall  time.Duration
-	places *shares.Pool // limits the number of connections
-	cert   *Certificate // nil for plain HTTP
+	stall time.Duration
+	conns *shares.Pool // limits the number of connections
+	cert  *Certificate // nil for plain HTTP
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -46,9 +46,9 @@ func (l listener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		from := shares.Client{Address: hostAddr(rawConn(c).RemoteAddr().String())}
-		place := l.places.Lease(shares.With(context.Background(), from, nil))
-		if place.Try(1) {
-			return l.frame(&conn{Conn: c, stall: l.stall, place: place}), nil
+		lease := l.conns.Lease(shares.With(context.Background(), from, nil))
+		if lease.Try(1) {
+			return l.frame(&conn{Conn: c, stall: l.stall, lease: lease}), nil
 		}
 		_ = c.Close() // nothing was written, so an error does not matter
 	}
@@ -85,7 +85,7 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	if c.framing.err != nil {
 		return 0, c.framing.err
 	}
-	c.paced.owes = c.framing.inBody()
+	c.paced.awaitsBody = c.framing.inBody()
 	n, err := c.Conn.Read(p)
 	n = c.framing.scan(p[:n])
 	switch {
@@ -93,7 +93,7 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	case errors.Is(c.framing.err, errManyHeaders):
 	case n == 0:
 		err = c.framing.err
-	case c.paced.owes && !c.framing.inBody():
+	case c.paced.awaitsBody && !c.framing.inBody():
 		// The body is complete, so remove the stall deadline. The server's next read waits for another request, or
 		// watches for a disconnect while the handler runs. Neither is a stall.
 		err = c.paced.limitRead(time.Time{})

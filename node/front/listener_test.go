@@ -54,7 +54,7 @@ func serveOne(t *testing.T, h http.HandlerFunc) net.Conn {
 	return ours
 }
 
-func TestStalledBodyIsGivenUp(t *testing.T) {
+func TestStalledBodyTimesOut(t *testing.T) {
 	for name, send := range map[string]string{
 		"nothing":             "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\n",
 		"a part":              "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nabc",
@@ -81,7 +81,7 @@ func TestStalledBodyIsGivenUp(t *testing.T) {
 					t.Errorf("answer %v", resp)
 				}
 				if after != time.Minute {
-					t.Errorf("given up after %v", after)
+					t.Errorf("timed out after %v", after)
 				}
 			})
 		})
@@ -126,7 +126,7 @@ func (s slowReader) Read(p []byte) (int, error) {
 	return s.r.Read(p[:min(len(p), 100)])
 }
 
-func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
+func TestClientThatStopsReadingTimesOut(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		ended := make(chan error, 1)
 		client := serveOne(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -142,7 +142,7 @@ func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
 
 // This test uses real TCP, where the kernel's buffers accept the first megabytes even though the client reads
 // nothing.
-func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
+func TestTCPClientThatStopsReadingTimesOut(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -160,7 +160,7 @@ func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
 	defer c.Close()
 	n, err := io.Copy(struct{ io.Writer }{c}, strings.NewReader(strings.Repeat("x", 256<<20)))
 	if err == nil {
-		t.Errorf("%d bytes were taken by nobody", n)
+		t.Errorf("%d bytes were written, but the client read none", n)
 	}
 }
 
@@ -238,8 +238,8 @@ func TestConnectionsAreShared(t *testing.T) {
 	for range accepted {
 		open++
 	}
-	if open != 6 || ln.places.Free() != 2 {
-		t.Errorf("%d connections are open, %d places free; want 6 and 2", open, ln.places.Free())
+	if open != 6 || ln.conns.Free() != 2 {
+		t.Errorf("%d connections are open, %d places free; want 6 and 2", open, ln.conns.Free())
 	}
 }
 

@@ -9,7 +9,7 @@ import "syscall"
 func maxConns() int64 {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
-		return mostConns
+		return connLimit
 	}
-	return int64(min(uint64(files.Cur)/2, mostConns)) //nolint:unconvert // signed on some systems
+	return int64(min(uint64(files.Cur)/2, connLimit)) //nolint:unconvert // signed on some systems
 }

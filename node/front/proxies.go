@@ -93,8 +93,8 @@ var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 // Secure reports whether the client used TLS, either to this node or to a trusted proxy. An X-Forwarded-Proto
 // header from a trusted proxy takes precedence.
 func (p Proxies) Secure(r *http.Request) bool {
-	if said := r.Header.Get("X-Forwarded-Proto"); said != "" && p.trusts(hostAddr(r.RemoteAddr)) {
-		return strings.EqualFold(said, "https")
+	if proto := r.Header.Get("X-Forwarded-Proto"); proto != "" && p.trusts(hostAddr(r.RemoteAddr)) {
+		return strings.EqualFold(proto, "https")
 	}
 	return r.TLS != nil && r.TLS.HandshakeComplete || proxyEndedTLS(r)
 }

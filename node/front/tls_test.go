@@ -100,7 +100,7 @@ func TestSlowTLSClientsAreWaitedFor(t *testing.T) {
 	})
 }
 
-func TestStalledTLSClientsAreGivenUp(t *testing.T) {
+func TestStalledTLSClientsTimeOut(t *testing.T) {
 	for name, request := range map[string]string{
 		"sends nothing": "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nabc",
 		"takes nothing": "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
@@ -124,7 +124,7 @@ func TestStalledTLSClientsAreGivenUp(t *testing.T) {
 	}
 }
 
-func TestAnUnfinishedHandshakeIsGivenUp(t *testing.T) {
+func TestAnUnfinishedHandshakeTimesOut(t *testing.T) {
 	for _, sent := range []string{"", "\x16\x03\x01"} {
 		testbubble.Run(t, func(t *testing.T) {
 			began := time.Now()

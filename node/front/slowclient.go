@@ -14,7 +14,7 @@ import (
 const (
 	// minSpeed is the expected minimum speed of a client, in bytes per second. A slower client may be disconnected
 	// if other requests are waiting for its memory.
-	leastSpeed = 16 << 10
+	minSpeed = 16 << 10
 	// slowAfter is how far a client must fall behind minSpeed to count as slow.
 	slowAfter = 5 * time.Second
 	// paceStep is how often a blocked write samples the client's progress.
@@ -44,18 +44,18 @@ func (p *pace) begin() {
 }
 
 // sample records that the client has sent or received n bytes since the last sample.
-func (p *pace) look(n int) {
+func (p *pace) sample(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	p.late = max(0, p.late+now.Sub(p.since)-time.Duration(n)*time.Second/leastSpeed)
+	p.late = max(0, p.late+now.Sub(p.since)-time.Duration(n)*time.Second/minSpeed)
 	p.since = now
 	p.bytes += int64(n)
 }
 
 // end takes a final sample of n bytes and ends the current wait.
 func (p *pace) end(n int) {
-	p.look(n)
+	p.sample(n)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.began.IsZero() {

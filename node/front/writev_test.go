@@ -53,7 +53,7 @@ func TestBuffersArriveInOrder(t *testing.T) {
 	})
 }
 
-func TestBuffersThatNobodyTakesFail(t *testing.T) {
+func TestWriteBuffersFailsIfTheClientStopsReading(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		abandoned := make(chan bool, 1)
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {

@@ -13,14 +13,14 @@ import (
 )
 
 // A client counts as slow if it sends or receives less than minSpeed while the node is waiting for it.
-func TestWhoIsSlow(t *testing.T) {
+func TestSlowClientDetection(t *testing.T) {
 	for name, tc := range map[string]struct {
 		speed  int // bytes per second
 		answer bool
 		want   bool
 	}{
-		"a slow sender": {leastSpeed / 4, false, true}, "a quick sender": {2 * leastSpeed, false, false},
-		"a slow reader": {leastSpeed / 4, true, true}, "a quick reader": {2 * leastSpeed, true, false},
+		"a slow sender": {minSpeed / 4, false, true}, "a quick sender": {2 * minSpeed, false, false},
+		"a slow reader": {minSpeed / 4, true, true}, "a quick reader": {2 * minSpeed, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
