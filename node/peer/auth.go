@@ -53,19 +53,19 @@ func parseCredentials(header string) (c credentials, err error) {
 }
 
 // accessRule relaxes the checks of Server.admit for one route. The zero value is the strictest.
-type door struct {
+type accessRule struct {
 	anyNode   bool // the caller may omit the ID of the intended node
 	formation bool // the caller need not have joined a cluster yet
 }
 
 // admit checks the credentials of an incoming request, and returns the ID of the calling node.
-func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
+func (s *Server) admit(r *http.Request, access accessRule) (layout.NodeID, error) {
 	c, err := parseCredentials(r.Header.Get("Authorization"))
 	if err != nil {
 		return layout.NodeID{}, err
 	}
 	if r.TLS != nil {
-		if err := c.certified(*r.TLS); err != nil {
+		if err := c.matchCertificate(*r.TLS); err != nil {
 			return layout.NodeID{}, err
 		}
 	}
@@ -75,20 +75,20 @@ func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
 	if c.from.IsZero() {
 		return layout.NodeID{}, fmt.Errorf("%w: the caller has no node ID", ErrUnauthorized)
 	}
-	if c.to != s.cfg.Self && (!c.to.IsZero() || !door.anyNode) {
+	if c.to != s.cfg.Self && (!c.to.IsZero() || !access.anyNode) {
 		return layout.NodeID{}, fmt.Errorf("%w: this is node %s, not %s", ErrWrongNode, s.cfg.Self, c.to)
 	}
 	own := s.cfg.Cluster()
-	if c.cluster.IsZero() && !door.formation {
+	if c.cluster.IsZero() && !access.formation {
 		return layout.NodeID{}, fmt.Errorf("%w: the caller has not joined a cluster yet", ErrWrongCluster)
 	}
-	return c.from, mayAsk(c.cluster, own)
+	return c.from, checkCluster(c.cluster, own)
 }
 
 // checkCluster returns nil if the caller is in the same cluster as the callee, or has not joined a cluster yet.
-func mayAsk(asker, asked layout.ClusterID) error {
-	if asker.IsZero() || asker == asked {
+func checkCluster(caller, callee layout.ClusterID) error {
+	if caller.IsZero() || caller == callee {
 		return nil
 	}
-	return fmt.Errorf("%w: the caller is in cluster %s and this node in cluster %s (zero means none)", ErrWrongCluster, asker, asked)
+	return fmt.Errorf("%w: the caller is in cluster %s and this node in cluster %s (zero means none)", ErrWrongCluster, caller, callee)
 }

@@ -63,7 +63,7 @@ type sinkWriter struct {
 	chunkstore.Writer
 	seal  chunkstore.Seal
 	block int64
-	room  [chunkstore.MaxFrameSize + chunkstore.FrameSpare]byte
+	buf   [chunkstore.MaxFrameSize + chunkstore.FrameSpare]byte
 }
 
 func (sink) Create(_ context.Context, id layout.ChunkID, _ []byte) (chunkstore.Writer, error) {
@@ -71,11 +71,11 @@ func (sink) Create(_ context.Context, id layout.ChunkID, _ []byte) (chunkstore.W
 }
 
 func (w *sinkWriter) WriteFrame(size int, read func([]byte) error) error {
-	room := w.room[:size+chunkstore.FrameSpare]
-	if err := read(room); err != nil {
+	buf := w.buf[:size+chunkstore.FrameSpare]
+	if err := read(buf); err != nil {
 		return err
 	}
-	_, err := w.seal.Payload(w.block, room[:size])
+	_, err := w.seal.Payload(w.block, buf[:size])
 	w.block++
 	return err
 }

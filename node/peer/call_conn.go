@@ -77,7 +77,7 @@ func (c *Client) dialCalls(to target) {
 // callPooled is like Call, but uses a call connection if one is idle. It is for frequent, short calls. The
 // service's handler must not rely on cancellation to return, because the server does not notice when the caller
 // gives up. The code of a *RemoteError from the handler may be lost.
-func (c *Client) callOften(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
+func (c *Client) callPooled(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
 	to, err := c.resolve(node)
 	if err != nil {
 		return nil, fmt.Errorf("call %s: %w", service, err)
@@ -88,7 +88,7 @@ func (c *Client) callOften(ctx context.Context, node layout.NodeID, service stri
 			return response, nil
 		}
 		if !errors.Is(err, errDead) || ctx.Err() != nil {
-			return nil, fmt.Errorf("call %s at %s: %w", service, to.addr, c.explain(ctx, err))
+			return nil, fmt.Errorf("call %s at %s: %w", service, to.addr, c.classify(ctx, err))
 		}
 	}
 	response, err := c.call(ctx, to, service, request)

@@ -26,13 +26,13 @@ type callRig struct {
 func newCallRig(t *testing.T, secure, earlierRelease bool) *callRig {
 	const secret = "a secret of the test cluster"
 	rig := &callRig{t: t, stuck: make(chan struct{}), resume: make(chan struct{})}
-	id, asker := layout.NewClusterID(), layout.NewNodeID()
+	id, caller := layout.NewClusterID(), layout.NewNodeID()
 	cluster := func() layout.ClusterID { return id }
 	var err error
 	rig.server, err = NewServer(ServerConfig{Self: layout.NewNodeID(), Cluster: cluster, Secret: secret, TLS: secure, Calls: map[string]Handler{
 		ServiceTerm: func(_ context.Context, from layout.NodeID, request []byte) ([]byte, error) {
 			switch {
-			case from != asker, string(request) == "fail":
+			case from != caller, string(request) == "fail":
 				return nil, errors.New("refused")
 			case string(request) == "hang":
 				rig.stuck <- struct{}{}
@@ -60,7 +60,7 @@ func newCallRig(t *testing.T, secure, earlierRelease bool) *callRig {
 	}
 	go rig.server.Serve(ln)
 	rig.client, err = NewClient(ClientConfig{
-		Self: asker, Cluster: cluster, Secret: secret, TLS: secure, Timeout: time.Minute,
+		Self: caller, Cluster: cluster, Secret: secret, TLS: secure, Timeout: time.Minute,
 		Resolve: func(layout.NodeID) (string, bool) { return ln.Addr().String(), true },
 	})
 	if err != nil {

@@ -29,13 +29,13 @@ func TestCall(t *testing.T) {
 	c := clientTo(t, addr, nil)
 	for _, size := range []int{0, 1, 100_000, peer.MaxCallSize} {
 		request := bytes.Repeat([]byte{0xa5}, size)
-		if answer, err := c.Call(t.Context(), serverID, "echo", request); err != nil || !bytes.Equal(answer, request) {
-			t.Errorf("echo of %d bytes = %d bytes, %v", size, len(answer), err)
+		if response, err := c.Call(t.Context(), serverID, "echo", request); err != nil || !bytes.Equal(response, request) {
+			t.Errorf("echo of %d bytes = %d bytes, %v", size, len(response), err)
 		}
 	}
-	for service, want := range map[string]string{"from": askerID.String(), "a/b c": "odd name"} {
-		if answer, err := c.CallAddr(t.Context(), addr, service, nil); err != nil || string(answer) != want {
-			t.Errorf("%s = %q, %v; want %q", service, answer, err, want)
+	for service, want := range map[string]string{"from": callerID.String(), "a/b c": "odd name"} {
+		if response, err := c.CallAddr(t.Context(), addr, service, nil); err != nil || string(response) != want {
+			t.Errorf("%s = %q, %v; want %q", service, response, err, want)
 		}
 	}
 	for service, want := range map[string]peer.RemoteError{

@@ -163,7 +163,7 @@ func isTimeout(err error) bool {
 
 // readResponse reads the server's response to a chunk write, and returns headAgreed or headDone. If the server
 // sent a failure record, it returns the error in that record.
-func (c *chunkConn) answer() (uint32, error) {
+func (c *chunkConn) readResponse() (uint32, error) {
 	c.stream.Wait(false)
 	defer c.stream.Done(0)
 	r := records{r: c.in}
@@ -185,7 +185,7 @@ func (c *chunkConn) answer() (uint32, error) {
 
 // hasInput reports whether data or EOF is ready to be read. It never blocks. It may return false although input
 // has arrived, in which case a later read finds the input.
-func (c *chunkConn) answered() (yes bool) {
+func (c *chunkConn) hasInput() (yes bool) {
 	if c.in.Buffered() > 0 {
 		return true
 	}
@@ -210,7 +210,7 @@ func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) e
 		}
 		err = conn.send(ctx, message)
 		if err == nil {
-			_, err = conn.answer()
+			_, err = conn.readResponse()
 		}
 		if err == nil {
 			conn.keep()
@@ -218,7 +218,7 @@ func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) e
 		}
 		conn.drop()
 		if !conn.reused || !errors.Is(err, errDead) || ctx.Err() != nil {
-			return s.client.explain(ctx, err)
+			return s.client.classify(ctx, err)
 		}
 	}
 }

@@ -21,7 +21,7 @@ type connPool struct {
 func (p *connPool) take(to target) *chunkConn {
 	for {
 		c := p.pop(to)
-		if c == nil || !c.answered() {
+		if c == nil || !c.hasInput() {
 			return c
 		}
 		_ = c.conn.Close()

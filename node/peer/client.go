@@ -199,15 +199,15 @@ func (c *Client) call(ctx context.Context, to target, service string, request []
 	if len(request) > MaxCallSize {
 		return nil, fmt.Errorf("call %s: request of %d bytes: %w", service, len(request), ErrTooLarge)
 	}
-	answer, err := c.ask(ctx, to, http.MethodPost, callPath+url.PathEscape(service), request)
+	response, err := c.doRequest(ctx, to, http.MethodPost, callPath+url.PathEscape(service), request)
 	if err != nil {
 		return nil, fmt.Errorf("call %s at %s: %w", service, to.addr, err)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // doRequest makes one small HTTP request, limited by Timeout, and returns the response body.
-func (c *Client) ask(ctx context.Context, to target, method, path string, body []byte) ([]byte, error) {
+func (c *Client) doRequest(ctx context.Context, to target, method, path string, body []byte) ([]byte, error) {
 	defer c.observe("call", time.Now())
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
@@ -223,14 +223,14 @@ func (c *Client) ask(ctx context.Context, to target, method, path string, body [
 		return nil, err
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, MaxCallSize+1))
+	response, err := io.ReadAll(io.LimitReader(resp.Body, MaxCallSize+1))
 	if err != nil {
-		return nil, c.lost(ctx, err)
+		return nil, c.transportError(ctx, err)
 	}
-	if len(answer) > MaxCallSize {
+	if len(response) > MaxCallSize {
 		return nil, fmt.Errorf("answer: %w", ErrTooLarge)
 	}
-	return answer, nil
+	return response, nil
 }
 
 func (c *Client) request(ctx context.Context, to target, method, path string, body io.Reader) (*http.Request, error) {
@@ -253,9 +253,9 @@ func (c *Client) request(ctx context.Context, to target, method, path string, bo
 func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*http.Response, error) {
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
-		return nil, c.lost(ctx, err)
+		return nil, c.transportError(ctx, err)
 	}
-	if err := checkAnswer(to, resp); err != nil {
+	if err := checkResponse(to, resp); err != nil {
 		resp.Body.Close()
 		return nil, err
 	}
@@ -265,12 +265,12 @@ func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*
 // transportError converts the error of an interrupted request. It returns ctx.Err() if the caller's context has
 // ended, and the *peerError if err contains one. Otherwise it returns ErrUnreachable with the text of err. It does
 // not wrap err, so that the client's own timeout cannot be mistaken for the caller's deadline.
-func (c *Client) lost(ctx context.Context, err error) error {
+func (c *Client) transportError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if said := (*reported)(nil); errors.As(err, &said) {
-		return said
+	if fromPeer := (*peerError)(nil); errors.As(err, &fromPeer) {
+		return fromPeer
 	}
 	c.log.DebugContext(ctx, "peer request was interrupted", "err", err)
 	return fmt.Errorf("%w: %s", ErrUnreachable, err.Error())
@@ -278,7 +278,7 @@ func (c *Client) lost(ctx context.Context, err error) error {
 
 // checkResponse returns the error that a response reports, or nil for a success. It also rejects a response that
 // does not follow the peer protocol or that comes from a node other than the intended one.
-func checkAnswer(to target, resp *http.Response) error {
+func checkResponse(to target, resp *http.Response) error {
 	node := resp.Header.Get(headerNode)
 	if node == "" {
 		hint := ""

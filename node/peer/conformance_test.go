@@ -17,7 +17,7 @@ const testSecret = "0123456789abcdef"
 
 var (
 	testCluster = layout.ClusterID{0xc1}
-	askerID     = layout.NodeID{0xa1}
+	callerID    = layout.NodeID{0xa1}
 	serverID    = layout.NodeID{0xb2}
 	storeID     = layout.StoreID{0x57}
 )
@@ -72,7 +72,7 @@ func serveOn(t testing.TB, ln net.Listener, cfg peer.ServerConfig) (s *peer.Serv
 func clientTo(t testing.TB, addr string, change func(*peer.ClientConfig)) *peer.Client {
 	t.Helper()
 	cfg := peer.ClientConfig{
-		Self:    askerID,
+		Self:    callerID,
 		Cluster: func() layout.ClusterID { return testCluster },
 		Secret:  testSecret,
 		Resolve: func(layout.NodeID) (string, bool) { return addr, true },

@@ -68,21 +68,21 @@ func codeOf(err error) (code string, status int) {
 func errorOf(code, text string) error {
 	for _, row := range codes {
 		if row.code == code {
-			return &reported{text: text, err: row.err}
+			return &peerError{text: text, err: row.err}
 		}
 	}
-	return &reported{text: code + ": " + text, err: ErrUnreachable}
+	return &peerError{text: code + ": " + text, err: ErrUnreachable}
 }
 
 // peerError is an error that a peer has reported, or that the TLS handshake has diagnosed. It has its own message,
 // and wraps the matching sentinel error.
-type reported struct {
+type peerError struct {
 	text string
 	err  error
 }
 
-func (e *reported) Error() string { return e.text }
-func (e *reported) Unwrap() error { return e.err }
+func (e *peerError) Error() string { return e.text }
+func (e *peerError) Unwrap() error { return e.err }
 
 // RemoteError is the error of a Handler as the calling node sees it. A Handler sets the code by returning a
 // RemoteError, which may be wrapped. Any other error arrives with the code "internal".

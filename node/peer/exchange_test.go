@@ -79,7 +79,7 @@ func TestShutdownFinishesChunkUnderWay(t *testing.T) {
 // TestResponseLostAfterCommit breaks the connection after the server has committed a chunk, but before it
 // responds. A one-message write on a reused connection is sent again, and gets ErrExists. In the other cases, the
 // client cannot know the outcome and gets ErrUnavailable.
-func TestAnswerLostAfterCommit(t *testing.T) {
+func TestResponseLostAfterCommit(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
 		reused bool

@@ -70,8 +70,8 @@ func confirmOne(ctx context.Context, s chunkstore.Store) error {
 	return w.(interface{ Confirm() error }).Confirm()
 }
 
-// everything runs every operation that waits for a peer, and returns their errors by name.
-func everything(ctx context.Context, c *peer.Client) map[string]error {
+// allOperations runs every operation that waits for a peer, and returns their errors by name.
+func allOperations(ctx context.Context, c *peer.Client) map[string]error {
 	s := c.Store(serverID, storeID)
 	_, statErr := s.Stat(ctx, chunkstoretest.ID(1))
 	_, listErr := s.List(ctx, layout.ChunkID{}, 1)
@@ -89,7 +89,7 @@ func everything(ctx context.Context, c *peer.Client) map[string]error {
 
 func TestFrozenPeerCostsOneTimeout(t *testing.T) {
 	c := clientTo(t, frozen(t), func(cfg *peer.ClientConfig) { cfg.Timeout = 50 * time.Millisecond })
-	for call, err := range everything(t.Context(), c) {
+	for call, err := range allOperations(t.Context(), c) {
 		if !errors.Is(err, chunkstore.ErrUnavailable) && !errors.Is(err, peer.ErrUnreachable) {
 			t.Errorf("%s = %v, want %v", call, err, chunkstore.ErrUnavailable)
 		}
@@ -113,7 +113,7 @@ func TestContextFreesFromFrozenPeer(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	for call, err := range everything(ctx, c) {
+	for call, err := range allOperations(ctx, c) {
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%s = %v, want %v", call, err, context.DeadlineExceeded)
 		}

@@ -60,10 +60,10 @@ func (r *records) next() (int, error) {
 // frame reads the frame of a block with size payload bytes into the start of buf, without verifying it. If the
 // head of the next record has already arrived, frame reads that too, which saves a system call. It does not wait
 // for that head, because buf may be a drive's write buffer, which the drive cannot release until frame returns.
-func (r *records) frame(room []byte, size int) error {
+func (r *records) frame(buf []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
-	got, err := io.ReadAtLeast(r.r, room[:n+headSize], n)
+	got, err := io.ReadAtLeast(r.r, buf[:n+headSize], n)
 	if err != nil {
 		return noEOF(err)
 	}
@@ -71,7 +71,7 @@ func (r *records) frame(room []byte, size int) error {
 	if r.started = got > n; !r.started {
 		return nil
 	}
-	return r.fill(r.head[copy(r.head[:], room[n:got]):])
+	return r.fill(r.head[copy(r.head[:], buf[n:got]):])
 }
 
 // payload reads a block with size payload bytes directly into buf, and verifies its checksum. It also reads the
@@ -95,8 +95,8 @@ func (r *records) payload(buf []byte, size int) error {
 func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
 	const size = chunkstore.MaxFrameSize + headSize // a frame and the head of the next record
 	const _ = uint(layout.BlockRoom - size - endSize)
-	if room := int64(len(buf) / layout.BlockRoom); left < 0 || left > room {
-		buf = buf[:room*size] // do not read part of a block that would not fit
+	if fit := int64(len(buf) / layout.BlockRoom); left < 0 || left > fit {
+		buf = buf[:fit*size] // do not read part of a block that would not fit
 	} else {
 		buf = buf[:left*size+endSize]
 	}

@@ -25,10 +25,10 @@ func (r Registry) Propose(ctx context.Context, to layout.NodeID, request []byte)
 
 // ReadIndex implements metadata.Peers.
 func (r Registry) ReadIndex(ctx context.Context, to layout.NodeID, request []byte) ([]byte, error) {
-	return r.callOften(ctx, to, ServiceReadIndex, request)
+	return r.callPooled(ctx, to, ServiceReadIndex, request)
 }
 
 // Term implements metadata.Peers.
 func (r Registry) Term(ctx context.Context, to layout.NodeID, request []byte) ([]byte, error) {
-	return r.callOften(ctx, to, ServiceTerm, request)
+	return r.callPooled(ctx, to, ServiceTerm, request)
 }

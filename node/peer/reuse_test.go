@@ -118,13 +118,13 @@ func TestShutdownFinishesWhatIsUnderWay(t *testing.T) {
 	defer stop()
 	c := clientTo(t, ln.Addr().String(), nil)
 	type result struct {
-		answer []byte
-		err    error
+		response []byte
+		err      error
 	}
 	results := make(chan result, 1)
 	go func() {
-		answer, err := c.Call(t.Context(), serverID, "slow", nil)
-		results <- result{answer, err}
+		response, err := c.Call(t.Context(), serverID, "slow", nil)
+		results <- result{response, err}
 	}()
 	<-began
 	down := make(chan error, 1)
@@ -134,8 +134,8 @@ func TestShutdownFinishesWhatIsUnderWay(t *testing.T) {
 		return errors.Is(err, peer.ErrUnreachable)
 	})
 	close(finish)
-	if r := <-results; r.err != nil || string(r.answer) != "done" {
-		t.Errorf("call under way = %q, %v", r.answer, r.err)
+	if r := <-results; r.err != nil || string(r.response) != "done" {
+		t.Errorf("call under way = %q, %v", r.response, r.err)
 	}
 	if err := <-down; err != nil {
 		t.Errorf("Shutdown = %v", err)

@@ -133,7 +133,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 		if err != nil {
 			return nil, fmt.Errorf("peer server: %w", err)
 		}
-		s.tls = s.server(certs)
+		s.tls = s.tlsConfig(certs)
 	}
 	return s, nil
 }
@@ -170,12 +170,12 @@ func (s *Server) RaftListener() net.Listener { return s.raft }
 func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	chunk := chunkPath + "{store}/{chunk}"
-	mux.HandleFunc("GET "+streamPath, s.handle(door{}, s.upgradeStream))
-	mux.HandleFunc("DELETE "+chunk, s.handle(door{}, s.deleteChunk))
-	mux.HandleFunc("GET "+statPath+"{store}/{chunk}", s.handle(door{}, s.statChunk))
-	mux.HandleFunc("GET "+listPath+"{store}", s.handle(door{}, s.listChunks))
-	mux.HandleFunc("GET "+raftPath, s.handle(door{}, s.upgradeRaft))
-	mux.HandleFunc("GET "+callsPath, s.handle(door{}, s.upgradeCalls))
+	mux.HandleFunc("GET "+streamPath, s.handle(accessRule{}, s.upgradeStream))
+	mux.HandleFunc("DELETE "+chunk, s.handle(accessRule{}, s.deleteChunk))
+	mux.HandleFunc("GET "+statPath+"{store}/{chunk}", s.handle(accessRule{}, s.statChunk))
+	mux.HandleFunc("GET "+listPath+"{store}", s.handle(accessRule{}, s.listChunks))
+	mux.HandleFunc("GET "+raftPath, s.handle(accessRule{}, s.upgradeRaft))
+	mux.HandleFunc("GET "+callsPath, s.handle(accessRule{}, s.upgradeCalls))
 	mux.HandleFunc("POST "+callPath+"{service}", s.serveCall)
 	mux.HandleFunc("POST "+invitedPath, s.serveInvited)
 	return mux
@@ -186,20 +186,20 @@ type handler func(w http.ResponseWriter, r *http.Request, from layout.NodeID) er
 
 // handle returns an HTTP handler that checks the request's credentials, calls h, and sends any error as the
 // response.
-func (s *Server) handle(door door, h handler) http.HandlerFunc {
+func (s *Server) handle(access accessRule, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header()[headerNode] = []string{s.cfg.Self.String()}
-		from, err := s.admit(r, door)
+		from, err := s.admit(r, access)
 		if err == nil {
 			err = h(w, r, from)
 		}
 		if err != nil {
-			s.answerError(w, r, err)
+			s.writeError(w, r, err)
 		}
 	}
 }
 
-func (s *Server) answerError(w http.ResponseWriter, r *http.Request, err error) {
+func (s *Server) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	code, status := codeOf(err)
 	header := headerError
 	if remote := (*RemoteError)(nil); errors.As(err, &remote) {

@@ -13,14 +13,14 @@ import (
 // only the services in FormationCalls accept a caller that has not joined a cluster.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	service := r.PathValue("service")
-	door := door{anyNode: true}
+	access := accessRule{anyNode: true}
 	h, ok := s.cfg.Calls[service]
 	if !ok {
 		if h, ok = s.cfg.FormationCalls[service]; ok {
-			door.formation = true
+			access.formation = true
 		}
 	}
-	s.handle(door, func(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
+	s.handle(access, func(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
 		if !ok {
 			return fmt.Errorf("%w: %q", ErrUnknownService, service)
 		}
@@ -33,17 +33,17 @@ func runCall(w http.ResponseWriter, r *http.Request, from layout.NodeID, h Handl
 	if err != nil {
 		return err
 	}
-	answer, err := h(r.Context(), from, request)
+	response, err := h(r.Context(), from, request)
 	if err != nil {
 		if remote := (*RemoteError)(nil); errors.As(err, &remote) {
 			return remote
 		}
 		return &RemoteError{Code: codeInternal, Text: err.Error()}
 	}
-	if len(answer) > MaxCallSize {
-		return fmt.Errorf("response of %d bytes: %w", len(answer), ErrTooLarge)
+	if len(response) > MaxCallSize {
+		return fmt.Errorf("response of %d bytes: %w", len(response), ErrTooLarge)
 	}
-	_, _ = w.Write(answer) // fails only if the caller has disconnected
+	_, _ = w.Write(response) // fails only if the caller has disconnected
 	return nil
 }
 

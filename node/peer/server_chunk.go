@@ -84,10 +84,10 @@ func (s *Server) listChunks(w http.ResponseWriter, r *http.Request, _ layout.Nod
 	if err != nil {
 		return err
 	}
-	var answer []byte
+	var response []byte
 	for _, info := range infos {
-		answer = appendInfo(answer, info)
+		response = appendInfo(response, info)
 	}
-	_, _ = w.Write(answer) // fails only if the caller has disconnected
+	_, _ = w.Write(response) // fails only if the caller has disconnected
 	return nil
 }

@@ -55,7 +55,7 @@ func (c *chunkConns) remove(conn net.Conn) {
 	defer c.mu.Unlock()
 	c.open[conn].cancel()
 	delete(c.open, conn)
-	c.settle()
+	c.signalIfEmpty()
 }
 
 // shutdown refuses new connections, closes the idle ones, and waits until the busy ones have finished or ctx ends.
@@ -80,11 +80,11 @@ func (c *chunkConns) end(all bool) {
 			_ = tlsbatch.Abort(conn)
 		}
 	}
-	c.settle()
+	c.signalIfEmpty()
 }
 
 // signalIfEmpty closes c.empty if the server is shutting down and no connection is open. c.mu must be held.
-func (c *chunkConns) settle() {
+func (c *chunkConns) signalIfEmpty() {
 	if !c.closing || len(c.open) > 0 {
 		return
 	}

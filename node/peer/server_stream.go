@@ -90,11 +90,11 @@ func (c *serverConn) serve(ctx context.Context, b *[requestSize]byte) bool {
 		c.refuse(err)
 		return false
 	}
-	return c.say(headDone) == nil
+	return c.sendHead(headDone) == nil
 }
 
 // sendHead sends a response that consists only of a record head: headAgreed or headDone.
-func (c *serverConn) say(head uint32) error {
+func (c *serverConn) sendHead(head uint32) error {
 	return c.send(binary.LittleEndian.AppendUint32(make([]byte, 0, headSize), head))
 }
 
@@ -124,12 +124,12 @@ func (c *serverConn) refuse(err error) {
 // aborted.
 func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request chunkRequest) error {
 	if err := c.conn.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
-		return broken(err)
+		return streamError(err)
 	}
 	seal := chunkstore.NewSeal(request.chunk)
 	label, err := readLabel(c.in, seal)
 	if err != nil {
-		return broken(err)
+		return streamError(err)
 	}
 	out, err := store.Create(ctx, request.chunk, label)
 	if err != nil {
@@ -137,8 +137,8 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 	}
 	defer out.Abort()
 	if request.op == opStream {
-		if err := c.say(headAgreed); err != nil {
-			return broken(err)
+		if err := c.sendHead(headAgreed); err != nil {
+			return streamError(err)
 		}
 	}
 	if err := c.receive(seal, out); err != nil {
@@ -152,14 +152,14 @@ func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error 
 	in := records{r: c.in, seal: seal}
 	for {
 		if err := c.conn.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
-			return broken(err)
+			return streamError(err)
 		}
 		size, err := in.next()
 		if errors.Is(err, errEndOfRecords) {
 			return nil
 		}
 		if err != nil {
-			return broken(err)
+			return streamError(err)
 		}
 		if err := in.copyBlock(out, size); err != nil {
 			return err
@@ -171,9 +171,9 @@ func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error 
 // its checksum are read directly into the drive's buffer, and the drive verifies them. Otherwise copyBlock
 // verifies the block itself.
 func (r *records) copyBlock(out chunkstore.Writer, size int) error {
-	read := func(room []byte) error {
-		if err := r.frame(room, size); err != nil {
-			return broken(err)
+	read := func(dst []byte) error {
+		if err := r.frame(dst, size); err != nil {
+			return streamError(err)
 		}
 		return nil
 	}
@@ -194,7 +194,7 @@ func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 
 // streamError converts the error of an interrupted or malformed stream. It wraps err in ErrBadRequest unless err
 // already has a wire code.
-func broken(err error) error {
+func streamError(err error) error {
 	if code, _ := codeOf(err); code != codeInternal {
 		return err
 	}

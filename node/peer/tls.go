@@ -48,7 +48,7 @@ func newIssuer(self layout.NodeID, name, secret string) (*issuer, error) {
 		return nil, err
 	}
 	i := &issuer{self: self, name: name, signKey: ed25519.NewKeyFromSeed(seed), accepted: x509.NewCertPool()}
-	template := validAlways(pkix.Name{CommonName: "partstore cluster secret"})
+	template := neverExpiring(pkix.Name{CommonName: "partstore cluster secret"})
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	if i.signer, err = sign(template, template, i.signKey.Public(), i.signKey); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func newIssuer(self layout.NodeID, name, secret string) (*issuer, error) {
 // neverExpiring returns a certificate template that is valid at any time. Expiry would protect nothing, because an
 // attacker who can steal a node's key can also steal the cluster secret from the same memory. It would also
 // disconnect a node whose clock is wrong from its cluster.
-func validAlways(subject pkix.Name) *x509.Certificate {
+func neverExpiring(subject pkix.Name) *x509.Certificate {
 	return &x509.Certificate{
 		Subject:   subject,
 		NotBefore: time.Unix(0, 0),
@@ -85,7 +85,7 @@ func (i *issuer) certificate(cluster layout.ClusterID) (tls.Certificate, error) 
 	if i.current != nil && i.cluster == cluster {
 		return *i.current, nil
 	}
-	template := validAlways(pkix.Name{CommonName: i.self.String(), Organization: []string{cluster.String()}})
+	template := neverExpiring(pkix.Name{CommonName: i.self.String(), Organization: []string{cluster.String()}})
 	template.DNSNames = []string{i.name}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
@@ -114,7 +114,7 @@ func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID,
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
-			node, cluster, err := names(state)
+			node, cluster, err := certificateIDs(state)
 			if err != nil {
 				return err
 			}
@@ -124,7 +124,7 @@ func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID,
 }
 
 // certificateIDs returns the node ID and cluster ID in the other end's certificate.
-func names(state tls.ConnectionState) (node layout.NodeID, cluster layout.ClusterID, err error) {
+func certificateIDs(state tls.ConnectionState) (node layout.NodeID, cluster layout.ClusterID, err error) {
 	subject := state.PeerCertificates[0].Subject
 	if node, err = layout.ParseNodeID(subject.CommonName); err == nil {
 		cluster, err = layout.ParseClusterID(strings.Join(subject.Organization, ","))
@@ -137,7 +137,7 @@ func names(state tls.ConnectionState) (node layout.NodeID, cluster layout.Cluste
 
 // tlsConfig returns the server's TLS configuration. A client that requests the server name of a join token is
 // authenticated with that token instead of the cluster secret.
-func (s *Server) server(certs *issuer) *tls.Config {
+func (s *Server) tlsConfig(certs *issuer) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (_ *tls.Config, err error) {
@@ -147,14 +147,14 @@ func (s *Server) server(certs *issuer) *tls.Config {
 					return nil, err
 				}
 			}
-			return certs.config(own, func(_ layout.NodeID, asker layout.ClusterID) error { return mayAsk(asker, own) })
+			return certs.config(own, func(_ layout.NodeID, caller layout.ClusterID) error { return checkCluster(caller, own) })
 		},
 	}
 }
 
 // matchCertificate returns nil if the client's certificate has the same node ID and cluster ID as the credentials.
-func (c credentials) certified(state tls.ConnectionState) error {
-	node, cluster, err := names(state)
+func (c credentials) matchCertificate(state tls.ConnectionState) error {
+	node, cluster, err := certificateIDs(state)
 	switch {
 	case err != nil:
 		return err
@@ -213,11 +213,11 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 // secure performs the client's TLS handshake on conn. It verifies that the server is the node want and is in the
 // cluster own; a zero ID matches any. It converts known handshake failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
-	config, err := i.config(own, func(node layout.NodeID, asked layout.ClusterID) error {
+	config, err := i.config(own, func(node layout.NodeID, callee layout.ClusterID) error {
 		if !want.IsZero() && node != want {
 			return fmt.Errorf("%w: the certificate belongs to node %s", ErrWrongNode, node)
 		}
-		return mayAsk(own, asked)
+		return checkCluster(own, callee)
 	})
 	if err != nil {
 		return nil, err
@@ -234,13 +234,13 @@ func explainHandshake(err error) error {
 	var plain tls.RecordHeaderError
 	switch {
 	case errors.As(err, &refused):
-		return &reported{text: "the node's certificate was not issued with this cluster secret: " + err.Error(), err: ErrUnauthorized}
+		return &peerError{text: "the node's certificate was not issued with this cluster secret: " + err.Error(), err: ErrUnauthorized}
 	case errors.As(err, &plain):
-		return &reported{text: "the address does not accept TLS; check that it is the peer port and that peer_tls is the same on both nodes", err: ErrUnreachable}
+		return &peerError{text: "the address does not accept TLS; check that it is the peer port and that peer_tls is the same on both nodes", err: ErrUnreachable}
 	}
 	for _, own := range []error{ErrWrongNode, ErrWrongCluster, ErrUnauthorized} {
 		if errors.Is(err, own) {
-			return &reported{text: err.Error(), err: own}
+			return &peerError{text: err.Error(), err: own}
 		}
 	}
 	return err

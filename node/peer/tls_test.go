@@ -19,8 +19,8 @@ import (
 const tlsSecret = "0123456789abcdef"
 
 var (
-	tlsCluster          = layout.ClusterID{0xc1}
-	tlsAsker, tlsServer = layout.NodeID{0xa1}, layout.NodeID{0xb2}
+	tlsCluster           = layout.ClusterID{0xc1}
+	tlsCaller, tlsServer = layout.NodeID{0xa1}, layout.NodeID{0xb2}
 )
 
 // startTLS starts a server with echo services, and returns its address and a counter of the calls.
@@ -52,7 +52,7 @@ func startTLS(t *testing.T, encrypt bool, cluster func() layout.ClusterID) (addr
 func tlsClient(t *testing.T, addr string, change func(*ClientConfig)) *Client {
 	t.Helper()
 	cfg := ClientConfig{
-		Self: tlsAsker, Cluster: inCluster, Secret: tlsSecret, TLS: true, Timeout: time.Minute,
+		Self: tlsCaller, Cluster: inCluster, Secret: tlsSecret, TLS: true, Timeout: time.Minute,
 		Resolve: func(layout.NodeID) (string, bool) { return addr, true },
 	}
 	if change != nil {
@@ -81,7 +81,7 @@ func tlsIssuer(t *testing.T, node layout.NodeID, secret string) *issuer {
 func badCertificates(t *testing.T, node layout.NodeID) map[string]tls.Certificate {
 	i, foreign := tlsIssuer(t, node, tlsSecret), tlsIssuer(t, node, "another secret!!")
 	issue := func(by *issuer, change func(*x509.Certificate)) tls.Certificate {
-		template := validAlways(pkix.Name{CommonName: node.String(), Organization: []string{tlsCluster.String()}})
+		template := neverExpiring(pkix.Name{CommonName: node.String(), Organization: []string{tlsCluster.String()}})
 		template.DNSNames = []string{tlsName}
 		template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 		change(template)
@@ -91,7 +91,7 @@ func badCertificates(t *testing.T, node layout.NodeID) map[string]tls.Certificat
 		}
 		return tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: i.key}
 	}
-	self := validAlways(i.signer.Subject)
+	self := neverExpiring(i.signer.Subject)
 	self.DNSNames = []string{tlsName}
 	own, err := sign(self, self, i.key.Public(), i.key)
 	if err != nil {
@@ -135,14 +135,14 @@ func ask(t *testing.T, addr string, config *tls.Config, cred credentials) (code 
 
 func goodConfig(t *testing.T) *tls.Config {
 	t.Helper()
-	config, err := tlsIssuer(t, tlsAsker, tlsSecret).config(tlsCluster, func(layout.NodeID, layout.ClusterID) error { return nil })
+	config, err := tlsIssuer(t, tlsCaller, tlsSecret).config(tlsCluster, func(layout.NodeID, layout.ClusterID) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
 	return config
 }
 
-var goodCredentials = credentials{cluster: tlsCluster, from: tlsAsker, to: tlsServer}
+var goodCredentials = credentials{cluster: tlsCluster, from: tlsCaller, to: tlsServer}
 
 func TestServerRefusesBadCertificates(t *testing.T) {
 	addr, calls := startTLS(t, true, inCluster)
@@ -150,7 +150,7 @@ func TestServerRefusesBadCertificates(t *testing.T) {
 		t.Fatalf("a good certificate = %q, %v", code, err)
 	}
 	refused := map[string]*tls.Config{}
-	for name, cert := range badCertificates(t, tlsAsker) {
+	for name, cert := range badCertificates(t, tlsCaller) {
 		refused[name] = goodConfig(t)
 		refused[name].Certificates = []tls.Certificate{cert}
 	}
@@ -177,13 +177,13 @@ func TestHeadersMustSayWhatTheCertificateSays(t *testing.T) {
 	if code, err := ask(t, addr, goodConfig(t), cred); code != "unauthorized" || err != nil {
 		t.Errorf("another node's name = %q, %v", code, err)
 	}
-	unborn := goodConfig(t) // a node without a cluster passes the handshake
-	cert, err := tlsIssuer(t, tlsAsker, tlsSecret).certificate(layout.ClusterID{})
+	unjoined := goodConfig(t) // a node without a cluster passes the handshake
+	cert, err := tlsIssuer(t, tlsCaller, tlsSecret).certificate(layout.ClusterID{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	unborn.Certificates = []tls.Certificate{cert}
-	if code, err := ask(t, addr, unborn, goodCredentials); code != "wrong_cluster" || err != nil {
+	unjoined.Certificates = []tls.Certificate{cert}
+	if code, err := ask(t, addr, unjoined, goodCredentials); code != "wrong_cluster" || err != nil {
 		t.Errorf("a cluster's name without its certificate = %q, %v", code, err)
 	}
 }
@@ -194,11 +194,11 @@ func TestClientRefusesBadCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unborn, err := tlsIssuer(t, tlsServer, tlsSecret).certificate(layout.ClusterID{})
+	unjoined, err := tlsIssuer(t, tlsServer, tlsSecret).certificate(layout.ClusterID{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	bad["other node"], bad["node without cluster"] = stranger, unborn
+	bad["other node"], bad["node without cluster"] = stranger, unjoined
 	want := map[string]error{"other cluster": ErrWrongCluster, "node without cluster": ErrWrongCluster, "other node": ErrWrongNode}
 	for name, cert := range bad {
 		t.Run(name, func(t *testing.T) {
@@ -239,11 +239,11 @@ func TestPlainAndTLSDoNotTalk(t *testing.T) {
 		c := tlsClient(t, addr, func(cfg *ClientConfig) { cfg.TLS = !serverTLS })
 		_, err := c.Call(t.Context(), tlsServer, "echo", nil)
 		if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "peer_tls") {
-			t.Errorf("Call, asked node with TLS %v = %v, want %v that names peer_tls", serverTLS, err, ErrUnreachable)
+			t.Errorf("Call, server with TLS %v = %v, want %v that names peer_tls", serverTLS, err, ErrUnreachable)
 		}
 		if conn, err := c.DialRaft(t.Context(), tlsServer); err == nil {
 			conn.Close()
-			t.Errorf("DialRaft, asked node with TLS %v = nil error", serverTLS)
+			t.Errorf("DialRaft, server with TLS %v = nil error", serverTLS)
 		}
 		if n := calls.Load(); n != 0 {
 			t.Errorf("%d calls got through", n)

@@ -18,7 +18,7 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 	defer cancel()
 	conn, err := c.cfg.Dial(bounded, "tcp", to.addr)
 	if err != nil {
-		return nil, c.lost(ctx, err)
+		return nil, c.transportError(ctx, err)
 	}
 	// Closing the connection interrupts the TLS handshake or the upgrade when the context ends.
 	release := context.AfterFunc(bounded, func() { conn.Close() })
@@ -28,7 +28,7 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 	}
 	if err != nil {
 		conn.Close()
-		return nil, c.explain(ctx, err)
+		return nil, c.classify(ctx, err)
 	}
 	c.links.Connected(to.node, conn)
 	return upgraded, nil
@@ -36,11 +36,11 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 
 // classify returns err unchanged if the peer reported it. Any other error becomes ErrUnreachable, or ctx.Err() if
 // ctx has ended.
-func (c *Client) explain(ctx context.Context, err error) error {
-	if said := (*reported)(nil); errors.As(err, &said) {
+func (c *Client) classify(ctx context.Context, err error) error {
+	if fromPeer := (*peerError)(nil); errors.As(err, &fromPeer) {
 		return err
 	}
-	return c.lost(ctx, err)
+	return c.transportError(ctx, err)
 }
 
 func (c *Client) secureAndUpgrade(ctx context.Context, conn net.Conn, to target, path, protocol string) (*upgradedConn, error) {
@@ -70,7 +70,7 @@ func (c *Client) upgrade(ctx context.Context, conn net.Conn, to target, path, pr
 		return nil, err
 	}
 	defer resp.Body.Close()
-	if err := checkAnswer(to, resp); err != nil {
+	if err := checkResponse(to, resp); err != nil {
 		return nil, err
 	}
 	if resp.StatusCode != http.StatusSwitchingProtocols {
@@ -93,11 +93,11 @@ func (s *Server) takeOver(w http.ResponseWriter, protocol string) (*upgradedConn
 	if err != nil {
 		return nil, err
 	}
-	answer := "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + protocol +
+	response := "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + protocol +
 		"\r\n" + headerNode + ": " + s.cfg.Self.String() + "\r\n\r\n"
 	err = conn.SetDeadline(time.Time{})
 	if err == nil {
-		_, err = io.WriteString(conn, answer)
+		_, err = io.WriteString(conn, response)
 	}
 	if err != nil {
 		conn.Close()

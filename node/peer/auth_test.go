@@ -22,7 +22,7 @@ func testAdmission(t *testing.T, tls bool) {
 	none, other := layout.ClusterID{}, layout.ClusterID{0xee}
 	for _, tc := range []struct {
 		name               string
-		asker, asked       layout.ClusterID
+		caller, callee     layout.ClusterID
 		secret             string
 		to                 layout.NodeID // zero to call by address only
 		chunks, call, form error
@@ -31,10 +31,10 @@ func testAdmission(t *testing.T, tls bool) {
 		{"same cluster, by address", testCluster, testCluster, testSecret, layout.NodeID{}, nil, nil, nil},
 		{"another node at the address", testCluster, testCluster, testSecret, layout.NodeID{9}, peer.ErrWrongNode, peer.ErrWrongNode, peer.ErrWrongNode},
 		{"another secret", testCluster, testCluster, "another secret!!", serverID, peer.ErrUnauthorized, peer.ErrUnauthorized, peer.ErrUnauthorized},
-		{"asker of another cluster", other, testCluster, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
-		{"asked of another cluster", testCluster, other, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
-		{"asker without cluster", none, testCluster, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, nil},
-		{"asked without cluster", testCluster, none, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
+		{"caller of another cluster", other, testCluster, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
+		{"callee of another cluster", testCluster, other, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
+		{"caller without cluster", none, testCluster, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, nil},
+		{"callee without cluster", testCluster, none, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, peer.ErrWrongCluster},
 		{"both without cluster", none, none, testSecret, serverID, peer.ErrWrongCluster, peer.ErrWrongCluster, nil},
 		{"both without cluster, by address", none, none, testSecret, layout.NodeID{}, nil, peer.ErrWrongCluster, nil},
 	} {
@@ -43,13 +43,13 @@ func testAdmission(t *testing.T, tls bool) {
 			echo := func(_ context.Context, _ layout.NodeID, request []byte) ([]byte, error) { return request, nil }
 			addr := serve(t, peer.ServerConfig{
 				TLS:            tls,
-				Cluster:        func() layout.ClusterID { return tc.asked },
+				Cluster:        func() layout.ClusterID { return tc.callee },
 				Stores:         func(layout.StoreID) (chunkstore.Store, bool) { return store, true },
 				Calls:          map[string]peer.Handler{"echo": echo},
 				FormationCalls: map[string]peer.Handler{"hello": echo},
 			})
 			c := clientTo(t, addr, func(cfg *peer.ClientConfig) {
-				cfg.Cluster = func() layout.ClusterID { return tc.asker }
+				cfg.Cluster = func() layout.ClusterID { return tc.caller }
 				cfg.Secret, cfg.TLS = tc.secret, tls
 			})
 			call := func(service string) error {

@@ -43,20 +43,20 @@ func (s *remoteStore) fail(op string, err error) error {
 	return fmt.Errorf("%s on node %s: %w: %w", op, s.node, chunkstore.ErrUnavailable, err)
 }
 
-func (s *remoteStore) ask(ctx context.Context, method, path string) ([]byte, error) {
+func (s *remoteStore) doRequest(ctx context.Context, method, path string) ([]byte, error) {
 	to, err := s.client.resolve(s.node)
 	if err != nil {
 		return nil, err
 	}
-	return s.client.ask(ctx, to, method, path, nil)
+	return s.client.doRequest(ctx, to, method, path, nil)
 }
 
 // Stat implements chunkstore.Store.
 func (s *remoteStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
-	answer, err := s.ask(ctx, http.MethodGet, s.chunkURL(statPath, id))
+	response, err := s.doRequest(ctx, http.MethodGet, s.chunkURL(statPath, id))
 	var infos []chunkstore.Info
 	if err == nil {
-		infos, err = parseInfos(answer)
+		infos, err = parseInfos(response)
 	}
 	if err == nil && (len(infos) != 1 || infos[0].ID != id) {
 		err = fmt.Errorf("response is for a different chunk: %w", ErrBadRequest)
@@ -69,7 +69,7 @@ func (s *remoteStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.I
 
 // Delete implements chunkstore.Store.
 func (s *remoteStore) Delete(ctx context.Context, id layout.ChunkID) error {
-	if _, err := s.ask(ctx, http.MethodDelete, s.chunkURL(chunkPath, id)); err != nil {
+	if _, err := s.doRequest(ctx, http.MethodDelete, s.chunkURL(chunkPath, id)); err != nil {
 		return s.fail("delete chunk "+id.String(), err)
 	}
 	return nil
@@ -94,11 +94,11 @@ func (s *remoteStore) List(ctx context.Context, after layout.ChunkID, limit int)
 
 func (s *remoteStore) listPage(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
 	path := listPath + s.store.String() + "?after=" + after.String() + "&limit=" + strconv.Itoa(limit)
-	answer, err := s.ask(ctx, http.MethodGet, path)
+	response, err := s.doRequest(ctx, http.MethodGet, path)
 	if err != nil {
 		return nil, err
 	}
-	page, err := parseInfos(answer)
+	page, err := parseInfos(response)
 	if err != nil {
 		return nil, err
 	}

@@ -54,19 +54,19 @@ const (
 
 var errInvitation = errors.New("invalid join token: copy the whole token, or create one with \"partctl node invite\"")
 
-func invitationLetters() *base32.Encoding {
+func invitationEncoding() *base32.Encoding {
 	return base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 }
 
 func (i Invitation) String() string {
 	b := append(binary.BigEndian.AppendUint32(nil, i.until), i.key[:]...)
-	return invitationMark + invitationLetters().EncodeToString(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))))
+	return invitationMark + invitationEncoding().EncodeToString(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))))
 }
 
 // ParseInvitation parses the output of String. It ignores white space, in case a terminal has wrapped the line.
 func ParseInvitation(text string) (i Invitation, err error) {
 	word := strings.Join(strings.Fields(text), "")
-	b, err := invitationLetters().DecodeString(strings.TrimPrefix(word, invitationMark))
+	b, err := invitationEncoding().DecodeString(strings.TrimPrefix(word, invitationMark))
 	if err != nil || len(b) != invitationSize {
 		return i, errInvitation
 	}
@@ -113,7 +113,7 @@ func (s *Server) serveInvited(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if err != nil {
-		s.answerError(w, r, err)
+		s.writeError(w, r, err)
 	}
 }
 
@@ -134,15 +134,15 @@ func (i Invitation) Accept(ctx context.Context, addr string, request []byte) ([]
 	if err != nil {
 		return nil, err
 	}
-	answer, err := exchange(secured, addr, request)
+	response, err := sendJoinRequest(secured, addr, request)
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return answer, err
+	return response, err
 }
 
 // sendJoinRequest sends the join request on conn and reads the response.
-func exchange(conn *tls.Conn, addr string, request []byte) ([]byte, error) {
+func sendJoinRequest(conn *tls.Conn, addr string, request []byte) ([]byte, error) {
 	req, err := http.NewRequest(http.MethodPost, "https://"+addr+invitedPath, bytes.NewReader(request))
 	if err != nil {
 		return nil, err
@@ -155,7 +155,7 @@ func exchange(conn *tls.Conn, addr string, request []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer resp.Body.Close()
-	if err := checkAnswer(target{addr: addr}, resp); err != nil {
+	if err := checkResponse(target{addr: addr}, resp); err != nil {
 		return nil, err
 	}
 	return io.ReadAll(io.LimitReader(resp.Body, MaxCallSize))

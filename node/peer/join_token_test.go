@@ -55,10 +55,10 @@ func startHost(t *testing.T, encrypt bool) string {
 	return ln.Addr().String()
 }
 
-func TestAnInvitationLetsAGuestAskOneThing(t *testing.T) {
+func TestAJoinTokenAllowsOnlyJoinRequests(t *testing.T) {
 	addr, i := startHost(t, true), invitation(t, tlsSecret)
-	if answer, err := i.Accept(t.Context(), addr, []byte("guest")); err != nil || string(answer) != "welcome, guest" {
-		t.Errorf("Accept = %q, %v", answer, err)
+	if response, err := i.Accept(t.Context(), addr, []byte("guest")); err != nil || string(response) != "welcome, guest" {
+		t.Errorf("Accept = %q, %v", response, err)
 	}
 	var refused *RemoteError
 	if _, err := i.Accept(t.Context(), addr, []byte("no")); !errors.As(err, &refused) || refused.Code != "ended" {
@@ -72,7 +72,7 @@ func TestAnInvitationLetsAGuestAskOneThing(t *testing.T) {
 	}
 
 	// A join token gives access to no other route, and a peer certificate gives no access to the join route.
-	certs, err := i.issuer(tlsAsker)
+	certs, err := i.issuer(tlsCaller)
 	if err != nil {
 		t.Fatal(err)
 	}

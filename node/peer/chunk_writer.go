@@ -20,8 +20,8 @@ const messageSize = requestSize + 2 + chunkstore.MaxLabelSize + chunkstore.Check
 var messages = sync.Pool{New: func() any { return new([messageSize]byte) }}
 
 var (
-	errEnded    = errors.New("writer has ended")
-	errAnswered = fmt.Errorf("%w: response before the end of the chunk", ErrUnreachable)
+	errEnded         = errors.New("writer has ended")
+	errEarlyResponse = fmt.Errorf("%w: response before the end of the chunk", ErrUnreachable)
 )
 
 // Create implements chunkstore.Store. Nothing is sent until the second block is written, or Confirm or Commit is
@@ -63,14 +63,14 @@ type remoteWriter struct {
 	buf     []byte             // the part of message that is filled
 	conn    *chunkConn         // nil until the chunk is being sent as a stream
 	agreed  bool               // the server has sent headAgreed
-	edges   []byte             // record heads and checksums of the blocks being sent
+	framing []byte             // record heads and checksums of the blocks being sent
 	pieces  [][]byte           // the buffers of the current vectored write
 	err     error              // the first error; later calls return it too
 }
 
 func (w *remoteWriter) fail(err error) error {
 	if w.err == nil {
-		w.err = w.store.fail("write chunk "+w.id.String(), w.store.client.explain(w.ctx, err))
+		w.err = w.store.fail("write chunk "+w.id.String(), w.store.client.classify(w.ctx, err))
 	}
 	return w.err
 }
@@ -103,7 +103,7 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	if err := w.stream(); err != nil {
 		return w.fail(err)
 	}
-	if err := w.hearRefusal(); err != nil {
+	if err := w.checkEarlyResponse(); err != nil {
 		return w.fail(err)
 	}
 	for run := range slices.Chunk(blocks, max(1, int(w.conn.stream.MaxWrite()/layout.BlockSize))) {
@@ -118,14 +118,14 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 // send sends blocks as records, without copying them. number is the block number of the first one.
 func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	const size = headSize + chunkstore.ChecksumSize
-	w.edges = slices.Grow(w.edges[:0], len(blocks)*size)
+	w.framing = slices.Grow(w.framing[:0], len(blocks)*size)
 	for i, block := range blocks {
-		w.edges = w.seal.AppendChecksum(appendHead(w.edges, len(block)), number+int64(i), block)
+		w.framing = w.seal.AppendChecksum(appendHead(w.framing, len(block)), number+int64(i), block)
 		// Each piece becomes at least one TLS record, so a head shares a piece with the checksum of the previous
 		// block.
-		w.pieces = append(w.pieces, w.edges[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
+		w.pieces = append(w.pieces, w.framing[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
 	}
-	w.pieces = append(w.pieces, w.edges[len(w.edges)-chunkstore.ChecksumSize:])
+	w.pieces = append(w.pieces, w.framing[len(w.framing)-chunkstore.ChecksumSize:])
 	err := w.conn.send(w.ctx, w.pieces...)
 	clear(w.pieces)
 	w.pieces = w.pieces[:0]
@@ -151,11 +151,11 @@ func (w *remoteWriter) stream() (err error) {
 
 // checkEarlyResponse reads a response if one has already arrived, so that a refusal is noticed before more blocks
 // are sent.
-func (w *remoteWriter) hearRefusal() error {
-	if !w.conn.answered() {
+func (w *remoteWriter) checkEarlyResponse() error {
+	if !w.conn.hasInput() {
 		return nil
 	}
-	return w.hear(headAgreed)
+	return w.awaitResponse(headAgreed)
 }
 
 // refusal is called after a send has failed with the error broken. It returns the error that the server sent
@@ -165,9 +165,9 @@ func (w *remoteWriter) refusal(broken error) error {
 		return broken // the server is stalled, so do not wait for it again
 	}
 	for {
-		if err := w.hear(headAgreed); err != nil {
-			var said *reported
-			if errors.As(err, &said) {
+		if err := w.awaitResponse(headAgreed); err != nil {
+			var fromPeer *peerError
+			if errors.As(err, &fromPeer) {
 				return err
 			}
 			return broken
@@ -177,16 +177,16 @@ func (w *remoteWriter) refusal(broken error) error {
 
 // awaitResponse reads responses until it gets want, which is headAgreed or headDone. The server sends headAgreed
 // exactly once, before headDone.
-func (w *remoteWriter) hear(want uint32) error {
+func (w *remoteWriter) awaitResponse(want uint32) error {
 	for {
-		head, err := w.conn.answer()
+		head, err := w.conn.readResponse()
 		switch {
 		case err != nil:
 			return err
 		case head == headAgreed && !w.agreed:
 			w.agreed = true
 		case head == headAgreed || head != want:
-			return errAnswered
+			return errEarlyResponse
 		}
 		if head == want {
 			return nil
@@ -205,7 +205,7 @@ func (w *remoteWriter) Confirm() error {
 	if w.agreed {
 		return nil
 	}
-	if err := w.hear(headAgreed); err != nil {
+	if err := w.awaitResponse(headAgreed); err != nil {
 		return w.fail(err)
 	}
 	return nil
@@ -231,7 +231,7 @@ func (w *remoteWriter) Commit() error {
 	if err := w.conn.send(w.ctx, appendEnd(nil, w.seal, w.seq.Blocks)); err != nil {
 		return w.fail(w.refusal(err))
 	}
-	if err := w.hear(headDone); err != nil {
+	if err := w.awaitResponse(headDone); err != nil {
 		return w.fail(err)
 	}
 	w.conn.keep()

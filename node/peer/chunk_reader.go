@@ -40,7 +40,7 @@ func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count 
 		again := r.conn.reused && errors.Is(err, errDead) && ctx.Err() == nil
 		r.release(err)
 		if !again {
-			return nil, s.fail(op, s.client.explain(ctx, err))
+			return nil, s.fail(op, s.client.classify(ctx, err))
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (r *remoteReader) end(err error) {
 		r.err = io.EOF
 		return
 	case !errors.Is(err, chunkstore.ErrCorrupt):
-		err = r.store.client.explain(r.ctx, err)
+		err = r.store.client.classify(r.ctx, err)
 	}
 	r.err = r.store.fail("read chunk "+r.id.String(), err)
 }
@@ -165,8 +165,8 @@ func (r *remoteReader) release(err error) {
 	if r.conn == nil {
 		return
 	}
-	var said *reported
-	if errors.Is(err, errEndOfRecords) || errors.As(err, &said) {
+	var fromPeer *peerError
+	if errors.Is(err, errEndOfRecords) || errors.As(err, &fromPeer) {
 		r.conn.keep()
 	} else {
 		r.conn.drop()
