@@ -257,7 +257,7 @@ func (m *memory) Parts(_ context.Context, ref metadata.UploadRef, after, limit i
 func (m *memory) CompleteUpload(_ context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
 	u, leave, err := m.enterUpload(c.UploadRef)
 	defer leave()
-	if err := cmp.Or(err, m.judge(c.If, c.Bucket, c.Key)); err != nil {
+	if err := cmp.Or(err, m.checkCondition(c.If, c.Bucket, c.Key)); err != nil {
 		return metadata.Object{}, err
 	}
 	var parts []metadata.Part
@@ -292,7 +292,7 @@ func (m *memory) CompleteUpload(_ context.Context, c metadata.CompleteUpload) (m
 	maps.Copy(headers, c.Headers)
 	m.drop(c.UploadRef)
 	m.state.Put(c.UploadRef, etag, headers, parts...)
-	return m.state.give(c.Bucket, c.Key, optional), nil
+	return m.state.setOptional(c.Bucket, c.Key, optional), nil
 }
 
 // Put stores an object with the given parts.
@@ -306,7 +306,7 @@ func (s *State) Put(ref metadata.UploadRef, etag string, headers metadata.Header
 }
 
 // setOptional sets the optional fields of an object, such as its tags, and returns the object.
-func (s *State) give(bucket, key string, optional metadata.Optional) metadata.Object {
+func (s *State) setOptional(bucket, key string, optional metadata.Optional) metadata.Object {
 	o := s.Objects[bucket][key]
 	o.Optional = optional
 	s.Objects[bucket][key] = o
@@ -316,7 +316,7 @@ func (s *State) give(bucket, key string, optional metadata.Optional) metadata.Ob
 func (m *memory) Require(metadata.Version) error { return nil }
 
 // checkCondition evaluates the condition of a write. m.mu must be held.
-func (m *memory) judge(i metadata.Condition, bucket, key string) error {
+func (m *memory) checkCondition(i metadata.Condition, bucket, key string) error {
 	if o, ok := m.state.Objects[bucket][key]; ok {
 		return i.Judge(&o.Object)
 	}
@@ -335,11 +335,11 @@ func (m *memory) CommitPart(_ context.Context, ref metadata.UploadRef, p metadat
 func (m *memory) PutObject(_ context.Context, p metadata.PutObject) (metadata.Object, error) {
 	leave, err := m.enter(p.Bucket)
 	defer leave()
-	if err := cmp.Or(err, m.judge(p.If, p.Bucket, p.Key)); err != nil {
+	if err := cmp.Or(err, m.checkCondition(p.If, p.Bucket, p.Key)); err != nil {
 		return metadata.Object{}, err
 	}
 	m.state.Put(metadata.UploadRef{Bucket: p.Bucket, Key: p.Key, ID: p.ID}, hex.EncodeToString(p.Part.ETag[:]), p.Headers, p.Part)
-	return m.state.give(p.Bucket, p.Key, p.Optional), nil
+	return m.state.setOptional(p.Bucket, p.Key, p.Optional), nil
 }
 
 func (m *memory) AppendObject(_ context.Context, a metadata.AppendObject) (metadata.Object, error) {
@@ -421,7 +421,7 @@ func (m *memory) CopyObject(_ context.Context, c metadata.CopyObject) (metadata.
 	}
 	leave, err := m.enter(c.Bucket)
 	defer leave()
-	if err := cmp.Or(err, m.judge(c.If, c.Bucket, c.Key)); err != nil {
+	if err := cmp.Or(err, m.checkCondition(c.If, c.Bucket, c.Key)); err != nil {
 		return metadata.Object{}, err
 	}
 	o, ok := m.state.Objects[c.Source.Bucket][c.Source.Key]
