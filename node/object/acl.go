@@ -20,10 +20,10 @@ type Grant struct {
 
 // allows reports whether the ACL grants the permission needs to the caller who. Public grants are ignored if
 // who.Alone is set.
-func (l ACL) gives(who Subject, needs permission) bool {
+func (l ACL) allows(who Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {
-		his := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
-		return his && (needs == reader && g.Read || needs == writer && g.Write)
+		applies := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
+		return applies && (needs == reader && g.Read || needs == writer && g.Write)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Two clusters that were restored from the same backup assign the same incarnations, and their nodes may start
 // attempts at the same registry time. The attempt IDs must still differ.
-func TestAttemptsOfTwoSuccessorsDiffer(t *testing.T) {
+func TestAttemptIDsOfTwoRestoredClustersDiffer(t *testing.T) {
 	seen := map[layout.AttemptID]bool{}
 	for range 2 {
 		a := Attempts{Now: func() layout.RegistryTime { return 1000 }}

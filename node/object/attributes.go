@@ -95,11 +95,11 @@ func (a Attributes) setKey(k *CustomerKey) {
 
 // Admits returns nil if k is the object's SSE-C key, or if k is nil and the object does not use SSE-C. A missing
 // or wrong key is ErrDenied.
-func (a Attributes) Admits(k *CustomerKey) error { return a.judge(k, ErrDenied) }
+func (a Attributes) Admits(k *CustomerKey) error { return a.checkKey(k, ErrDenied) }
 
 // checkKey is like Admits, but reports a missing or wrong key as an error of the given kind. A key for an object
 // without SSE-C is always ErrInvalid.
-func (a Attributes) judge(k *CustomerKey, kind error) error {
+func (a Attributes) checkKey(k *CustomerKey, kind error) error {
 	switch {
 	case k == nil && !a.Encrypted():
 		return nil

@@ -48,7 +48,7 @@ func TestConditionalPutLeavesNothing(t *testing.T) {
 	}{
 		{"something is there", contested{there: &metadata.Object{}}, ErrPrecondition, false},
 		{"an old cluster", contested{version: metadata.ErrNotYet}, metadata.ErrNotYet, false},
-		{"somebody is quicker", contested{}, ErrPrecondition, true},
+		{"another client writes first", contested{}, ErrPrecondition, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := newDriveBench(t)

@@ -114,7 +114,7 @@ func Unquote(tag string) string {
 
 // precheckCondition refuses a conditional write whose condition is already false, before the request body is read.
 // This only saves work: the registry evaluates the condition again when it creates the object.
-func (s *Service) foresee(ctx context.Context, bucket, key string, i metadata.Condition) error {
+func (s *Service) precheckCondition(ctx context.Context, bucket, key string, i metadata.Condition) error {
 	if i.Kind == 0 {
 		return nil
 	}

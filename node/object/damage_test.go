@@ -25,9 +25,9 @@ import (
 // drive is a chunk store on its own in-memory file system, with a single segment file.
 type drive struct {
 	*chunkstore.Disk
-	fs    *vfs.Mem
-	sound []byte      // the contents of the segment before any damage
-	gone  atomic.Bool // simulates the loss of all chunks; atomic because abandoned reads may still check it
+	fs     *vfs.Mem
+	intact []byte      // the contents of the segment before any damage
+	gone   atomic.Bool // simulates the loss of all chunks; atomic because abandoned reads may still check it
 }
 
 const driveDir = "/store"
@@ -46,7 +46,7 @@ func (d *drive) blocks(t *testing.T, id layout.ChunkID) (spans [][2]int) {
 		if errors.Is(err, io.EOF) {
 			return spans
 		}
-		at := bytes.Index(d.sound, buf[:n])
+		at := bytes.Index(d.intact, buf[:n])
 		if err != nil || at < 0 {
 			t.Fatalf("block %d of chunk %s is at %d, %v", len(spans), id, at, err)
 		}
@@ -164,7 +164,7 @@ var damages = []struct {
 
 // If no more chunks are damaged than the scheme has parity shards, the part is read correctly, whatever the damage
 // is. If more are damaged, the read fails, and all bytes that it returned before failing are correct.
-func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
+func TestDamagedChunksNeverYieldWrongBytes(t *testing.T) {
 	rnd := testrand.New(t)
 	b := newDriveBench(t)
 	random := func(size int) []byte {
@@ -185,19 +185,19 @@ func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 		return of
 	}
 	for _, d := range b.drives {
-		d.sound = chunkstoretest.Segment(t, d.fs, driveDir)
+		d.intact = chunkstoretest.Segment(t, d.fs, driveDir)
 	}
 	chunks, stale := blocks(part), blocks(older)
 
 	// spoil applies damages[kind] to the chunk in a slot, at its block in one of the full stripes.
 	spoil := func(slot, stripe, kind int) {
 		drive := b.drives[slot]
-		d := &damagedDrive{rnd: rnd, file: bytes.Clone(drive.sound), at: chunks[slot][stripe][0]}
+		d := &damagedDrive{rnd: rnd, file: bytes.Clone(drive.intact), at: chunks[slot][stripe][0]}
 		in := func(file []byte, span [2]int) []byte { return file[span[0]:span[1]:span[1]] }
 		other := (slot + 1 + rnd.IntN(len(b.drives)-1)) % len(b.drives)
 		for i, span := range chunks[slot] {
 			d.chunk = append(d.chunk, in(d.file, span))
-			d.foreign = append(d.foreign, in(b.drives[other].sound, chunks[other][i]))
+			d.foreign = append(d.foreign, in(b.drives[other].intact, chunks[other][i]))
 		}
 		d.block, d.next, d.stale = d.chunk[stripe], d.chunk[1-stripe], in(d.file, stale[slot][stripe])
 		damages[kind].do(d)
@@ -215,7 +215,7 @@ func TestDamagedChunksNeverSpoilAPart(t *testing.T) {
 			}
 			for slot, d := range b.drives {
 				d.gone.Store(false)
-				chunkstoretest.SetSegment(t, d.fs, driveDir, d.sound)
+				chunkstoretest.SetSegment(t, d.fs, driveDir, d.intact)
 				if which&(1<<slot) == 0 {
 					continue
 				}

@@ -78,7 +78,7 @@ func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	}
 	sealed, err := s.cfg.Sealing.ResealDataKey(o.ID, o.DataKey)
 	if err != nil {
-		return nil, lacking(err)
+		return nil, unavailableIfNoKey(err)
 	}
 	if sealed == nil {
 		sealed = o.DataKey
@@ -93,12 +93,12 @@ func (s *Service) openDataKey(of layout.UploadID, sealed []byte) (*CustomerKey, 
 		return nil, nil
 	}
 	key, err := s.cfg.Sealing.OpenDataKey(of, sealed)
-	return (*CustomerKey)(&key), lacking(err)
+	return (*CustomerKey)(&key), unavailableIfNoKey(err)
 }
 
 // unavailableIfNoKey wraps err in metadata.ErrUnavailable if this node lacks the required key-encryption key. The
 // object itself is intact, and another node may be able to read it.
-func lacking(err error) error {
+func unavailableIfNoKey(err error) error {
 	if errors.Is(err, sealing.ErrNoKey) {
 		return fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)
 	}

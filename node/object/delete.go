@@ -67,8 +67,8 @@ func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (
 
 // DeleteIf deletes the current version of an object if check returns nil for it. If the object changes between the
 // check and the delete, check is called again.
-func (s *Service) DeleteIf(ctx context.Context, bucket, key string, judge func(metadata.Object) error) error {
-	_, err := s.Delete(ctx, Delete{Target: Target{Bucket: bucket, Key: key}, If: judge})
+func (s *Service) DeleteIf(ctx context.Context, bucket, key string, check func(metadata.Object) error) error {
+	_, err := s.Delete(ctx, Delete{Target: Target{Bucket: bucket, Key: key}, If: check})
 	return err
 }
 

@@ -146,7 +146,7 @@ func (s *sealingReader) next() {
 		return
 	}
 	if s.err != nil {
-		if err := s.p.judge(s.size, s.digest.Sums()); err != nil {
+		if err := s.p.verify(s.size, s.digest.Sums()); err != nil {
 			s.err = err
 			return
 		}

@@ -164,7 +164,7 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 	return s.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: p.part.Layout.Scheme,
 		Size:   p.part.Layout.Size,
-		Last:   s.unlikely(p.part.Layout),
+		Last:   s.unlikelyChunks(p.part.Layout),
 		Prefer: s.cfg.Holders.Prefer(p.part.Layout),
 		Run:    p.run,
 		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
@@ -183,18 +183,18 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 // unlikelyChunks returns a bit mask of the chunks that probably cannot be read. Such a chunk was never recorded as
 // durable, or none of the drives that may hold it appears to be available. Those drives are the current and former
 // holders of the chunk's slot in the placement group.
-func (s *Service) unlikely(l layout.Layout) (mask uint32) {
+func (s *Service) unlikelyChunks(l layout.Layout) (mask uint32) {
 	view := s.cfg.Holders.View()
 	group, known := view.GroupOf(l)
 	for i, slot := range l.Slots {
-		if !known || !l.IsDurable(i) || !s.likely(view, group.Slots[slot]) && !slices.ContainsFunc(group.Formers(slot), func(id layout.StoreID) bool { return s.likely(view, id) }) {
+		if !known || !l.IsDurable(i) || !s.likelyAvailable(view, group.Slots[slot]) && !slices.ContainsFunc(group.Formers(slot), func(id layout.StoreID) bool { return s.likelyAvailable(view, id) }) {
 			mask |= 1 << i
 		}
 	}
 	return mask
 }
 
-func (s *Service) likely(view *layout.View, id layout.StoreID) bool {
+func (s *Service) likelyAvailable(view *layout.View, id layout.StoreID) bool {
 	return view.Stores[id].Alive && !s.cfg.AvoidReads.has(id)
 }
 

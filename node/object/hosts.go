@@ -112,7 +112,7 @@ func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
 
 // removeConflictingBinding removes the binding was, so that its host name can be bound to bucket instead. It does
 // so only if was has no effect, and the owner of bucket also owns the bucket that is named after the host.
-func (s *Service) removeLoser(ctx context.Context, was metadata.Domain, bucket string) error {
+func (s *Service) removeConflictingBinding(ctx context.Context, was metadata.Domain, bucket string) error {
 	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
 		return err
 	}

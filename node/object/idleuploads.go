@@ -62,12 +62,12 @@ type IdleUploads struct {
 	// Receiving reports whether any node is receiving a part of an upload. It returns true if it cannot tell.
 	Receiving func(context.Context, layout.UploadID) bool
 
-	seen map[layout.UploadID]sighting // the open uploads that earlier passes have seen
+	seen map[layout.UploadID]seenUpload // the open uploads that earlier passes have seen
 	pass int
 }
 
 // seenUpload is what the leader remembers about an upload between passes.
-type sighting struct {
+type seenUpload struct {
 	first, receiving time.Time // when it was first seen, and last seen with a part in flight (zero if never)
 	pass             int       // number of the last pass that listed the upload
 }
@@ -94,7 +94,7 @@ func (w *IdleUploads) Pass(ctx context.Context) (err error) {
 		return err
 	}
 	if w.pass++; w.seen == nil {
-		w.seen = map[layout.UploadID]sighting{}
+		w.seen = map[layout.UploadID]seenUpload{}
 	}
 	var unread error
 	err = p.abortInAllBuckets(ctx, func(u *metadata.Upload) bool {
@@ -108,7 +108,7 @@ func (w *IdleUploads) Pass(ctx context.Context) (err error) {
 		return idle
 	})
 	if err == nil {
-		maps.DeleteFunc(w.seen, func(_ layout.UploadID, s sighting) bool { return s.pass != w.pass })
+		maps.DeleteFunc(w.seen, func(_ layout.UploadID, s seenUpload) bool { return s.pass != w.pass })
 	}
 	return errors.Join(err, unread)
 }

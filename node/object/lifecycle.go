@@ -194,7 +194,7 @@ func (p *lifecyclePass) run(ctx context.Context) (err error) {
 		return err
 	}
 	p.note(func(s *LifecycleStatus) { s.Locked = p.locked })
-	if err := errors.Join(p.abortForgotten(ctx), p.abortIdleContent(ctx)); err != nil {
+	if err := errors.Join(p.abortOldUploads(ctx), p.abortIdleContent(ctx)); err != nil {
 		p.failed = append(p.failed, err)
 	}
 	if err := errors.Join(p.failed...); err != nil {
@@ -267,7 +267,7 @@ func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check 
 }
 
 // abortOldUploads aborts the uploads in all buckets that have been open for longer than MaxAge.
-func (p *lifecyclePass) abortForgotten(ctx context.Context) error {
+func (p *lifecyclePass) abortOldUploads(ctx context.Context) error {
 	if p.MaxAge == 0 {
 		return nil
 	}

@@ -185,7 +185,7 @@ func TestWhatLifecycleRulesChoose(t *testing.T) {
 }
 
 // Uploads older than MaxAge are aborted, whether or not their bucket has lifecycle rules.
-func TestForgottenUploadsAreAborted(t *testing.T) {
+func TestOldUploadsAreAborted(t *testing.T) {
 	now := time.Unix(1700000000, 0)
 	r := &lifecycleRegistry{}
 	for _, bucket := range []string{"free", "ruled"} {

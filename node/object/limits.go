@@ -45,34 +45,34 @@ func (s *Service) admitUpload(ctx context.Context, bucket string) error {
 }
 
 const (
-	tallyAge   = 10 * time.Second
-	maxTallies = 10_000 // buckets whose count is cached; an evicted bucket is counted again
+	uploadCountAge  = 10 * time.Second
+	maxUploadCounts = 10_000 // buckets whose count is cached; an evicted bucket is counted again
 )
 
 // uploadCounts caches the approximate number of open uploads in each bucket. Counting them in the registry can be
 // slow, so a count is refreshed at most once per uploadCountAge. In between, it is incremented for each upload
 // that is started on this node.
-type tallies struct {
+type uploadCounts struct {
 	mu sync.Mutex
-	of cache.Map[string, *tally]
+	of cache.Map[string, *uploadCount]
 }
 
-type tally struct {
+type uploadCount struct {
 	n  int
 	at time.Time
 }
 
 // next increments the count of a bucket and returns the new value. If the cached count is too old, it first calls
 // count to refresh it.
-func (t *tallies) next(bucket string, now time.Time, count func() (int, error)) (int, error) {
+func (t *uploadCounts) next(bucket string, now time.Time, count func() (int, error)) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b, ok := t.of.Get(bucket)
 	if !ok {
-		b = &tally{}
-		t.of.Put(bucket, b, 1, maxTallies)
+		b = &uploadCount{}
+		t.of.Put(bucket, b, 1, maxUploadCounts)
 	}
-	if now.Sub(b.at).Abs() >= tallyAge {
+	if now.Sub(b.at).Abs() >= uploadCountAge {
 		b.at = now // concurrent callers use the old count meanwhile
 		t.mu.Unlock()
 		n, err := count()

@@ -123,13 +123,13 @@ func (r Rights) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {
 		if used.bucket == "" { // look up the row only once, so that all policies see the same one
-			used, err = r.judge.facts(Target{Bucket: r.bucket, Key: key, VersionID: r.need.Version})
+			used, err = r.authorizer.facts(Target{Bucket: r.bucket, Key: key, VersionID: r.need.Version})
 		}
 		return used, err
 	})
 	if err == nil && used.bucket != "" {
-		grants := append(r.judge.rowGrants(), rowGrant{r, used})
-		r.judge.grants = &grants
+		grants := append(r.authorizer.rowGrants(), rowGrant{r, used})
+		r.authorizer.grants = &grants
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (p Payload) hash() digest.Hash {
 }
 
 // verify compares the actual size and digests of the payload with those that the client declared.
-func (p Payload) judge(size int64, sums digest.Sums) error {
+func (p Payload) verify(size int64, sums digest.Sums) error {
 	switch {
 	case p.Size >= 0 && size != p.Size:
 		return fmt.Errorf("%w: %d of %d bytes", front.ErrIncompleteBody, size, p.Size)

@@ -22,7 +22,7 @@ func TestPayloadIsSummed(t *testing.T) {
 		err     error
 	}{
 		{"none is wanted", "hello", nil, 0, "", nil},
-		{"one is sent that nobody wants", "hello", sent, 0, "c2VudA==", nil},
+		{"sent but not requested", "hello", sent, 0, "c2VudA==", nil},
 		{"computed", "hello", nil, checksum.CRC32, "NhCmhg==", nil},
 		{"of nothing", "", nil, checksum.CRC32, "AAAAAA==", nil},
 		{"sent", "hello", sent, checksum.CRC32, "c2VudA==", nil},

@@ -44,7 +44,7 @@ func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layo
 // partKey returns the key to encrypt the parts of u with, or nil if u is unencrypted. customer is the SSE-C key in
 // the request, or nil. It must match the key that the upload was started with.
 func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *CustomerKey) (*CustomerKey, error) {
-	if err := Attributes(u.Headers).judge(customer, ErrInvalid); err != nil {
+	if err := Attributes(u.Headers).checkKey(customer, ErrInvalid); err != nil {
 		return nil, err
 	}
 	if customer != nil {
@@ -108,7 +108,7 @@ func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object,
 	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock), s.admitCustomerKey(ctx, d.Bucket, p.Key != nil)); err != nil {
 		return metadata.Object{}, err
 	}
-	if err := s.foresee(ctx, d.Bucket, d.Key, d.If); err != nil {
+	if err := s.precheckCondition(ctx, d.Bucket, d.Key, d.If); err != nil {
 		return metadata.Object{}, err
 	}
 	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key, Size: p.Size}); err != nil {
@@ -222,7 +222,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	for try := 1; ; try++ {
 		part, err := s.attempt(ctx, body, p, l)
 		if err == nil || !errors.Is(err, erasure.ErrWriteQuorum) || !body.Retryable() || try == maxPlacements {
-			return part, s.noRoom(ctx, p.Size, err)
+			return part, s.explainFull(ctx, p.Size, err)
 		}
 		s.cfg.Logger.InfoContext(ctx, "retrying a write on other drives", "upload", l.ref.ID, "part", l.number, "err", err)
 	}
@@ -244,7 +244,7 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 		return stored{}, err
 	}
 	defer chunks.Abort() // does nothing once they are committed
-	if err := p.judge(chunks.Size, chunks.Sums); err != nil {
+	if err := p.verify(chunks.Size, chunks.Sums); err != nil {
 		return stored{}, err
 	}
 	durable, err := chunks.Commit()
@@ -279,7 +279,7 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 
 // explainFull returns layout.ErrNoRoom instead of err if a write failed because drives filled up during it, and no
 // other drives have enough free space. Otherwise it returns err, which may be nil.
-func (s *Service) noRoom(ctx context.Context, size int64, err error) error {
+func (s *Service) explainFull(ctx context.Context, size int64, err error) error {
 	if errors.Is(err, erasure.ErrWriteQuorum) && errors.Is(err, chunkstore.ErrFull) {
 		s.cfg.Recheck(ctx)
 		if _, full := layout.Place(s.cfg.Holders.View(), layout.AttemptID{}, size); errors.Is(full, layout.ErrNoRoom) {
@@ -324,7 +324,7 @@ var errNoStore = errors.New("the slot has no drive yet")
 // emptyPart returns the record for an empty payload. Such a part has no chunks.
 func (s *Service) emptyPart(p Payload, l label) (stored, error) {
 	sums := digest.New(true).Sums()
-	if err := p.judge(0, sums); err != nil {
+	if err := p.verify(0, sums); err != nil {
 		return stored{}, err
 	}
 	id, err := s.cfg.Attempts.Next()

@@ -50,7 +50,7 @@ func (r *rangeReader) relocate(err error) bool {
 		return false
 	}
 	_ = r.drop() // the data was verified as it was read, so a close error does not matter
-	r.relocated, r.relocatedAt, r.roomy, r.widest = true, r.offset, false, wider(r.widest, now.Scheme)
+	r.relocated, r.relocatedAt, r.stepReserved, r.widest = true, r.offset, false, wider(r.widest, now.Scheme)
 	return true
 }
 

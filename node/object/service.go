@@ -16,7 +16,7 @@ import (
 // Service performs bucket and object operations for the clients of one node. The S3 and QingStor APIs share it.
 type Service struct {
 	cfg        Config
-	uploads    tallies // cached numbers of open uploads, for Limits.OpenUploads
+	uploads    uploadCounts // cached numbers of open uploads, for Limits.OpenUploads
 	policies   policyCache[Policy]
 	cors       policyCache[CORS]
 	lifecycles policyCache[[]LifecycleRule]

@@ -79,19 +79,19 @@ func TestAPublicVersionIsPublicOnlyWhileItIsCurrent(t *testing.T) {
 func TestConditionalDeletesOfVersions(t *testing.T) {
 	b := newVersionedBench(t)
 	old, current := b.newVersion(), b.newVersion()
-	var judged []string
+	var checked []string
 	onlyUntagged := func(o metadata.Object) error {
-		if judged = append(judged, string(o.VersionID)); len(o.Tags) > 0 {
+		if checked = append(checked, string(o.VersionID)); len(o.Tags) > 0 {
 			return object.ErrPrecondition
 		}
 		_, err := b.service.PutTags(t.Context(), b.target(o.VersionID), metadata.Tags{"changed": "meanwhile"})
 		return err
 	}
-	for id, judges := range map[metadata.VersionID]metadata.VersionID{old: old, "": current} {
-		judged = nil
+	for id, want := range map[metadata.VersionID]metadata.VersionID{old: old, "": current} {
+		checked = nil
 		_, err := b.service.Delete(t.Context(), object.Delete{Target: b.target(id), If: onlyUntagged})
-		if !errors.Is(err, object.ErrPrecondition) || fmt.Sprint(judged) != fmt.Sprintf("[%s %[1]s]", judges) {
-			t.Errorf("delete of %q = %v after judging %v", id, err, judged)
+		if !errors.Is(err, object.ErrPrecondition) || fmt.Sprint(checked) != fmt.Sprintf("[%s %[1]s]", want) {
+			t.Errorf("delete of %q = %v after checking %v", id, err, checked)
 		}
 	}
 	always := func(metadata.Object) error { return nil }

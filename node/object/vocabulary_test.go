@@ -31,12 +31,12 @@ func declaredErrors(t *testing.T, file string) (names []string) {
 
 // Every error in errors.go must be listed in refusals, which makes each client API's tests require a response for
 // it.
-func TestDialectsHearOfEveryRefusal(t *testing.T) {
+func TestEveryErrorIsInTheVocabulary(t *testing.T) {
 	if declared := declaredErrors(t, "errors.go"); len(declared) != len(refusals) {
 		t.Errorf("errors.go declares %d errors and refusals has %d", len(declared), len(refusals))
 	}
 	if missing := (Vocabulary{Operations: Of(GetObject)}).Missing(); len(missing) != 1+len(refusals)+len(passedOn) {
-		t.Errorf("a dialect without a word lacks only %v", missing)
+		t.Errorf("an empty vocabulary lacks only %v", missing)
 	}
 }
 

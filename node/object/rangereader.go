@@ -21,7 +21,7 @@ const (
 	slowAfter = 250 * time.Millisecond
 	// fastAfterBytes is how many bytes a slow client must receive without blocking a write for slowAfter, before
 	// the node reads ahead for it again. It is more than the socket buffers can absorb.
-	quickAgain = 8 << 20
+	fastAfterBytes = 8 << 20
 )
 
 // Range returns a reader for length bytes of the object, starting at offset. The range must lie within the object.
@@ -44,7 +44,7 @@ func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved b
 		return nil, fmt.Errorf("%d bytes at offset %d are outside the parts that were opened", length, offset)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, taken: quickAgain, widest: o.widest, reserved: reserved}
+	r := &rangeReader{ctx: ctx, cancel: cancel, object: o, offset: offset, end: offset + length, sent: fastAfterBytes, widest: o.widest, reserved: reserved}
 	err := r.advance()
 	if r.relocate(err) {
 		err = r.advance()
@@ -79,22 +79,22 @@ type rangeReader struct {
 	object   *Reader
 	reserved bool // see openRange
 
-	mu          sync.Mutex // held while reading, but released during a write to the client
-	offset, end int64      // the range of the object that has not been returned yet
-	room        *shares.Lease
-	begun       bool        // some data has been returned
-	steps       bool        // step mode is on
-	wide        bool        // several blocks are read and sent at a time
-	roomy       bool        // in step mode, memory is still reserved for the next step
-	taken       int64       // bytes sent since the client was last found slow
-	slow        *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
-	pieces      []piece     // pieces that are planned, but not opened yet
-	now         payload
-	block       []byte      // the rest of a block that Read has partly returned
-	blocks      [][]byte    // the blocks being written to the client
-	next        chan opened // delivers the prefetched piece; nil if there is none
-	forget      context.CancelFunc
-	forgotten   sync.WaitGroup
+	mu                 sync.Mutex // held while reading, but released during a write to the client
+	offset, end        int64      // the range of the object that has not been returned yet
+	memory             *shares.Lease
+	begun              bool        // some data has been returned
+	stepMode           bool        // step mode is on
+	wide               bool        // several blocks are read and sent at a time
+	stepReserved       bool        // in step mode, memory is still reserved for the next step
+	sent               int64       // bytes sent since the client was last found slow
+	slow               *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
+	pieces             []piece     // pieces that are planned, but not opened yet
+	now                payload
+	block              []byte      // the rest of a block that Read has partly returned
+	blocks             [][]byte    // the blocks being written to the client
+	next               chan opened // delivers the prefetched piece; nil if there is none
+	cancelPrefetch     context.CancelFunc
+	canceledPrefetches sync.WaitGroup
 
 	widest      layout.Scheme // the maximum numbers of data and parity shards among the parts
 	relocated   bool          // relocate has found that chunks moved during the read
@@ -114,27 +114,27 @@ func (r *rangeReader) plan() error {
 		r.pieces = r.object.pieces(r.offset, left)
 		return nil
 	}
-	if r.steps && r.roomy {
+	if r.stepMode && r.stepReserved {
 		r.pieces = r.step(left)
 		return nil
 	}
-	r.room.Release()
-	if r.taken >= quickAgain {
-		r.room = engine.TryWideRead(r.ctx, scheme, left)
-		if r.wide = r.room != nil; !r.wide {
-			r.room = engine.TryRead(r.ctx, scheme, left)
+	r.memory.Release()
+	if r.sent >= fastAfterBytes {
+		r.memory = engine.TryWideRead(r.ctx, scheme, left)
+		if r.wide = r.memory != nil; !r.wide {
+			r.memory = engine.TryRead(r.ctx, scheme, left)
 		}
-		if r.room != nil {
-			r.steps, r.pieces = false, r.object.pieces(r.offset, left)
+		if r.memory != nil {
+			r.stepMode, r.pieces = false, r.object.pieces(r.offset, left)
 			return nil
 		}
-		r.taken = 0
+		r.sent = 0
 	}
 	var err error
-	if r.room, err = engine.ReserveStep(r.ctx, scheme, !r.begun); err != nil {
+	if r.memory, err = engine.ReserveStep(r.ctx, scheme, !r.begun); err != nil {
 		return err
 	}
-	r.steps, r.wide, r.roomy, r.pieces = true, false, true, r.step(left)
+	r.stepMode, r.wide, r.stepReserved, r.pieces = true, false, true, r.step(left)
 	return nil
 }
 
@@ -195,8 +195,8 @@ func (r *rangeReader) prefetch() {
 	}
 	p := r.nextPiece()
 	next := make(chan opened, 1)
-	ctx, forget := context.WithCancel(r.ctx)
-	r.next, r.forget = next, forget
+	ctx, cancelPrefetch := context.WithCancel(r.ctx)
+	r.next, r.cancelPrefetch = next, cancelPrefetch
 	go func() { // advance or drop receives the result
 		piece, err := r.object.service.openPiece(ctx, p)
 		next <- opened{piece, err}
@@ -258,7 +258,7 @@ func (r *rangeReader) WriteTo(w io.Writer) (total int64, err error) {
 				return total, err
 			}
 		}
-		n, err := r.hand(w, r.batch(w, block))
+		n, err := r.writeToClient(w, r.batch(w, block))
 		total += int64(n)
 		if err != nil {
 			return total, err
@@ -303,15 +303,15 @@ func (r *rangeReader) held() int64 {
 
 // writeToClient writes blocks to w, with r.mu released. In step mode, and for the last blocks of the range, it
 // first gives up all reserved memory that these blocks do not need.
-func (r *rangeReader) hand(w io.Writer, blocks [][]byte) (int, error) {
-	if r.steps || r.offset == r.end {
-		r.room.Keep(r.held())
-		r.roomy = false
+func (r *rangeReader) writeToClient(w io.Writer, blocks [][]byte) (int, error) {
+	if r.stepMode || r.offset == r.end {
+		r.memory.Keep(r.held())
+		r.stepReserved = false
 	}
 	switch {
 	case r.offset == r.end:
 	case r.slow == nil:
-		r.slow = time.AfterFunc(slowAfter, r.ease)
+		r.slow = time.AfterFunc(slowAfter, r.releaseReadAhead)
 	default:
 		r.slow.Reset(slowAfter)
 	}
@@ -321,14 +321,14 @@ func (r *rangeReader) hand(w io.Writer, blocks [][]byte) (int, error) {
 	if r.slow != nil {
 		r.slow.Stop()
 	}
-	r.taken += int64(n)
+	r.sent += int64(n)
 	return n, err
 }
 
 // releaseReadAhead runs when a write to the client has blocked for slowAfter. Unless the node has plenty of
 // memory, it discards the data that was read ahead and keeps memory only for the blocks being written. The next
 // call of plan then chooses step mode.
-func (r *rangeReader) ease() {
+func (r *rangeReader) releaseReadAhead() {
 	if !r.mu.TryLock() {
 		return // the write has just finished
 	}
@@ -340,10 +340,10 @@ func (r *rangeReader) ease() {
 		r.slow.Reset(slowAfter)
 		return
 	}
-	r.taken = 0
-	if !r.steps {
+	r.sent = 0
+	if !r.stepMode {
 		_ = r.drop() // the data was verified as it was read, so a close error does not matter
-		r.room.Keep(r.held())
+		r.memory.Keep(r.held())
 	}
 }
 
@@ -356,8 +356,8 @@ func (r *rangeReader) drop() (err error) {
 	}
 	if next := r.next; next != nil {
 		r.next = nil
-		r.forget()
-		r.forgotten.Go(func() {
+		r.cancelPrefetch()
+		r.canceledPrefetches.Go(func() {
 			if o := <-next; o.err == nil {
 				_ = o.r.Close() // never read, so a close error does not matter
 			}
@@ -375,7 +375,7 @@ func (r *rangeReader) Close() error {
 		r.slow.Stop()
 	}
 	err := r.drop()
-	r.forgotten.Wait()
-	r.room.Release()
+	r.canceledPrefetches.Wait()
+	r.memory.Release()
 	return err
 }

@@ -44,7 +44,7 @@ func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
 		if was.Bucket == d.Bucket {
 			d.Created = was.Created
 		} else if was.Bucket != "" {
-			if err := s.removeLoser(ctx, was, d.Bucket); err != nil {
+			if err := s.removeConflictingBinding(ctx, was, d.Bucket); err != nil {
 				return err
 			}
 		}

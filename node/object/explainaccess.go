@@ -79,7 +79,7 @@ func (s *Service) Explain(ctx context.Context, q Question) (x Explanation, err e
 	return x, nil
 }
 
-func (g ground) step() Step {
+func (g layerDecision) step() Step {
 	s := Step{Layer: g.layer, Name: g.name, Verdict: g.Verdict}
 	if g.Statement != nil {
 		s.Statement, s.Sid = g.Statement.Index+1, g.Statement.Sid
@@ -88,7 +88,7 @@ func (g ground) step() Step {
 }
 
 // notePolicy adds the result of a policy to x. It does nothing if x is nil.
-func (x *Explanation) notePolicy(g ground, r *policy.Ruling) {
+func (x *Explanation) notePolicy(g layerDecision, r *policy.Ruling) {
 	if x == nil || !r.HasPolicy() {
 		return
 	}

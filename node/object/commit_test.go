@@ -14,7 +14,7 @@ import (
 
 // If the registry refuses a part because its slots were reassigned to other drives during the write, the part is
 // rewritten from its chunks, without help from the client. The chunks of the first attempt are deleted.
-func TestAPartIsStoredAnewWhenItsSlotsMoved(t *testing.T) {
+func TestAPartIsRewrittenWhenItsSlotsMoved(t *testing.T) {
 	for _, key := range []*CustomerKey{nil, {1, 2, 3}} {
 		b := newDriveBench(t)
 		body := bytes.Repeat([]byte("partstore"), 100_000)

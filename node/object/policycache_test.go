@@ -10,7 +10,7 @@ import (
 
 // A policy is parsed only once while it is cached, a different document is parsed separately, and the cache stays
 // within its size limit.
-func TestReadPolicies(t *testing.T) {
+func TestPolicyCache(t *testing.T) {
 	var known policyCache[Policy]
 	reads := 0
 	read := func(document []byte) (Policy, error) {

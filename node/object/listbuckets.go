@@ -42,7 +42,7 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 	}
 	page, total, err := j.registry.Buckets(ctx, q)
 	if err = cmp.Or(err, j.Err()); err == nil && refused {
-		err = j.conclude(ground{layer: LayerDefault})
+		err = j.conclude(layerDecision{layer: LayerDefault})
 	}
 	return page, total, err
 }

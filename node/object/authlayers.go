@@ -56,7 +56,7 @@ func (j *Judge) callerRulings(who Subject, need policy.Need, b metadata.Bucket) 
 }
 
 // layerDecision is a decision together with the layer that made it.
-type ground struct {
+type layerDecision struct {
 	layer Layer // empty if no decision was made
 	name  string
 	policy.Decision
@@ -64,13 +64,13 @@ type ground struct {
 
 // verdicts collects the results of the policies for one object key.
 type verdicts struct {
-	denied  ground // the first Deny
-	limited ground // the first limiting layer (see isLimit) that does not allow the request
-	allowed ground // an Allow, preferably from an identity policy
+	denied  layerDecision // the first Deny
+	limited layerDecision // the first limiting layer (see isLimit) that does not allow the request
+	allowed layerDecision // an Allow, preferably from an identity policy
 	granted policy.Grants
 }
 
-func (t *verdicts) add(g ground, need policy.Need) {
+func (t *verdicts) add(g layerDecision, need policy.Need) {
 	if !g.layer.isLimit() && t.granted.Add(g.Decision, need) && g.Verdict == policy.NoMatch {
 		g.Verdict = policy.Allow // this policy and earlier ones together allow all required actions
 	}
@@ -88,7 +88,7 @@ func (t *verdicts) add(g ground, need policy.Need) {
 
 // result returns the final decision. otherwise is the layer that allows the request regardless of policies, such
 // as ownership, or "" if there is none. An explicit Deny and a limiting layer override every grant.
-func (t *verdicts) result(otherwise Layer) ground {
+func (t *verdicts) result(otherwise Layer) layerDecision {
 	switch {
 	case t.denied.layer != "":
 		return t.denied
@@ -97,16 +97,16 @@ func (t *verdicts) result(otherwise Layer) ground {
 	case t.allowed.layer != "" && otherwise != LayerOwnership:
 		return t.allowed
 	case otherwise != "":
-		return ground{layer: otherwise, Decision: policy.Decision{Verdict: policy.Allow}}
+		return layerDecision{layer: otherwise, Decision: policy.Decision{Verdict: policy.Allow}}
 	}
-	return ground{layer: LayerDefault}
+	return layerDecision{layer: LayerDefault}
 }
 
 // outcomes records which layers decided the permission checks of one request.
 type outcomes struct{ firstAllow, lastAllow, lastDenial Layer }
 
 // conclude records the result of a permission check. It returns nil if the check passed, and otherwise ErrDenied.
-func (j *Judge) conclude(g ground) error {
+func (j *Judge) conclude(g layerDecision) error {
 	if j.explanation != nil {
 		j.explanation.Allowed, j.explanation.Decided = g.Verdict == policy.Allow, g.step()
 	}

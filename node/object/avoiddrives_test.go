@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-func TestAvoidedStoreMustProveItselfAgain(t *testing.T) {
+func TestADriveIsAvoidedUntilItPassesATrial(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var broken atomic.Bool
 		var changes atomic.Int32

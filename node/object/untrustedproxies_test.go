@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestStrangersCannotHideAProxy(t *testing.T) {
+func TestPublicClientsCannotEvictAProxy(t *testing.T) {
 	var f forwarders
 	proxy, start := netip.MustParseAddr("10.0.0.100"), time.Unix(1.7e9, 0)
 	f.add(proxy, start)

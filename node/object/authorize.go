@@ -13,11 +13,11 @@ import (
 type permission uint8
 
 const (
-	none   permission = iota
-	known             // any user, but not an anonymous caller
-	reader            // read access to the bucket
-	writer            // write access to the bucket
-	owner             // ownership of the bucket
+	none          permission = iota
+	authenticated            // any user, but not an anonymous caller
+	reader                   // read access to the bucket
+	writer                   // write access to the bucket
+	owner                    // ownership of the bucket
 )
 
 // anonymity says what can allow an action for anonymous callers.
@@ -36,7 +36,7 @@ var rules = [policy.NumActions]struct {
 	anonymous anonymity
 	policies  bool // QingStor policies apply; S3 policies apply whenever the request has an S3 action
 }{
-	Public: {}, ListBuckets: {needs: known}, CreateBucket: {needs: known}, DeleteObjects: {needs: known, anonymous: byS3Policy},
+	Public: {}, ListBuckets: {needs: authenticated}, CreateBucket: {needs: authenticated}, DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
 
 	ManageBucket: {needs: owner, anonymous: byS3Policy},
 	ReadStats:    {owner, never, true},
@@ -120,13 +120,13 @@ func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, ke
 // Rights is a partly evaluated permission check for one caller, action and bucket. Its method To completes the
 // check for an object key.
 type Rights struct {
-	bucket    string
-	need      policy.Need
-	policy    policy.Ruling // the statements of the bucket policy that may apply
-	caller    []callerRuling
-	otherwise Layer  // the layer that allows the action if no policy matches; empty if there is none
-	objectACL bool   // the object's ACL may allow the action
-	judge     *Judge // nil if the action needs no permission
+	bucket     string
+	need       policy.Need
+	policy     policy.Ruling // the statements of the bucket policy that may apply
+	caller     []callerRuling
+	otherwise  Layer  // the layer that allows the action if no policy matches; empty if there is none
+	objectACL  bool   // the object's ACL may allow the action
+	authorizer *Judge // nil if the action needs no permission
 }
 
 // Rights is like RightsFor, for a request that needs only the default permissions of the action do.
@@ -142,21 +142,21 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 	case rule.needs == none, need.Action == DeleteObjects && !anonymous:
 		return Rights{}, nil
 	case anonymous && (rule.anonymous == never || who.Alone):
-		return r, j.conclude(ground{layer: LayerDefault})
+		return r, j.conclude(layerDecision{layer: LayerDefault})
 	case need.Action == DeleteObjects:
 		return Rights{}, j.mayDeleteSomething(who, b)
 	}
 	var p Policy
-	repairs := !anonymous && who.User == b.Owner && need.AboutPolicy() // the owner can always manage the bucket policy, to undo a lockout
-	if len(b.Policy) > 0 && rule.needs != known && !repairs && (rule.policies || need.Named()) {
+	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy() // the owner can always manage the bucket policy, to undo a lockout
+	if len(b.Policy) > 0 && rule.needs != authenticated && !ownerEditsPolicy && (rule.policies || need.Named()) {
 		if p, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
 			return r, err
 		}
 	}
 	if anonymous && rule.anonymous == byS3Policy && !p.Current() && !j.listsPublicly(who, need, b) {
-		return r, j.conclude(ground{layer: LayerDefault})
+		return r, j.conclude(layerDecision{layer: LayerDefault})
 	}
-	r = Rights{bucket: b.Name, need: need, judge: j}
+	r = Rights{bucket: b.Name, need: need, authorizer: j}
 	r.objectACL = objectReads.Has(need.Action) && !who.Alone && HonorsPublicRead(b) && !need.ReachesHistory(b.Bucket)
 	if p != nil {
 		if r.policy, err = p.Ruling(&j.Effort, who, need, b.Bucket, ReadPublicAccess(b.Public).RestrictPolicies); err != nil {
@@ -178,7 +178,7 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 	r, err := j.RightsFor(who, policy.Needs(DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
 	if err == nil && !r.policy.MayAllow() {
-		return j.conclude(ground{layer: LayerDefault})
+		return j.conclude(layerDecision{layer: LayerDefault})
 	}
 	return err
 }
@@ -191,7 +191,7 @@ var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 // the sources of permissions listed in authlayers.go. It calls row to get the object's tags and ACL only if the
 // decision depends on them, and may call it once for each layer.
 func (r Rights) decide(key string, row func() (rowFacts, error)) error {
-	j := r.judge
+	j := r.authorizer
 	if j == nil {
 		return nil
 	}
@@ -202,7 +202,7 @@ func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	}
 	consult := func(layer Layer, name string, ruling *policy.Ruling) error {
 		decision, err := ruling.Decide(&j.Effort, key, tags)
-		g := ground{layer, name, decision}
+		g := layerDecision{layer, name, decision}
 		t.add(g, r.need)
 		j.explanation.notePolicy(g, ruling)
 		return err
@@ -243,7 +243,7 @@ func (j *Judge) ACL(document []byte) (ACL, error) {
 // withoutPolicies returns the layer that allows an action if no policy matches, or "" if there is none.
 func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
 	rule := rules[need.Action]
-	if rule.needs == known {
+	if rule.needs == authenticated {
 		if need.Action == CreateBucket && who.Identity != nil && who.Identity.Restricted {
 			return "", nil
 		}
@@ -262,8 +262,8 @@ func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.Bucket
 	}
 	who.Alone = who.Alone || ReadPublicAccess(b.Public).IgnoreACLs
 	list, err := j.ACL(b.ACL)
-	gives := list.gives(who, rule.needs)
-	if j.explanation.note(LayerACL, "", gives); gives {
+	allowed := list.allows(who, rule.needs)
+	if j.explanation.note(LayerACL, "", allowed); allowed {
 		return LayerACL, err
 	}
 	return "", err

@@ -79,7 +79,7 @@ func TestSlowClientsHoldABlock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.(*rangeReader).steps || time.Since(began) > 0 {
+		if r.(*rangeReader).stepMode || time.Since(began) > 0 {
 			t.Errorf("another client is kept waiting for %v, or gets small pieces", time.Since(began))
 		}
 		r.Close()
@@ -96,7 +96,7 @@ func TestSlowClientsHoldABlock(t *testing.T) {
 }
 
 // A client that pauses at random still receives the correct bytes.
-func TestPausesSpoilNothing(t *testing.T) {
+func TestPausingClientGetsCorrectData(t *testing.T) {
 	rnd := testrand.New(t)
 	for name, key := range map[string]*CustomerKey{"plain": nil, "sealed": &testCustomerKey} {
 		t.Run(name, func(t *testing.T) {
@@ -106,10 +106,10 @@ func TestPausesSpoilNothing(t *testing.T) {
 				memory.Lease(shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)).Try(17 << 20) // use over half of the memory, so that slow clients lose their read-ahead
 				b.cfg.Engine = erasure.New(erasure.Config{Memory: memory, Hedge: time.Hour, Stall: time.Hour})
 				t.Cleanup(func() { _ = b.cfg.Engine.Close() }) // waits, and never fails
-				eased := 0
+				stepped := 0
 				defer func() {
-					if eased == 0 {
-						t.Error("no reader was let go of")
+					if stepped == 0 {
+						t.Error("no reader switched to step mode")
 					}
 				}()
 				o, body := b.newObject(t, rnd, key, 1, 3*layout.BlockSize+1, 17*layout.BlockSize+5, 4*layout.BlockSize, 300_000)
@@ -132,8 +132,8 @@ func TestPausesSpoilNothing(t *testing.T) {
 					if _, err := r.(io.WriterTo).WriteTo(pausing{&got, rnd}); err != nil || !bytes.Equal(got.Bytes(), want) {
 						t.Fatalf("range %d+%d: %d bytes, %v", from, len(want), got.Len(), err)
 					}
-					if r.(*rangeReader).steps {
-						eased++
+					if r.(*rangeReader).stepMode {
+						stepped++
 					}
 					if err := r.Close(); err != nil {
 						t.Error(err)
@@ -223,7 +223,7 @@ func TestCopiesDoNotWaitForEachOther(t *testing.T) {
 					began := time.Now()
 					r, err := o.Range(ctx, 0, o.info.Size)
 					if err == nil {
-						_, err = b.storePayload(ctx, Payload{Body: unhurried{r}, Size: o.info.Size}, label{number: 1})
+						_, err = b.storePayload(ctx, Payload{Body: slowReader{r}, Size: o.info.Size}, label{number: 1})
 						r.Close()
 					}
 					if err == nil {
@@ -245,9 +245,9 @@ func TestCopiesDoNotWaitForEachOther(t *testing.T) {
 }
 
 // slowReader sleeps briefly before each read.
-type unhurried struct{ io.Reader }
+type slowReader struct{ io.Reader }
 
-func (u unhurried) Read(b []byte) (int, error) {
+func (u slowReader) Read(b []byte) (int, error) {
 	time.Sleep(10 * time.Millisecond)
 	return u.Reader.Read(b)
 }

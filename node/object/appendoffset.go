@@ -207,7 +207,7 @@ func (r *verifyingReader) Read(b []byte) (n int, _ error) {
 	n, r.err = r.payload.Body.Read(b)
 	r.hash.Add(b[:n])
 	if r.size += int64(n); r.err == io.EOF {
-		r.err = cmp.Or(r.payload.judge(r.size, r.hash.Sums()), r.atEnd(r.size), io.EOF)
+		r.err = cmp.Or(r.payload.verify(r.size, r.hash.Sums()), r.atEnd(r.size), io.EOF)
 	}
 	return n, r.err
 }

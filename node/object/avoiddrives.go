@@ -23,7 +23,7 @@ type Avoidance struct {
 	changed func() // called when a drive is added or removed
 	log     *slog.Logger
 
-	poke chan struct{} // requests an immediate round of trials
+	wake chan struct{} // requests an immediate round of trials
 	slow atomic.Bool   // set by AllowSlow
 	due  *time.Timer   // fires for the next round; stopped while no drive is avoided
 
@@ -40,7 +40,7 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 	}
 	a := &Avoidance{
 		trial: trial, changed: changed, log: log,
-		poke: make(chan struct{}, 1), due: time.NewTimer(trialInterval), stores: make(map[layout.StoreID]error), round: make(chan struct{}),
+		wake: make(chan struct{}, 1), due: time.NewTimer(trialInterval), stores: make(map[layout.StoreID]error), round: make(chan struct{}),
 	}
 	a.due.Stop()
 	return a
@@ -91,7 +91,7 @@ func (a *Avoidance) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-a.due.C:
-		case <-a.poke:
+		case <-a.wake:
 			timeout = lastTrialTimeout
 		}
 		if a.slow.Swap(false) {
@@ -116,7 +116,7 @@ func (a *Avoidance) Recheck(ctx context.Context) {
 	a.mu.Lock()
 	round := a.round
 	a.mu.Unlock()
-	tick.Wake(a.poke)
+	tick.Wake(a.wake)
 	select {
 	case <-round:
 	case <-ctx.Done():
