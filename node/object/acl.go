@@ -18,7 +18,7 @@ type Grant struct {
 	List        bool   // listing only, as the S3 bucket ACL public-read grants
 }
 
-// allows reports whether the ACL grants the permission needs to the caller who. Public grants are ignored if
+// allows reports whether the ACL grants the required permission to the caller. Public grants are ignored if
 // who.Alone is set.
 func (l ACL) allows(who Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {

@@ -86,8 +86,8 @@ func (t *verdicts) add(g layerDecision, need policy.Need) {
 	}
 }
 
-// result returns the final decision. otherwise is the layer that allows the request regardless of policies, such
-// as ownership, or "" if there is none. An explicit Deny and a limiting layer override every grant.
+// result returns the final decision. The argument is the layer that allows the request regardless of policies,
+// such as ownership, or "" if there is none. An explicit Deny and a limiting layer override every grant.
 func (t *verdicts) result(otherwise Layer) layerDecision {
 	switch {
 	case t.denied.layer != "":

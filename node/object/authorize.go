@@ -8,6 +8,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
+// This file decides whether a request is allowed. The entry point is Judge.Check.
+
 // permission is what a caller needs for an action if no policy matches the request. The value none means that the
 // action is always allowed.
 type permission uint8
@@ -97,12 +99,12 @@ func (s *Service) NewJudge(ctx context.Context) *Judge {
 	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
-// May is like Check, for a request that needs only the default permissions of the action do.
+// May is like Check, but for a request that needs only the default permissions of an action.
 func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
 
-// Check returns nil if the caller who has the permissions in need on a key of the bucket b.
+// Check returns nil if the caller has the permissions that need lists, on a key of the bucket b.
 func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err == nil {
@@ -129,7 +131,7 @@ type Rights struct {
 	authorizer *Judge // nil if the action needs no permission
 }
 
-// Rights is like RightsFor, for a request that needs only the default permissions of the action do.
+// Rights is like RightsFor, but for a request that needs only the default permissions of an action.
 func (j *Judge) Rights(who Subject, do Action, b metadata.BucketRights) (Rights, error) {
 	return j.RightsFor(who, do.Need(), b)
 }

@@ -58,7 +58,7 @@ const (
 	slowTrialTimeout = 10 * time.Second
 )
 
-// Add starts to avoid a drive that has failed with the error why.
+// Add starts to avoid a drive that has failed, and records the error.
 func (a *Avoidance) Add(id layout.StoreID, why error) {
 	a.mu.Lock()
 	fresh := a.stores[id] == nil
@@ -75,7 +75,7 @@ func (a *Avoidance) Add(id layout.StoreID, why error) {
 
 func (a *Avoidance) has(id layout.StoreID) bool { return a.Why(id) != nil }
 
-// Why returns the error because of which a drive is avoided, or nil if it is not avoided.
+// Why returns the latest error of an avoided drive, or nil if the drive is not avoided.
 func (a *Avoidance) Why(id layout.StoreID) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

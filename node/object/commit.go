@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// stored is a part whose chunks are durable on their drives, but whose record has not been committed to the
-// registry yet.
+// stored is a part (the data of one PUT) whose erasure-coded chunks are durable on their drives, but whose record
+// has not been committed to the registry yet.
 type stored struct {
 	metadata.Part
 	place layout.Placement // the drives that the chunks were written to

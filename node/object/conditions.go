@@ -83,7 +83,7 @@ func matchesETag(lists []string, etag string, weak bool) bool {
 }
 
 // modifiedSince reports whether o was modified after date, the value of a conditional header. If the date is
-// missing or invalid, the header must be ignored, so modifiedSince returns the argument absent.
+// missing or invalid, the header must be ignored, so modifiedSince returns its last argument as the default.
 func modifiedSince(date string, o metadata.Object, absent bool) bool {
 	t, err := http.ParseTime(date)
 	if err != nil {

@@ -57,8 +57,8 @@ func (s *Service) CanEncrypt() error {
 	return s.cfg.Registry.Require(metadata.Version2)
 }
 
-// newDataKey generates a data key for the upload with the ID of, and returns it both in plaintext and sealed. If
-// SSE-S3 is unavailable it returns an error, so a write that needs encryption is never stored unencrypted.
+// newDataKey generates a data key for the given upload, and returns it both in plaintext and sealed. If SSE-S3 is
+// unavailable it returns an error, so a write that needs encryption is never stored unencrypted.
 func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
 	if err := s.CanEncrypt(); err != nil {
 		return nil, nil, err
@@ -86,8 +86,7 @@ func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	return sealed, nil
 }
 
-// openDataKey decrypts the sealed data key of the object or upload with the ID of. It returns nil if sealed is
-// empty.
+// openDataKey decrypts the sealed data key of the given object or upload. It returns nil if sealed is empty.
 func (s *Service) openDataKey(of layout.UploadID, sealed []byte) (*CustomerKey, error) {
 	if len(sealed) == 0 {
 		return nil, nil

@@ -15,6 +15,10 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
+// This file implements the read path. An object is a list of parts. Each part is erasure-coded in units called
+// stripes, and stored as one chunk on each of several drives. The part records in the registry, the replicated
+// metadata store, say where the chunks are. rangereader.go streams the data.
+
 // Open opens the current version of an object for reading. It checks no permissions.
 func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error) {
 	return s.Read(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)})

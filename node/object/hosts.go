@@ -110,8 +110,9 @@ func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
 	return Refuse(metadata.ErrBucketExists, "The bucket name is not available, because it is a host name that is bound to a bucket of another user.")
 }
 
-// removeConflictingBinding removes the binding was, so that its host name can be bound to bucket instead. It does
-// so only if was has no effect, and the owner of bucket also owns the bucket that is named after the host.
+// removeConflictingBinding removes an existing binding, so that its host name can be bound to bucket instead. It
+// does so only if the existing binding has no effect, and the owner of bucket also owns the bucket that is named
+// after the host.
 func (s *Service) removeConflictingBinding(ctx context.Context, was metadata.Domain, bucket string) error {
 	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
 		return err

@@ -41,8 +41,8 @@ type LifecycleRule struct {
 // correct a mistake before data is deleted.
 func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
 
-// KeepGiven copies Given from the previous rules, before, to the identical entries in rules. Storing a rule again
-// therefore does not restart the delay of Ready.
+// KeepGiven copies Given from a bucket's previous rules to those of its new rules that are otherwise identical.
+// Storing a rule again therefore does not restart the delay of Ready.
 func KeepGiven(rules, before []LifecycleRule) {
 	given := map[LifecycleRule]time.Time{}
 	for _, r := range before {

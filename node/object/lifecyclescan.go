@@ -40,7 +40,7 @@ type bucketScan struct {
 	replicated bool                       // the bucket is being replicated, as of the last call of check
 	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
 	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // groups still to be scanned; the first resumes after the key in after
+	objects    []ruleGroup                // groups still to be scanned; the first one resumes at the marker s.after
 	uploads    []ruleGroup
 	after      string // the last key that was finished
 

@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Buckets returns a page of the buckets that the caller who may see in a listing, and their total number. It
-// ignores q.Owner.
+// Buckets returns a page of the buckets that the caller may see in a listing, and their total number. It ignores
+// q.Owner.
 func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
 	q.Owner = who.User
 	if who.Identity == nil {

@@ -29,7 +29,7 @@ func (t Target) checkVersion() error {
 }
 
 // markerError returns a *MarkerError if a lookup succeeded and its result o is a delete marker. Otherwise it
-// returns lookup, the error of that lookup.
+// returns the lookup's error unchanged.
 func (t Target) markerError(o metadata.Object, lookup error) error {
 	if lookup == nil && o.DeleteMarker {
 		return &MarkerError{VersionID: o.Version(), Modified: o.Modified, ByID: t.VersionID != ""}

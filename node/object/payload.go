@@ -56,8 +56,8 @@ func (p Payload) verify(size int64, sums digest.Sums) error {
 	return nil
 }
 
-// sum arranges for a checksum with the algorithm by to be stored. It does nothing if by is 0. If the client has
-// sent a checksum with another algorithm, it returns ErrOtherChecksum.
+// sum arranges for a checksum with the given algorithm to be stored. It does nothing if the algorithm is 0. If the
+// client has sent a checksum with another algorithm, it returns ErrOtherChecksum.
 func (p *Payload) sum(by checksum.Algorithm) error {
 	switch {
 	case by == 0:
@@ -69,8 +69,8 @@ func (p *Payload) sum(by checksum.Algorithm) error {
 	return nil
 }
 
-// DefaultChecksum arranges for a checksum with the algorithm by to be computed while Body is read, and stored with
-// the data. It does nothing if the payload already has a checksum.
+// DefaultChecksum arranges for a checksum with the given algorithm to be computed while Body is read, and stored
+// with the data. It does nothing if the payload already has a checksum.
 func (p *Payload) DefaultChecksum(by checksum.Algorithm) {
 	if p.Checksum != nil {
 		return

@@ -14,6 +14,11 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
+// This file implements the write path. The data of one PUT is a part. It is erasure-coded into chunks, which are
+// written to the drives of a placement group: an ordered list of drives, whose positions are called slots. Once
+// enough chunks are durable, a part record is committed to the registry, the replicated metadata store (see
+// commit.go).
+
 // maxPlacements limits how many times a payload is placed on drives. A payload is placed again if drives fail
 // while all data read so far is still buffered, or if the registry refuses the part because its slots were
 // reassigned to other drives.

@@ -25,8 +25,9 @@ const (
 )
 
 // Range returns a reader for length bytes of the object, starting at offset. The range must lie within the object.
-// Range returns only after the first stripe has been read, so the caller can still report an error in the response
-// status. The reader returns exactly the requested bytes or an error; it never returns io.EOF early.
+// Range returns only after the first stripe (the unit of erasure coding) has been read, so the caller can still
+// report an error in the response status. The reader returns exactly the requested bytes or an error; it never
+// returns io.EOF early.
 func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
 	return o.openRange(ctx, offset, length, false)
 }
@@ -83,7 +84,7 @@ type rangeReader struct {
 	offset, end        int64      // the range of the object that has not been returned yet
 	memory             *shares.Lease
 	begun              bool        // some data has been returned
-	stepMode           bool        // step mode is on
+	stepMode           bool        // see the two modes above
 	wide               bool        // several blocks are read and sent at a time
 	stepReserved       bool        // in step mode, memory is still reserved for the next step
 	sent               int64       // bytes sent since the client was last found slow
