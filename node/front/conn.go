@@ -12,7 +12,7 @@ import (
 )
 
 // conn is the lowest layer of a client connection, below TLS and HTTP. It measures the client's speed, and fails a
-// read or write if the client makes no progress for the duration stall.
+// read or write if the client makes no progress for the timeout in the field stall.
 type conn struct {
 	net.Conn
 	stall      time.Duration
@@ -48,8 +48,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// limitRead sets the socket's read deadline to own or to the HTTP server's deadline, whichever is earlier. A zero
-// time means no deadline.
+// limitRead sets the socket's read deadline to the given time or to the HTTP server's deadline, whichever is
+// earlier. A zero time means no deadline.
 func (c *conn) limitRead(own time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

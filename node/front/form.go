@@ -80,7 +80,7 @@ func (f *Form) ContentMD5() string {
 }
 
 // formError returns err if it comes from reading the body or from a limit. It replaces any other error, which
-// comes from the multipart parser, with an ErrForm that has the text otherwise.
+// comes from the multipart parser, with an ErrForm that has the given text.
 func formError(err error, otherwise string) error {
 	switch own := ErrForm(""); {
 	case errors.As(err, &own), errors.Is(err, ErrIncompleteBody), errors.Is(err, ErrBodyTooLarge), errors.Is(err, shares.ErrBusy):
@@ -89,8 +89,8 @@ func formError(err error, otherwise string) error {
 	return ErrForm(otherwise)
 }
 
-// fieldReader reads the fields of a form. It fails once it has read left bytes. As the bytes arrive, it reserves
-// twice their size in memory, because each field is copied when it is complete.
+// fieldReader reads the fields of a form. It fails once its limit, the field left, is used up. As the bytes
+// arrive, it reserves twice their size in memory, because each field is copied when it is complete.
 type fieldReader struct {
 	r    io.Reader
 	left int64

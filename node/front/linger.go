@@ -47,8 +47,8 @@ func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	b.discard(rc, first)
 }
 
-// discard reads and drops the rest of the body, within the limits above. It gives up if no data arrives within the
-// duration first.
+// discard reads and drops the rest of the body, within the limits above. It gives up if the first data does not
+// arrive within the given duration.
 func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
 	limit := int64(lingerBytes)
 	if b.authenticated {

@@ -14,7 +14,7 @@ import (
 // NewListener wraps ln for the HTTP server of a client API. Its connections have these properties:
 //
 //   - A request whose length is ambiguous is refused (see framing).
-//   - A connection fails if, for about the duration stall, the client sends no more of an incomplete request body
+//   - A connection fails if, for about the stall timeout, the client sends no more of an incomplete request body
 //     or receives no more of a response.
 //   - A client that is merely slow is disconnected only while other requests wait for resources that it holds.
 //   - Each connection takes one unit from the pool conns, which never gives all its units to one address. A
