@@ -158,8 +158,8 @@ func (w *remoteWriter) checkEarlyResponse() error {
 	return w.awaitResponse(headAgreed)
 }
 
-// refusal is called after a send has failed with the error broken. It returns the error that the server sent
-// before closing the connection, or broken if the server sent none.
+// refusal is called with the error of a failed send. It returns the error that the server reported before closing
+// the connection, or the send error if the server reported none.
 func (w *remoteWriter) refusal(broken error) error {
 	if isTimeout(broken) {
 		return broken // the server is stalled, so do not wait for it again

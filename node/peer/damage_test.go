@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// flippy is a connection that flips a bit in the byte that it sends at the offset at.
+// flippy is a connection that flips a bit in one byte of its output. The field at is the offset of that byte.
 type flippy struct {
 	net.Conn
 	at, seen int64
@@ -51,7 +51,7 @@ func TestDamageOnTheWireIsNotStored(t *testing.T) {
 	}
 }
 
-// rotten is a drive whose readers return err after good blocks.
+// rotten is a drive whose readers fail with err after a given number of blocks.
 type rotten struct {
 	chunkstore.Store
 	good int

@@ -11,6 +11,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// This file has the HTTP handlers with which a peer deletes, describes and lists the chunks on a drive of this
+// node. It also has the buffers for chunk transfers, which server_stream.go and server_read.go serve.
+
 // sendBufferSize is the size of the buffer through which serverConn.read sends a chunk: four block records, plus
 // space for an end or failure record.
 const sendBufferSize = 4*maxRecordSize + 4<<10

@@ -210,8 +210,8 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 	return secured, nil
 }
 
-// secure performs the client's TLS handshake on conn. It verifies that the server is the node want and is in the
-// cluster own; a zero ID matches any. It converts known handshake failures to the errors of this package.
+// secure performs the client's TLS handshake on conn. It verifies that the server is the intended node and is in
+// the client's cluster; a zero ID matches any. It converts known handshake failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
 	config, err := i.config(own, func(node layout.NodeID, callee layout.ClusterID) error {
 		if !want.IsZero() && node != want {
