@@ -17,15 +17,15 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// What is well framed passes as it is and what is not never passes whole,
-// wherever the segments end.
+// Valid requests pass unchanged, and an invalid request never passes completely, wherever the input is split
+// between two reads.
 func TestFramingDoesNotDependOnSegments(t *testing.T) {
 	const good = "PUT /a HTTP/1.1\r\nHost: h\r\ncontent-length:  3 \r\n\r\nabc" +
 		"PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\na\nc\r\n0\r\nT: v\r\n\r\n" +
 		"GET /a HTTP/1.0\r\n\r\n"
 	for _, c := range []struct {
 		text string
-		pass int // bytes at most
+		pass int // maximum number of bytes that may pass
 	}{
 		{good, len(good)},
 		{good + "GET /b HTTP/1.1\r\nA: b\n\r\n", len(good) + 21},
@@ -54,7 +54,7 @@ func serveOne(t *testing.T, h http.HandlerFunc) net.Conn {
 	return ours
 }
 
-func TestStalledBodyIsGivenUp(t *testing.T) {
+func TestStalledBodyTimesOut(t *testing.T) {
 	for name, send := range map[string]string{
 		"nothing":             "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\n",
 		"a part":              "PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nabc",
@@ -81,15 +81,15 @@ func TestStalledBodyIsGivenUp(t *testing.T) {
 					t.Errorf("answer %v", resp)
 				}
 				if after != time.Minute {
-					t.Errorf("given up after %v", after)
+					t.Errorf("timed out after %v", after)
 				}
 			})
 		})
 	}
 }
 
-// A client may be as slow as it likes, and as silent as it likes once its body is
-// there.
+// A client may be arbitrarily slow as long as it makes progress. Once it has sent its body, it may stay silent for
+// as long as the handler runs.
 func TestSlowClientsAreWaitedFor(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		client := serveOne(t, func(w http.ResponseWriter, r *http.Request) {
@@ -126,7 +126,7 @@ func (s slowReader) Read(p []byte) (int, error) {
 	return s.r.Read(p[:min(len(p), 100)])
 }
 
-func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
+func TestClientThatStopsReadingTimesOut(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		ended := make(chan error, 1)
 		client := serveOne(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -140,8 +140,9 @@ func TestClientThatTakesNothingIsGivenUp(t *testing.T) {
 	})
 }
 
-// Over TCP, where the kernel takes the first megabytes itself.
-func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
+// This test uses real TCP, where the kernel's buffers accept the first megabytes even though the client reads
+// nothing.
+func TestTCPClientThatStopsReadingTimesOut(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -159,12 +160,12 @@ func TestTCPClientThatTakesNothingIsGivenUp(t *testing.T) {
 	defer c.Close()
 	n, err := io.Copy(struct{ io.Writer }{c}, strings.NewReader(strings.Repeat("x", 256<<20)))
 	if err == nil {
-		t.Errorf("%d bytes were taken by nobody", n)
+		t.Errorf("%d bytes were written, but the client read none", n)
 	}
 }
 
-// Whatever net/http takes for a whole message ends where framing says it does,
-// and framing says the same however the bytes are cut.
+// Every request that net/http parses must end where framing says that it ends. The result of framing must not
+// depend on how the input is split.
 func FuzzFraming(f *testing.F) {
 	f.Add([]byte("PUT /a HTTP/1.1\r\nHost: h\r\ncontent-length:  3 \r\n\r\nabcGET / HTTP/1.0\r\n\r\n"), 7)
 	f.Add([]byte("PUT /a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\na\nc\r\n0\r\nT: v\r\n\r\nGET /b HTTP/1.1\r\n"), 40)
@@ -206,7 +207,7 @@ func FuzzFraming(f *testing.F) {
 	})
 }
 
-// One address cannot take the connections of all others, and gets them back by closing.
+// One address cannot use up all connections. After it has closed some, it can open new ones.
 func TestConnectionsAreShared(t *testing.T) {
 	conns := make(chan net.Conn)
 	ln := listener{testpipe.Listener(conns), time.Minute, shares.New(8), nil}
@@ -237,12 +238,12 @@ func TestConnectionsAreShared(t *testing.T) {
 	for range accepted {
 		open++
 	}
-	if open != 6 || ln.places.Free() != 2 {
-		t.Errorf("%d connections are open, %d places free; want 6 and 2", open, ln.places.Free())
+	if open != 6 || ln.conns.Free() != 2 {
+		t.Errorf("%d connections are open, %d places free; want 6 and 2", open, ln.conns.Free())
 	}
 }
 
-// connFrom is a connection from a host of a test network.
+// connFrom is a connection whose remote address is 192.0.2.host.
 type connFrom struct {
 	net.Conn
 	host byte

@@ -6,9 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Two clusters restored from one backup give the same incarnations, and nothing keeps
-// their nodes from taking parts at the same registry time.
-func TestAttemptsOfTwoSuccessorsDiffer(t *testing.T) {
+// Two clusters that were restored from the same backup assign the same incarnations, and their nodes may start
+// attempts at the same registry time. The attempt IDs must still differ.
+func TestAttemptIDsOfTwoRestoredClustersDiffer(t *testing.T) {
 	seen := map[layout.AttemptID]bool{}
 	for range 2 {
 		a := Attempts{Now: func() layout.RegistryTime { return 1000 }}

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A payload gets the checksum that is wanted, unless its client has sent it.
+// Payload.sum computes the requested checksum, unless the client has already sent one.
 func TestPayloadIsSummed(t *testing.T) {
 	sent := &metadata.Checksum{Algorithm: checksum.CRC32, Sum: []byte("sent")}
 	for _, tc := range []struct {
@@ -22,7 +22,7 @@ func TestPayloadIsSummed(t *testing.T) {
 		err     error
 	}{
 		{"none is wanted", "hello", nil, 0, "", nil},
-		{"one is sent that nobody wants", "hello", sent, 0, "c2VudA==", nil},
+		{"sent but not requested", "hello", sent, 0, "c2VudA==", nil},
 		{"computed", "hello", nil, checksum.CRC32, "NhCmhg==", nil},
 		{"of nothing", "", nil, checksum.CRC32, "AAAAAA==", nil},
 		{"sent", "hello", sent, checksum.CRC32, "c2VudA==", nil},
@@ -32,7 +32,7 @@ func TestPayloadIsSummed(t *testing.T) {
 		if err := p.sum(tc.by); !errors.Is(err, tc.err) {
 			t.Errorf("%s: %v, want %v", tc.name, err, tc.err)
 		}
-		if tc.payload != "" { // nobody reads an empty body
+		if tc.payload != "" { // the Service never reads an empty body
 			if got, err := io.ReadAll(p.Body); err != nil || string(got) != tc.payload {
 				t.Errorf("%s: read %q, %v", tc.name, got, err)
 			}

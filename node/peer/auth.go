@@ -12,22 +12,21 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// authScheme names the scheme of the Authorization header, and with it the
-// version of the protocol's handshake.
+// authScheme is the scheme of the Authorization header. It includes the version of the protocol's authentication.
 const authScheme = "Partstore-1"
 
-// deriveToken turns the cluster secret into what is shown to peers, so that the
-// secret itself, which also keys gossip, never travels.
+// deriveToken derives the token that requests carry from the cluster secret. The secret itself, which also
+// encrypts gossip, is never sent.
 func deriveToken(secret string) (string, error) {
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore peer token 1", 32)
 	return hex.EncodeToString(key), err
 }
 
-// credentials are what every request carries: who asks, whom it means to ask,
-// the asker's cluster, and the proof that it knows the secret.
+// credentials are the contents of the Authorization header of every request: the caller's cluster, the calling
+// node, the intended node, and the token that proves knowledge of the cluster secret.
 type credentials struct {
-	cluster  layout.ClusterID // zero: none yet
-	from, to layout.NodeID    // to is zero when the asker knows only an address
+	cluster  layout.ClusterID // zero if the caller has not joined a cluster yet
+	from, to layout.NodeID    // to is zero if the caller knows only an address
 	token    string
 }
 
@@ -53,20 +52,20 @@ func parseCredentials(header string) (c credentials, err error) {
 	return c, nil
 }
 
-// door says how much must be known before a request is let in.
-type door struct {
-	anyNode   bool // the asker need not know whom it reached
-	formation bool // the asker may have no cluster yet
+// accessRule relaxes the checks of Server.admit for one route. The zero value is the strictest.
+type accessRule struct {
+	anyNode   bool // the caller may omit the ID of the intended node
+	formation bool // the caller need not have joined a cluster yet
 }
 
-// admit checks the credentials of a request that arrived here.
-func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
+// admit checks the credentials of an incoming request, and returns the ID of the calling node.
+func (s *Server) admit(r *http.Request, access accessRule) (layout.NodeID, error) {
 	c, err := parseCredentials(r.Header.Get("Authorization"))
 	if err != nil {
 		return layout.NodeID{}, err
 	}
 	if r.TLS != nil {
-		if err := c.certified(*r.TLS); err != nil {
+		if err := c.matchCertificate(*r.TLS); err != nil {
 			return layout.NodeID{}, err
 		}
 	}
@@ -76,21 +75,20 @@ func (s *Server) admit(r *http.Request, door door) (layout.NodeID, error) {
 	if c.from.IsZero() {
 		return layout.NodeID{}, fmt.Errorf("%w: the caller has no node ID", ErrUnauthorized)
 	}
-	if c.to != s.cfg.Self && (!c.to.IsZero() || !door.anyNode) {
+	if c.to != s.cfg.Self && (!c.to.IsZero() || !access.anyNode) {
 		return layout.NodeID{}, fmt.Errorf("%w: this is node %s, not %s", ErrWrongNode, s.cfg.Self, c.to)
 	}
 	own := s.cfg.Cluster()
-	if c.cluster.IsZero() && !door.formation {
+	if c.cluster.IsZero() && !access.formation {
 		return layout.NodeID{}, fmt.Errorf("%w: the caller has not joined a cluster yet", ErrWrongCluster)
 	}
-	return c.from, mayAsk(c.cluster, own)
+	return c.from, checkCluster(c.cluster, own)
 }
 
-// mayAsk returns nil if a node of one cluster may talk to a node of the other:
-// they are the same, or the asker still looks for one.
-func mayAsk(asker, asked layout.ClusterID) error {
-	if asker.IsZero() || asker == asked {
+// checkCluster returns nil if the caller is in the same cluster as the callee, or has not joined a cluster yet.
+func checkCluster(caller, callee layout.ClusterID) error {
+	if caller.IsZero() || caller == callee {
 		return nil
 	}
-	return fmt.Errorf("%w: the caller is in cluster %s and this node in cluster %s (zero means none)", ErrWrongCluster, asker, asked)
+	return fmt.Errorf("%w: the caller is in cluster %s and this node in cluster %s (zero means none)", ErrWrongCluster, caller, callee)
 }

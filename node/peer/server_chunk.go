@@ -11,7 +11,11 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// sendBufferSize is how much of a chunk is sent at a time, in bytes.
+// This file has the HTTP handlers with which a peer deletes, describes and lists the chunks on a drive of this
+// node. It also has the buffers for chunk transfers, which server_stream.go and server_read.go serve.
+
+// sendBufferSize is the size of the buffer through which serverConn.read sends a chunk: four block records, plus
+// space for an end or failure record.
 const sendBufferSize = 4*maxRecordSize + 4<<10
 
 var (
@@ -64,7 +68,7 @@ func (s *Server) statChunk(w http.ResponseWriter, r *http.Request, _ layout.Node
 	if err != nil {
 		return err
 	}
-	_, _ = w.Write(appendInfo(nil, info)) // the asker may have gone
+	_, _ = w.Write(appendInfo(nil, info)) // fails only if the caller has disconnected
 	return nil
 }
 
@@ -83,10 +87,10 @@ func (s *Server) listChunks(w http.ResponseWriter, r *http.Request, _ layout.Nod
 	if err != nil {
 		return err
 	}
-	var answer []byte
+	var response []byte
 	for _, info := range infos {
-		answer = appendInfo(answer, info)
+		response = appendInfo(response, info)
 	}
-	_, _ = w.Write(answer) // the asker may have gone
+	_, _ = w.Write(response) // fails only if the caller has disconnected
 	return nil
 }

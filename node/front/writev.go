@@ -1,0 +1,47 @@
+package front
+
+import (
+	"io"
+	"net"
+
+	"github.com/partstore/partstore/internal/tlsbatch"
+)
+
+// This file lets a handler send several buffers with one writev system call. net/http has no vectored write, but a
+// ResponseWriter's ReadFrom passes its argument on to the connection's ReadFrom. WriteBuffers uses that to pass a
+// *net.Buffers to framedConn.ReadFrom. When net/http does not pass it on, the buffers are read like any other
+// io.Reader.
+
+// WriteBuffers writes the buffers in order, with one system call if possible. It may modify the elements of the
+// outer slice, but not the bytes.
+func (a *Answer) WriteBuffers(buffers [][]byte) (int, error) {
+	var n int64
+	var err error
+	list := net.Buffers(buffers)
+	if w, ok := a.ResponseWriter.(io.ReaderFrom); ok {
+		n, err = w.ReadFrom(&list)
+	} else {
+		n, err = list.WriteTo(a.ResponseWriter)
+	}
+	a.Sent += n
+	a.gone = a.gone || err != nil
+	return int(n), err
+}
+
+// ReadFrom implements io.ReaderFrom. If r is a *net.Buffers, it writes the buffers together.
+func (c *framedConn) ReadFrom(r io.Reader) (int64, error) {
+	list, ok := r.(*net.Buffers)
+	if secured, is := c.Conn.(*tlsConn); is && ok && c.gathered == nil && secured.stream() == secured.session {
+		return tlsbatch.Write(secured.session, *list...)
+	}
+	// Writing directly to the socket is only correct if the connection has no TLS layer, and if Answer.Gather is
+	// not holding back earlier bytes of the response.
+	if !ok || c.Conn != net.Conn(c.paced) || c.gathered != nil {
+		return io.Copy(struct{ io.Writer }{c}, r)
+	}
+	n, err := c.paced.write(func(int) (int, error) {
+		n, err := list.WriteTo(c.paced.Conn) // WriteTo consumes what it writes, so a retry continues there
+		return int(n), err
+	})
+	return int64(n), err
+}

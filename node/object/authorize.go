@@ -1,0 +1,272 @@
+package object
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
+)
+
+// This file decides whether a request is allowed. The entry point is Judge.Check.
+
+// permission is what a caller needs for an action if no policy matches the request. The value none means that the
+// action is always allowed.
+type permission uint8
+
+const (
+	none          permission = iota
+	authenticated            // any user, but not an anonymous caller
+	reader                   // read access to the bucket
+	writer                   // write access to the bucket
+	owner                    // ownership of the bucket
+)
+
+// anonymity says what can allow an action for anonymous callers.
+type anonymity uint8
+
+const (
+	never      anonymity = iota // nothing
+	byS3Policy                  // only an S3 policy in the current format (metadata.PolicyForm)
+	byPolicy                    // any bucket policy
+	byEither                    // a bucket policy or an ACL
+)
+
+// rules gives the requirements for each action.
+var rules = [policy.NumActions]struct {
+	needs     permission // what a caller needs if no policy matches
+	anonymous anonymity
+	policies  bool // QingStor policies apply; S3 policies apply whenever the request has an S3 action
+}{
+	Public: {}, ListBuckets: {needs: authenticated}, CreateBucket: {needs: authenticated}, DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
+
+	ManageBucket: {needs: owner, anonymous: byS3Policy},
+	ReadStats:    {owner, never, true},
+	HeadBucket:   {reader, byEither, true},
+	ListObjects:  {reader, byPolicy, true},
+	ListVersions: {reader, byS3Policy, true},
+	ListUploads:  {reader, byS3Policy, true},
+
+	GetObject:    {reader, byEither, true},
+	HeadObject:   {reader, byEither, true},
+	CreateObject: {writer, byEither, true},
+	MoveObject:   {writer, never, true},
+	FetchObject:  {writer, never, true},
+	DeleteObject: {writer, byS3Policy, true},
+
+	ReadAttributes: {reader, byEither, true},
+	ReadTags:       {reader, byEither, true},
+	WriteTags:      {writer, byEither, true},
+
+	CreateUpload:   {writer, byEither, true},
+	UploadPart:     {writer, byEither, true},
+	ListParts:      {reader, byEither, true},
+	CompleteUpload: {writer, byEither, true},
+	AbortUpload:    {writer, byEither, true},
+}
+
+// Settings parses the stored documents of bucket settings.
+type Settings interface {
+	Policy(document []byte) (Policy, error)
+	ACL(document []byte) (ACL, error)
+	CORS(document []byte) (CORS, error)
+	Lifecycle(document []byte) ([]LifecycleRule, error)
+}
+
+// Judge authorizes one request: it evaluates bucket policies, identity policies, ACLs and ownership. The embedded
+// Effort limits the work that the request may spend on matching patterns. A Judge is not safe for concurrent use.
+type Judge struct {
+	Effort
+	Settings Settings
+	policies *policyCache[Policy]
+	cors     *policyCache[CORS]
+	ctx      context.Context // the request's context
+	registry Registry
+	service  *Service
+
+	// The next two fields are pointers so that Judge stays comparable, which is part of its released API.
+	grants *[]rowGrant // permissions that depended on an object's row, or nil; see lookup.go
+	served *rowFacts   // the result of the last lookup; nil before the first
+
+	log *checkLog // nil unless RecordChecks was called
+
+	outcomes    outcomes
+	explanation *Explanation // nil except during Explain
+}
+
+// NewJudge returns a Judge for the request with the context ctx.
+func (s *Service) NewJudge(ctx context.Context) *Judge {
+	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
+}
+
+// May is like Check, but for a request that needs only the default permissions of an action.
+func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
+	return j.Check(who, do.Need(), b, key)
+}
+
+// Check returns nil if the caller has the permissions that need lists, on a key of the bucket b.
+func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
+	r, err := j.RightsFor(who, need, b)
+	if err == nil {
+		err = r.To(key)
+	}
+	if err == nil && need.SetsTags() {
+		err = j.CheckTags(who, b, key)
+	}
+	if err == nil && j.log != nil {
+		j.log.passed = append(j.log.passed, passedCheck{who, need, b, key})
+	}
+	return err
+}
+
+// Rights is a partly evaluated permission check for one caller, action and bucket. Its method To completes the
+// check for an object key.
+type Rights struct {
+	bucket     string
+	need       policy.Need
+	policy     policy.Ruling // the statements of the bucket policy that may apply
+	caller     []callerRuling
+	otherwise  Layer  // the layer that allows the action if no policy matches; empty if there is none
+	objectACL  bool   // the object's ACL may allow the action
+	authorizer *Judge // nil if the action needs no permission
+}
+
+// Rights is like RightsFor, but for a request that needs only the default permissions of an action.
+func (j *Judge) Rights(who Subject, do Action, b metadata.BucketRights) (Rights, error) {
+	return j.RightsFor(who, do.Need(), b)
+}
+
+// RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
+// more than checking one. For CreateBucket, only the name in b is set.
+func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
+	rule, anonymous := rules[need.Action], who.User == ""
+	switch {
+	case rule.needs == none, need.Action == DeleteObjects && !anonymous:
+		return Rights{}, nil
+	case anonymous && (rule.anonymous == never || who.Alone):
+		return r, j.conclude(layerDecision{layer: LayerDefault})
+	case need.Action == DeleteObjects:
+		return Rights{}, j.mayDeleteSomething(who, b)
+	}
+	var p Policy
+	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy() // the owner can always manage the bucket policy, to undo a lockout
+	if len(b.Policy) > 0 && rule.needs != authenticated && !ownerEditsPolicy && (rule.policies || need.Named()) {
+		if p, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
+			return r, err
+		}
+	}
+	if anonymous && rule.anonymous == byS3Policy && !p.Current() && !j.listsPublicly(who, need, b) {
+		return r, j.conclude(layerDecision{layer: LayerDefault})
+	}
+	r = Rights{bucket: b.Name, need: need, authorizer: j}
+	r.objectACL = objectReads.Has(need.Action) && !who.Alone && HonorsPublicRead(b) && !need.ReachesHistory(b.Bucket)
+	if p != nil {
+		if r.policy, err = p.Ruling(&j.Effort, who, need, b.Bucket, ReadPublicAccess(b.Public).RestrictPolicies); err != nil {
+			return r, err
+		}
+		j.noteForwarder(who, &r.policy)
+	}
+	if who.Identity != nil {
+		if r.caller, err = j.callerRulings(who, need, b.Bucket); err != nil {
+			return r, err
+		}
+	}
+	r.otherwise, err = j.withoutPolicies(who, need, b)
+	return r, err
+}
+
+// mayDeleteSomething refuses an anonymous DeleteObjects request before its body is read, unless the bucket policy
+// could allow the deletion of some keys.
+func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
+	r, err := j.RightsFor(who, policy.Needs(DeleteObject).OrAny(policy.S3DeleteObject, policy.S3DeleteObjectVersion), b)
+	if err == nil && !r.policy.MayAllow() {
+		return j.conclude(layerDecision{layer: LayerDefault})
+	}
+	return err
+}
+
+// ErrDeniedAbsent is a kind of ErrDenied. It reports a read of a missing object, which the object's ACL could have
+// allowed if it existed. The API may reveal that the object is missing only to callers that may list the bucket.
+var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
+
+// decide makes the final decision for an object key. It is the only function that combines the layers, which are
+// the sources of permissions listed in authlayers.go. It calls row to get the object's tags and ACL only if the
+// decision depends on them, and may call it once for each layer.
+func (r Rights) decide(key string, row func() (rowFacts, error)) error {
+	j := r.authorizer
+	if j == nil {
+		return nil
+	}
+	var t verdicts
+	tags := func() (metadata.Tags, error) {
+		f, err := row()
+		return f.tags, err
+	}
+	consult := func(layer Layer, name string, ruling *policy.Ruling) error {
+		decision, err := ruling.Decide(&j.Effort, key, tags)
+		g := layerDecision{layer, name, decision}
+		t.add(g, r.need)
+		j.explanation.notePolicy(g, ruling)
+		return err
+	}
+	if err := consult(LayerBucketPolicy, "", &r.policy); err != nil {
+		return err
+	}
+	for i := range r.caller {
+		if err := consult(r.caller[i].layer, r.caller[i].name, &r.caller[i].Ruling); err != nil {
+			return err
+		}
+	}
+	g := t.result(r.otherwise)
+	if g.layer != LayerDefault || !r.objectACL {
+		return j.conclude(g)
+	}
+	f, err := row() // no layer has denied or allowed the request, so the object's ACL decides
+	if err != nil {
+		return err
+	}
+	if j.explanation.note(LayerObjectACL, "", f.publicRead); f.publicRead {
+		g = t.result(LayerObjectACL)
+	}
+	if err = j.conclude(g); f.absent {
+		return ErrDeniedAbsent
+	}
+	return err
+}
+
+// ACL parses the ACL document of a bucket. It returns nil if the document is empty.
+func (j *Judge) ACL(document []byte) (ACL, error) {
+	if len(document) == 0 {
+		return nil, nil
+	}
+	return j.Settings.ACL(document)
+}
+
+// withoutPolicies returns the layer that allows an action if no policy matches, or "" if there is none.
+func (j *Judge) withoutPolicies(who Subject, need policy.Need, b metadata.BucketRights) (Layer, error) {
+	rule := rules[need.Action]
+	if rule.needs == authenticated {
+		if need.Action == CreateBucket && who.Identity != nil && who.Identity.Restricted {
+			return "", nil
+		}
+		return LayerDefault, nil
+	}
+	owns := who.User != "" && who.User == b.Owner
+	j.explanation.note(LayerOwnership, b.Owner, owns)
+	switch {
+	case owns:
+		return LayerOwnership, nil
+	case j.listsPublicly(who, need, b):
+		j.explanation.note(LayerACL, "", true)
+		return LayerACL, nil
+	case rule.needs == owner, len(b.ACL) == 0, who.User == "" && rule.anonymous != byEither, need.ReachesHistory(b.Bucket):
+		return "", nil
+	}
+	who.Alone = who.Alone || ReadPublicAccess(b.Public).IgnoreACLs
+	list, err := j.ACL(b.ACL)
+	allowed := list.allows(who, rule.needs)
+	if j.explanation.note(LayerACL, "", allowed); allowed {
+		return LayerACL, err
+	}
+	return "", err
+}

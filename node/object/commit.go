@@ -1,0 +1,125 @@
+package object
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/erasure"
+)
+
+// stored is a part (the data of one PUT) whose erasure-coded chunks are durable on their drives, but whose record
+// has not been committed to the registry yet.
+type stored struct {
+	metadata.Part
+	place layout.Placement // the drives that the chunks were written to
+	label label
+}
+
+// record commits a stored part by calling propose, which sends a command to the registry.
+//
+// A part record locates each chunk by its slot in a placement group. The registry refuses the part with
+// metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. record then writes
+// the part again from its existing chunks, so the client does not have to resend it, and calls propose again.
+// Before each rewrite it calls renew, which may put a new upload ID in the label.
+func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
+	for try := 1; ; try++ {
+		if err := checkCommit(ctx); err != nil {
+			s.drop(ctx, p) // safe, because this attempt was never proposed
+			return err
+		}
+		err := propose(p.Part)
+		if !errors.Is(err, metadata.ErrSlotsMoved) || try == maxPlacements {
+			s.dropRefused(ctx, p, err)
+			return err
+		}
+		again := p
+		renewErr := renew(&again.label)
+		if renewErr == nil {
+			again, renewErr = s.storeAgain(ctx, again)
+		}
+		s.dropRefused(ctx, p, err)
+		if renewErr != nil {
+			return errors.Join(err, renewErr)
+		}
+		s.cfg.Logger.InfoContext(ctx, "part written again because its placement changed during the upload", "upload", p.label.ref.ID, "part", p.label.number)
+		p = again
+	}
+}
+
+// sameOwner is the renew function of record for a part that keeps its upload ID.
+func sameOwner(*label) error { return nil }
+
+// storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as
+// ciphertext.
+func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
+	l, place := p.Layout, p.place // copied, because chunk readers may still run when p is modified below
+	chunks := erasure.Source{
+		Scheme: l.Scheme,
+		Size:   l.Size,
+		Last:   (1<<len(l.Slots) - 1) &^ l.Durable,
+		Open: func(ctx context.Context, i int, first, count int64) (erasure.ShardReader, error) {
+			store, err := s.cfg.Holders.Store(place.Store(i)) // the drive that was written to, even if the slot has moved
+			if err != nil {
+				return nil, err
+			}
+			return store.Open(ctx, l.Chunk(i), first, count)
+		},
+		Report: func(i int, err error) {
+			s.logUnreadable(ctx, l.Chunk(i), err)
+		},
+	}
+	body := &lazyBody{open: func() (io.ReadCloser, error) { return s.cfg.Engine.Open(ctx, chunks, 0, l.Size) }}
+	defer body.close()
+	again, err := s.storePlain(ctx, Payload{Body: body, Size: l.Size, source: erasure.Copy(l.Scheme, l.Size)}, p.label)
+	if err == nil && !p.Sealed() && again.ETag != p.ETag {
+		err = fmt.Errorf("the chunks of %s differ from the uploaded data", l.Attempt)
+	}
+	p.Layout, p.place = again.Layout, again.place
+	return p, err
+}
+
+// dropRefused deletes the chunks of p if err is a final refusal by the registry. A refusal is final if no
+// duplicate of the command that is still in flight can be accepted later: upload IDs are never reused, and the
+// registry remembers the commands that it has refused. Examples are an upload that has ended, an append at an
+// outdated position, reassigned slots and a failed condition.
+//
+// After any other error, such as a timeout, the record may exist or may still be committed, so the chunks must
+// stay. This is safety rule 4 in docs/design/architecture.md: an unreferenced chunk is deleted only when the
+// registry can no longer accept a record for it.
+func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
+	final := func(refusal error) bool { return errors.Is(err, refusal) }
+	if slices.ContainsFunc([]error{
+		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
+		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
+		// Only PutObject and AppendObject fail with the following errors, and the registry remembers those
+		// refusals.
+		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
+		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
+	}, final) {
+		s.drop(ctx, p)
+	}
+}
+
+// drop deletes the chunks of an attempt that can never be committed.
+func (s *Service) drop(ctx context.Context, p stored) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
+	defer cancel()
+	for i := range p.Layout.Slots {
+		if p.place.Store(i).IsZero() {
+			continue
+		}
+		store, err := s.cfg.Holders.Store(p.place.Store(i))
+		if err == nil {
+			err = store.Delete(ctx, p.Layout.Chunk(i))
+		}
+		if err != nil && !errors.Is(err, chunkstore.ErrNotFound) {
+			s.cfg.Logger.InfoContext(ctx, "cannot delete a chunk of a rejected write; garbage collection will free it", "chunk", p.Layout.Chunk(i), "err", err)
+		}
+	}
+}

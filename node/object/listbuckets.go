@@ -1,0 +1,48 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// Buckets returns a page of the buckets that the caller may see in a listing, and their total number. It ignores
+// q.Owner.
+func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
+	q.Owner = who.User
+	if who.Identity == nil {
+		return j.registry.Buckets(ctx, q)
+	}
+	owned := map[string]bool{}
+	if len(who.Identity.Policies) > 0 {
+		own, _, err := j.registry.Buckets(ctx, metadata.BucketQuery{Owner: who.User, Named: q.Named, Limit: math.MaxInt})
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, b := range own {
+			owned[b.Name] = true
+		}
+		q.Owner = ""
+	}
+	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
+	// For compatibility with MinIO, an identity that follows its rules is denied if it can see no bucket at all.
+	// The exception is an identity with a permission for all buckets, which is tested with the empty bucket name.
+	refused := who.Identity.FollowsMinIO() && !sees(&j.Effort, "", allOwned)
+	q.Named = func(name string) bool {
+		wanted := named == nil || named(name)
+		if j.Err() != nil || !wanted && !refused {
+			return false
+		}
+		j.ForKeys(1)
+		seen := sees(&j.Effort, name, allOwned || owned[name])
+		refused = refused && !seen
+		return wanted && seen
+	}
+	page, total, err := j.registry.Buckets(ctx, q)
+	if err = cmp.Or(err, j.Err()); err == nil && refused {
+		err = j.conclude(layerDecision{layer: LayerDefault})
+	}
+	return page, total, err
+}

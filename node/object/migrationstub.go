@@ -1,0 +1,225 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+)
+
+// Source gives access to the stores that buckets are being migrated from. A stub is an object version that a
+// migration has listed, but whose data is still at such a source. Every method receives the stub's row from the
+// registry. Clients see any error as status 503, never as 404, because the object exists in this cluster whatever
+// the source responds.
+type Source interface {
+	// Describe fetches the headers (as Attributes), tags and lock of a stub. The Service stores them.
+	Describe(ctx context.Context, stub metadata.Object) (metadata.Description, error)
+	// Open returns length bytes, starting at offset, of exactly the version that the stub represents. length is
+	// always positive.
+	Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error)
+	// Part returns the byte range of the nth part, counted from 1, of a stub with a multipart ETag, and the total
+	// number of parts. If n exceeds count, the range is ignored. A count of 0 means that the source does not
+	// reveal its part boundaries.
+	Part(ctx context.Context, stub metadata.Object, n int) (part Span, count int, err error)
+	// Fill copies the stub's data into this cluster now. If the stub no longer exists, it returns nil or
+	// metadata.ErrStubGone.
+	Fill(ctx context.Context, stub metadata.Object) error
+	// Queue requests that a stub be copied soon, because a client has read it. It does not block.
+	Queue(stub metadata.Object)
+}
+
+// stubRegistry is the registry method that stores the result of Source.Describe.
+type stubRegistry interface {
+	DescribeStub(ctx context.Context, stub metadata.Object, d metadata.Description) (metadata.Object, error)
+}
+
+var _ stubRegistry = (*metadata.Raft)(nil)
+
+// SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
+func (s *Service) SetSource(source Source) { s.source.Store(&source) }
+
+// askSource calls ask with the Source. If that fails, it logs the error and returns metadata.ErrStub instead. The
+// client must not mistake the source's error for a 404 or for a fault in its own request, and must not learn the
+// source's address.
+func (s *Service) askSource(ctx context.Context, stub *metadata.Object, ask func(Source) error) error {
+	source := s.source.Load()
+	if source == nil {
+		return metadata.ErrStub
+	}
+	return s.sourceError(ctx, stub, ask(*source))
+}
+
+func (s *Service) sourceError(ctx context.Context, stub *metadata.Object, err error) error {
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	s.cfg.Logger.WarnContext(ctx, "cannot read an object from the source of its migration", "bucket", stub.Bucket, "key", stub.Key, "version", stub.Version(), "err", err)
+	return metadata.ErrStub
+}
+
+// described calls lookup and returns its result. If that is a stub whose headers, tags and lock are not known yet,
+// described first fetches and stores them.
+func (s *Service) described(ctx context.Context, lookup func() (metadata.Object, error)) (metadata.Object, error) {
+	for range maxCopyTries {
+		o, err := lookup()
+		if err != nil || o.Stub != metadata.StubListed {
+			return o, err
+		}
+		now, err := s.describe(ctx, o)
+		if err == nil {
+			return now, nil
+		}
+		if !errors.Is(err, metadata.ErrStubGone) {
+			return metadata.Object{}, err
+		}
+	}
+	return metadata.Object{}, metadata.ErrStub
+}
+
+func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.Object, error) {
+	var d metadata.Description
+	err := s.askSource(ctx, &stub, func(source Source) (err error) {
+		d, err = source.Describe(ctx, stub)
+		return err
+	})
+	r, ok := s.cfg.Registry.(stubRegistry)
+	if err != nil || !ok {
+		return stub, cmp.Or(err, metadata.ErrStub)
+	}
+	now, err := r.DescribeStub(ctx, stub, d)
+	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the source's metadata is invalid here, such as too many tags
+		err = s.sourceError(ctx, &stub, err)
+	}
+	return now, err
+}
+
+// lookup reads a version from the registry, and fetches its metadata if it is a stub. It checks no permissions.
+func (s *Service) lookup(ctx context.Context, t Target) (metadata.Object, error) {
+	return s.described(ctx, func() (metadata.Object, error) { return s.versions().ObjectVersion(ctx, t.Bucket, t.Key, t.VersionID) })
+}
+
+// fill copies a stub's data now. On success it returns metadata.ErrObjectChanged, because the caller must look up
+// the object again.
+func (s *Service) fill(ctx context.Context, stub metadata.Object) error {
+	err := s.askSource(ctx, &stub, func(source Source) error {
+		if err := source.Fill(ctx, stub); !errors.Is(err, metadata.ErrStubGone) {
+			return err
+		}
+		return nil
+	})
+	return cmp.Or(err, metadata.ErrObjectChanged)
+}
+
+// StatStoredParts is like StatParts, but if the object is a stub, it first copies the data, so that the object has
+// part records.
+func (s *Service) StatStoredParts(ctx context.Context, t Target) (metadata.Object, []metadata.Part, error) {
+	for range maxCopyTries {
+		o, parts, err := s.StatParts(ctx, t)
+		if err != nil || o.Stub == metadata.NoStub {
+			return o, parts, err
+		}
+		if err := s.fill(ctx, o); !errors.Is(err, metadata.ErrObjectChanged) {
+			return metadata.Object{}, nil, err
+		}
+	}
+	return metadata.Object{}, nil, metadata.ErrStub
+}
+
+// openStub returns a Reader that streams a stub's data from the source. If n > 0, it also finds the range of the
+// nth part, for Reader.Part.
+func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, n int) (*Reader, error) {
+	span, count := Span{Length: stub.Size}, 1
+	if n > 0 && strings.Contains(stub.ETag, "-") {
+		err := s.askSource(ctx, &stub, func(source Source) (err error) {
+			span, count, err = source.Part(ctx, stub, n)
+			if err == nil && n <= count && (span.Offset < 0 || span.Length < 0 || span.Length > stub.Size-span.Offset) {
+				err = fmt.Errorf("part %d has %d bytes at offset %d, in an object of %d bytes", n, span.Length, span.Offset, stub.Size)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if count <= 0 { // the part boundaries are unknown, so copy the object and use those of the copy
+		o, parts, err := s.StatStoredParts(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		return s.OpenParts(o, parts)
+	}
+	o := &Reader{service: s, info: stub, count: count}
+	if o.info.Parts = count; n > 0 && n <= count {
+		o.before, o.starts, o.parts = n-1, []int64{span.Offset}, []metadata.Part{{Size: span.Length}}
+	}
+	return o, nil
+}
+
+// stubRange implements Range for a stub.
+func (o *Reader) stubRange(ctx context.Context, offset, length int64) (io.ReadCloser, error) {
+	r := &stubReader{left: length, fail: func(err error) error { return o.service.sourceError(ctx, &o.info, err) }}
+	err := o.service.askSource(ctx, &o.info, func(source Source) (err error) {
+		if r.body, err = source.Open(ctx, o.info, offset, length); err == nil {
+			source.Queue(o.info)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// stubReader returns exactly the requested number of bytes from the source, or an error.
+type stubReader struct {
+	body io.ReadCloser
+	left int64
+	fail func(error) error
+}
+
+func (r *stubReader) Read(p []byte) (int, error) {
+	if r.left == 0 {
+		return 0, io.EOF
+	}
+	n, err := r.body.Read(p[:min(int64(len(p)), r.left)])
+	r.left -= int64(n)
+	switch {
+	case err == nil, errors.Is(err, io.EOF) && r.left == 0:
+		return n, nil
+	case errors.Is(err, io.EOF):
+		err = io.ErrUnexpectedEOF
+	}
+	return 0, r.fail(err) // drop the n bytes, which could make a failed response look complete
+}
+
+func (r *stubReader) Close() error { return r.body.Close() }
+
+// deleteVersions calls the registry's DeleteVersions. In a bucket with object lock, the registry refuses to delete
+// a stub whose lock it does not know yet. For such stubs, deleteVersions fetches the metadata and tries again.
+func (s *Service) deleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error) {
+	outcomes, err := s.versionWriter().DeleteVersions(ctx, bucket, list, bypass)
+	retries := newDeleters()
+	for i := range outcomes {
+		if !errors.Is(outcomes[i].Err, metadata.ErrStub) {
+			continue
+		}
+		retries.start(func() {
+			if _, err := s.lookup(ctx, Target{Bucket: bucket, Key: list[i].Key, VersionID: list[i].ID}); err != nil && !IsAbsent(err) {
+				outcomes[i].Err = err
+			} else if again, err := s.versionWriter().DeleteVersions(ctx, bucket, list[i:i+1], bypass); err != nil {
+				outcomes[i].Err = err
+			} else {
+				outcomes[i] = again[0]
+			}
+		})
+	}
+	retries.Wait()
+	return outcomes, err
+}

@@ -1,0 +1,87 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+)
+
+// ParseUploadRef returns the reference to a multipart upload. It returns metadata.ErrUploadNotFound for a
+// malformed ID, because no upload can have that ID.
+func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
+	parsed, err := layout.ParseUploadID(id)
+	if err != nil {
+		err = metadata.ErrUploadNotFound
+	}
+	return metadata.UploadRef{Bucket: bucket, Key: key, ID: parsed}, err
+}
+
+// CreateUpload starts a multipart upload, unless the bucket has reached Limits.OpenUploads. encryption is the
+// SSE-C key that the parts must be sent with, or nil.
+func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *CustomerKey) (metadata.Upload, error) {
+	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
+		return metadata.Upload{}, err
+	}
+	if err := s.admitCustomerKey(ctx, d.Bucket, encryption != nil); err != nil {
+		return metadata.Upload{}, err
+	}
+	if err := s.admitUpload(ctx, d.Bucket); err != nil {
+		return metadata.Upload{}, err
+	}
+	if err := s.checkQuota(ctx, metadata.PlannedWrite{Bucket: d.Bucket, Key: d.Key}); err != nil {
+		return metadata.Upload{}, err
+	}
+	d.Attributes.setKey(encryption)
+	u := metadata.Upload{
+		UploadRef: metadata.UploadRef{Bucket: d.Bucket, Key: d.Key, ID: layout.NewUploadID()},
+		Created:   s.cfg.Now(),
+		Headers:   metadata.Headers(d.Attributes),
+		Optional:  d.Optional,
+	}
+	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, encryption)
+	if err == nil && encrypt {
+		_, u.DataKey, err = s.newDataKey(u.ID)
+	}
+	if err != nil {
+		return u, err
+	}
+	return u, s.cfg.Registry.CreateUpload(ctx, u)
+}
+
+// Complete turns a multipart upload into an object.
+func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (metadata.Object, error) {
+	u, err := s.cfg.Registry.UploadOpen(ctx, c.UploadRef)
+	if err == nil {
+		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
+	}
+	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may be a retry, which CompleteUpload recognizes
+		return metadata.Object{}, err
+	}
+	if err := checkCommit(ctx); err != nil { // authorize again, because the caller may have spent minutes verifying checksums
+		return metadata.Object{}, err
+	}
+	return s.editor().CompleteUpload(ctx, c)
+}
+
+// Abort discards a multipart upload. It also succeeds if the upload does not exist.
+func (s *Service) Abort(ctx context.Context, ref metadata.UploadRef) error {
+	return s.editor().AbortUpload(ctx, ref)
+}
+
+// UploadProperties returns the headers, tags and data key that an upload gives its object. If the upload has
+// already been completed, it returns the object's values, so that a retry of Complete is authorized like the first
+// request. For an unknown upload, the results are empty.
+func (s *Service) UploadProperties(ctx context.Context, ref metadata.UploadRef) (metadata.Headers, metadata.Optional, error) {
+	u, err := s.cfg.Registry.UploadOpen(ctx, ref)
+	if !errors.Is(err, metadata.ErrUploadNotFound) {
+		return u.Headers, u.Optional, err
+	}
+	o, err := s.cfg.Registry.Object(ctx, ref.Bucket, ref.Key)
+	if errors.Is(err, metadata.ErrObjectNotFound) || err == nil && o.ID != ref.ID {
+		return nil, metadata.Optional{}, nil
+	}
+	return o.Headers, o.Optional, err
+}

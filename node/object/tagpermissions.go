@@ -1,0 +1,115 @@
+package object
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/policy"
+)
+
+// If a policy tests an object tag, setting that tag changes which users have access. A write that sets such a tag
+// therefore needs an Allow for s3:PutObjectTagging, as in Amazon S3. For all other tags, it is enough that the
+// action is not explicitly denied, because many clients send tags without having that permission.
+
+var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
+
+// CheckTags checks that the caller may set the tags of a write that is otherwise allowed. Check calls it if the
+// Need says that the write sets tags.
+func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
+	tagging := *j // a copy with its own Effort and outcomes, because this denial may be ignored
+	tagging.Effort = *NewEffort()
+	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)
+	if refusal == nil {
+		refusal = r.decide(key, func() (rowFacts, error) { return rowFacts{}, nil }) // the new object has no tags yet
+	}
+	if refusal == nil {
+		return nil
+	}
+	if decide, err := j.tagsDecide(who, b, key); err != nil || !decide {
+		return err
+	}
+	if !errors.Is(refusal, ErrDenied) {
+		return refusal
+	}
+	j.outcomes.lastDenial = tagging.outcomes.lastDenial
+	return errSetsTags
+}
+
+// tagsDecide reports whether any stored policy, or the caller's session policy, tests a tag that the write sets.
+func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bool, error) {
+	if who.Values == nil { // the request has no tags
+		return false, nil
+	}
+	tags, err := who.Values.RequestTags()
+	if err != nil {
+		return false, err
+	}
+	var ofBucket Policy
+	if len(b.Policy) > 0 {
+		if ofBucket, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
+			return false, err
+		}
+	}
+	if ofBucket.TestsTags(b.Name, key, tags) || who.Identity != nil && who.Identity.Session.TestsTags(b.Name, key, tags) {
+		return true, nil
+	}
+	registry, ok := j.registry.(mentionRegistry)
+	if !ok { // such a registry stores no identity policies
+		return false, nil
+	}
+	found, err := registry.Mentions(j.ctx, policy.ExistingTagWord)
+	if err != nil {
+		return false, err
+	}
+	testsTags := func(document []byte) bool {
+		p, err := j.service.identityPolicies.get(document, policy.ParseIdentity)
+		return err != nil || p.TestsTags(b.Name, key, tags)
+	}
+	return slices.ContainsFunc(found.Policies, func(p metadata.NamedPolicy) bool { return testsTags(p.Document) }) ||
+		slices.ContainsFunc(found.Keys, func(holder *metadata.Principal) bool {
+			return testsTags(holder.Key.Scope) && j.mayHaveAccess(holder, b, ofBucket, key)
+		}), nil
+}
+
+// mayHaveAccess reports whether holder, the user of an access key, may have been granted any permission on an
+// object. A key's scope only restricts access. If the user has no access anyway, a tag condition in the scope has
+// no effect, and must not restrict the uploads of other users.
+func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRights, ofBucket Policy, key string) bool {
+	user := holder.User.ID
+	acl, err := j.ACL(b.ACL)
+	return err != nil || user == b.Owner ||
+		slices.ContainsFunc(acl, func(g Grant) bool { return g.User == user }) ||
+		slices.ContainsFunc(ofBucket, func(s Statement) bool {
+			return s.Allow && (slices.Contains(s.Users, user) || s.Condition != nil && slices.Contains(s.Users, Everybody))
+		}) ||
+		slices.ContainsFunc(holder.Policies, func(named metadata.NamedPolicy) bool {
+			p, err := j.service.identityPolicies.get(named.Document, policy.ParseIdentity)
+			return err != nil || p.MayAllowOn(b.Name, key) // a built-in policy has no document to parse, and applies to every bucket
+		})
+}
+
+// mentionRegistry finds the identity policies and key scopes whose text contains a word.
+type mentionRegistry interface {
+	Mentions(ctx context.Context, word string) (*metadata.Mentions, error)
+}
+
+var _ mentionRegistry = (*metadata.Raft)(nil)
+
+// guardTags returns a context for an append to o. If the object's tags have changed by the time the append is
+// about to commit, authorize is called again with the current object.
+func (s *Service) guardTags(ctx context.Context, o metadata.Object, authorize func(metadata.Object) error) context.Context {
+	outer, _ := ctx.Value(commitCheckKey{}).(func(context.Context) error)
+	return WithCommitCheck(ctx, func(ctx context.Context) error {
+		if err := checkCommit(WithCommitCheck(ctx, outer)); err != nil {
+			return err
+		}
+		now, err := s.current(ctx, o.Bucket, o.Key)
+		if err != nil || now == nil || maps.Equal(now.Tags, o.Tags) {
+			return err
+		}
+		return authorize(*now)
+	})
+}

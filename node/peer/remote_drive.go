@@ -1,0 +1,112 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+)
+
+// Store returns a handle for a drive on another node. It does no I/O, so an unreachable node or unknown drive
+// causes an error only when the handle is used.
+func (c *Client) Store(node layout.NodeID, store layout.StoreID) chunkstore.Store {
+	return &remoteStore{client: c, node: node, store: store}
+}
+
+// remoteStore implements chunkstore.Store for a drive on another node.
+type remoteStore struct {
+	client *Client
+	node   layout.NodeID
+	store  layout.StoreID
+}
+
+func (s *remoteStore) chunkURL(prefix string, id layout.ChunkID) string {
+	return prefix + s.store.String() + "/" + id.String()
+}
+
+// fail adds the operation and node to err, and maps it to the errors of chunkstore.Store. Errors from the remote
+// drive and from the caller's context keep their identity. Any other error only means that the drive could not be
+// reached, so it is wrapped in chunkstore.ErrUnavailable.
+func (s *remoteStore) fail(op string, err error) error {
+	for _, known := range []error{
+		chunkstore.ErrNotFound, chunkstore.ErrExists, chunkstore.ErrCorrupt, chunkstore.ErrFull,
+		chunkstore.ErrFenced, chunkstore.ErrUnavailable, context.Canceled, context.DeadlineExceeded,
+	} {
+		if errors.Is(err, known) && !errors.Is(err, ErrUnreachable) {
+			return fmt.Errorf("%s on node %s: %w", op, s.node, err)
+		}
+	}
+	return fmt.Errorf("%s on node %s: %w: %w", op, s.node, chunkstore.ErrUnavailable, err)
+}
+
+func (s *remoteStore) doRequest(ctx context.Context, method, path string) ([]byte, error) {
+	to, err := s.client.resolve(s.node)
+	if err != nil {
+		return nil, err
+	}
+	return s.client.doRequest(ctx, to, method, path, nil)
+}
+
+// Stat implements chunkstore.Store.
+func (s *remoteStore) Stat(ctx context.Context, id layout.ChunkID) (chunkstore.Info, error) {
+	response, err := s.doRequest(ctx, http.MethodGet, s.chunkURL(statPath, id))
+	var infos []chunkstore.Info
+	if err == nil {
+		infos, err = parseInfos(response)
+	}
+	if err == nil && (len(infos) != 1 || infos[0].ID != id) {
+		err = fmt.Errorf("response is for a different chunk: %w", ErrBadRequest)
+	}
+	if err != nil {
+		return chunkstore.Info{}, s.fail("stat chunk "+id.String(), err)
+	}
+	return infos[0], nil
+}
+
+// Delete implements chunkstore.Store.
+func (s *remoteStore) Delete(ctx context.Context, id layout.ChunkID) error {
+	if _, err := s.doRequest(ctx, http.MethodDelete, s.chunkURL(chunkPath, id)); err != nil {
+		return s.fail("delete chunk "+id.String(), err)
+	}
+	return nil
+}
+
+// List implements chunkstore.Store.
+func (s *remoteStore) List(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
+	var infos []chunkstore.Info
+	for len(infos) < limit {
+		page, err := s.listPage(ctx, after, min(limit-len(infos), maxListPage))
+		if err != nil {
+			return nil, s.fail("list chunks", err)
+		}
+		if len(page) == 0 {
+			break
+		}
+		infos = append(infos, page...)
+		after = page[len(page)-1].ID
+	}
+	return infos, nil
+}
+
+func (s *remoteStore) listPage(ctx context.Context, after layout.ChunkID, limit int) ([]chunkstore.Info, error) {
+	path := listPath + s.store.String() + "?after=" + after.String() + "&limit=" + strconv.Itoa(limit)
+	response, err := s.doRequest(ctx, http.MethodGet, path)
+	if err != nil {
+		return nil, err
+	}
+	page, err := parseInfos(response)
+	if err != nil {
+		return nil, err
+	}
+	for _, info := range page {
+		if info.ID.Compare(after) <= 0 {
+			return nil, fmt.Errorf("list out of order: %w", ErrBadRequest)
+		}
+		after = info.ID
+	}
+	return page, nil
+}

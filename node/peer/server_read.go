@@ -1,0 +1,89 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/links"
+)
+
+// read serves a request to read a chunk. It sends the requested blocks, several per write, and then an end record.
+// If refusal is not nil, or if the drive fails, it sends a failure record instead of the remaining blocks. read
+// reports whether the connection can be reused. That is also the case after a failure record, and is only false if
+// a write to the client failed.
+func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request chunkRequest, refusal error) bool {
+	if refusal != nil {
+		return c.send(appendFailure(nil, refusal)) == nil
+	}
+	in, err := store.Open(ctx, request.chunk, request.first, request.count)
+	if err != nil {
+		return c.send(appendFailure(nil, err)) == nil
+	}
+	defer in.Close()
+	send := c.send
+	if !links.IsLoopback(c.conn) {
+		stream := c.server.links.Begin(ctx, c.from, request.store, links.Send)
+		defer stream.End(false)
+		stream.Use(c.conn, links.Socket(c.conn))
+		send = func(b []byte) error {
+			if err := stream.Admit(ctx, int64(len(b))); err != nil {
+				return err
+			}
+			defer stream.Done(int64(len(b)))
+			return c.send(b)
+		}
+	}
+	buffer := sendBuffers.Get().(*[sendBufferSize]byte)
+	defer sendBuffers.Put(buffer)
+	out := outgoing{seal: chunkstore.NewSeal(request.chunk), next: request.first}
+	buf := buffer[:0]
+	for {
+		record, err := out.appendNext(buf, in)
+		if errors.Is(err, io.EOF) {
+			return send(appendEnd(buf, out.seal, out.next-request.first)) == nil
+		}
+		if err != nil {
+			return c.send(appendFailure(buf, err)) == nil
+		}
+		buf = record
+		if len(buf)+maxRecordSize > cap(buf)-2*maxErrorText {
+			if send(buf) != nil {
+				return false
+			}
+			buf = buffer[:0]
+		}
+	}
+}
+
+// outgoing encodes the blocks of a chunk as records for the wire.
+type outgoing struct {
+	seal chunkstore.Seal
+	next int64 // number of the next block
+}
+
+// appendNext reads the next block from in, and appends its record to buf. buf must have at least maxRecordSize
+// bytes of spare capacity.
+func (o *outgoing) appendNext(buf []byte, in chunkstore.Reader) ([]byte, error) {
+	head := len(buf)
+	space := buf[head+headSize : head+maxRecordSize]
+	if in, ok := in.(chunkstore.FrameReader); ok {
+		n, err := in.NextFrame(space)
+		if err != nil {
+			return nil, err
+		}
+		o.next++
+		buf = appendHead(buf, n-chunkstore.ChecksumSize)
+		return buf[:len(buf)+n], nil
+	}
+	n, err := in.Next(space[:layout.BlockSize])
+	if err != nil {
+		return nil, err
+	}
+	o.next++
+	buf = appendHead(buf, n)
+	buf = buf[:len(buf)+n]
+	return o.seal.AppendChecksum(buf, o.next-1, buf[len(buf)-n:]), nil
+}
