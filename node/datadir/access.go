@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// explain says whose the directory is if that is why this process may not use it: in a
-// container, and after a first try as root, that is the most common mistake.
+// explainPermission adds advice about the ownership of dir to err, if err is a permission error. It returns other
+// errors unchanged. Wrong ownership is the most common mistake in containers, and after a first start as root.
 func explain(dir string, err error) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
@@ -37,9 +37,10 @@ func explain(dir string, err error) error {
 		"For a container's bind mount, run chown on the host directory, or use a named volume", err, dir, owner, os.Geteuid(), os.Getegid(), terminal.Word(dir))
 }
 
-// mayBeShared reports whether dir has files but no node, so that its owner must not change.
+// mayBeShared reports whether dir contains files but is not a node's data directory. Other programs may use such a
+// directory, so the operator must not be advised to change its owner.
 func mayBeShared(dir string) (shared bool) {
-	entries, _ := os.ReadDir(dir) // a node's directory is unreadable for others
+	entries, _ := os.ReadDir(dir) // an unreadable directory counts as not shared, because a node's directory has mode 0700
 	for _, e := range entries {
 		if slices.Contains([]string{IdentityFile, SecretsFile, lockFile}, e.Name()) {
 			return false

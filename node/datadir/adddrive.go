@@ -17,22 +17,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// This file opens and makes single stores while the node runs. Its functions block while the drive
-// hangs, but touch no other drive.
+// The functions in this file open or create a single drive (a "store" in the code) while the node runs. They block
+// if that drive hangs, but they do not access any other drive.
 
 func (cfg StoresConfig) opener() *opener {
 	return &opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
 }
 
-// Identify returns which of the node's stores is in dir, without opening it. If the directory has no
-// store at all, Err is fs.ErrNotExist.
+// Identify returns which of the node's drives is in dir, without opening the drive. If dir holds no drive at all,
+// the Err field of the result matches fs.ErrNotExist.
 func (cfg StoresConfig) Identify(dir string) Store {
 	s := Store{Dir: dir}
 	cfg.opener().identify(&s)
 	return s
 }
 
-// Open opens a store that Identify has found, and records where it is.
+// Open opens a drive that Identify has found, and records the drive's directory in node.json.
 func (cfg StoresConfig) Open(s Store) Store { return cfg.opener().openOne(s, false) }
 
 func (o *opener) openOne(s Store, makeIt bool) Store {
@@ -51,14 +51,14 @@ func (o *opener) openOne(s Store, makeIt bool) Store {
 		}
 		id.edit(s.ID, func(k KnownStore) KnownStore { now.Store, now.Dead = k.Store, k.Dead; return now })
 	})
-	if err != nil { // the next start would not find it
+	if err != nil { // without the record in node.json, the next start might not find the drive
 		s.Disk, s.Err = nil, errors.Join(err, s.Disk.Close())
 	}
 	return s
 }
 
-// Create makes a store in a directory that CheckNew has accepted. Its ID and directory are durable
-// first, so that a crash leaves either no store, or one that the next start opens.
+// Create creates and opens a drive in a directory that CheckNew has accepted. It first records the drive's ID and
+// directory in node.json, so that a crash leaves either no drive, or a drive that the next start opens.
 func (cfg StoresConfig) Create(dir string, replaces layout.StoreID) Store {
 	o, s := cfg.opener(), Store{ID: layout.NewStoreID(), Dir: dir}
 	s.Err = o.change(func(id *Identity) {
@@ -71,16 +71,16 @@ func (cfg StoresConfig) Create(dir string, replaces layout.StoreID) Store {
 	return o.openOne(s, true)
 }
 
-// NewDrive is a directory that is to become a drive.
+// NewDrive describes a directory that an operator wants to add as a drive.
 type NewDrive struct {
-	Dir      string         // absolute and clean
-	Replaces layout.StoreID // zero: none
-	Others   []string       // the real paths of the node's open drives
-	// AllowUnmounted accepts a directory that looks like a mount point without its drive.
+	Dir      string         // an absolute, clean path
+	Replaces layout.StoreID // the drive that the new drive replaces, or zero
+	Others   []string       // the paths of the node's open drives, with symbolic links resolved
+	// AllowUnmounted accepts a directory that looks like a mount point on which nothing is mounted.
 	AllowUnmounted bool
 }
 
-// CheckNew returns why no store should be made in a directory. It changes nothing.
+// CheckNew returns an error if no drive should be created in d.Dir. It changes nothing.
 func (cfg StoresConfig) CheckNew(d NewDrive) error {
 	resolved := vfs.Resolve(d.Dir)
 	if err := cfg.checkApart(d, resolved); err != nil {
@@ -95,7 +95,8 @@ func (cfg StoresConfig) CheckNew(d NewDrive) error {
 	return chunkstore.CheckEmpty(vfs.OS{}, d.Dir)
 }
 
-// checkApart refuses a directory that is inside a drive or a data directory, of any node, or contains one of this node.
+// checkNoOverlap rejects a directory that is inside a drive or data directory of any node, or that contains a
+// drive or the data directory of this node. resolved is d.Dir with symbolic links resolved.
 func (cfg StoresConfig) checkApart(d NewDrive, resolved string) error {
 	for at := resolved; ; at = filepath.Dir(at) {
 		if holdsNode(at) {
@@ -116,10 +117,10 @@ func (cfg StoresConfig) checkApart(d NewDrive, resolved string) error {
 	return nil
 }
 
-// mountAreas are where drives are usually mounted.
+// mountAreas are the directories below which drives are usually mounted.
 var mountAreas = []string{"/mnt", "/srv", "/media"}
 
-// checkMounted refuses what may be a mount point without its drive.
+// checkMounted rejects a directory that may be a mount point on which nothing is mounted.
 func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
 	if at := Unmounted(d.Dir); at != "" {
 		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount the drive first", at)
@@ -141,7 +142,8 @@ func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
 	return nil
 }
 
-// ExplainAccess adds the fix to an error that says that the node may not use the directory of a drive.
+// ExplainAccess adds advice to err if err says that the directory of a drive is read-only, or that the node lacks
+// permission to use it. It returns other errors unchanged.
 func ExplainAccess(dir string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EROFS):

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// create adds a drive, and fails the given change of node.json.
+// create adds a drive in dir. It simulates a crash by failing the failAt-th change of node.json, counted from 1.
+// If failAt is 0, no change fails.
 func (d *driven) create(dir string, failAt int) Store {
 	d.mkdir(dir)
 	changes := 0

@@ -14,28 +14,29 @@ import (
 	"sync"
 )
 
-// Nothing else in a data directory can replace node.json or secrets.json. So both carry a
-// checksum, and a running node keeps a copy of each. A copy is used only by Repair: a file
-// may have been removed on purpose.
+// The contents of node.json and secrets.json cannot be derived from anything else in the data directory. Both
+// files therefore carry a checksum, and a running node keeps a copy of each. Only Repair, which an operator runs,
+// restores a file from its copy. A starting node does not, because the file may have been removed on purpose.
 
-// copied are the files that have a copy.
+// copied lists the files that have a copy.
 var copied = []string{SecretsFile, IdentityFile}
 
 const copySuffix = ".copy"
 
-// copying keeps a file from changing while keepCopies copies it. Writers share the lock:
-// a node orders its own writes.
+// copyMu prevents a file from changing while keepCopies copies it. keepCopies takes the exclusive lock.
+// writeChecked takes only the shared lock, because each node already serializes its own writes.
 var copying sync.RWMutex
 
-// checksumLine is the first field of a file. It holds the CRC-32C and the length of the
-// file without this line. Older programs ignore it, and drop it when they write the file.
+// checksumLine matches the line with the first JSON field of a file. The field holds the CRC-32C and the length of
+// the file without that line. Older releases ignore the field, and drop it when they write the file.
 var checksumLine = regexp.MustCompile(`^\{\n(  "checksum": "([0-9a-f]{8})/([0-9]+)",\n)`)
 
 func checksum(b []byte) string {
 	return fmt.Sprintf("%08x", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// encodeChecked returns the JSON of a struct, with a checksum unless it has no fields.
+// encodeChecked returns the JSON encoding of the struct v, with a checksum as the first field. An empty JSON
+// object gets no checksum.
 func encodeChecked(v any) ([]byte, error) {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
@@ -51,8 +52,9 @@ func encodeChecked(v any) ([]byte, error) {
 
 var errChecksum = errors.New(`its checksum does not match (if you edited the file, delete its "checksum" line)`)
 
-// decodeChecked parses what encodeChecked returned. Damage that leaves valid JSON does not
-// change the length, so a file of another length was edited, and is accepted.
+// decodeChecked parses the output of encodeChecked into v and verifies the checksum, if there is one. Corruption
+// that leaves valid JSON does not change the file's length. If the length differs from the recorded length, the
+// file is therefore assumed to have been edited by hand, and is accepted.
 func decodeChecked(b []byte, v any) error {
 	if err := json.Unmarshal(b, v); err != nil {
 		return err
@@ -68,7 +70,8 @@ func decodeChecked(b []byte, v any) error {
 	return nil
 }
 
-// writeChecked writes a file durably, and then its copy if it has one.
+// writeChecked durably writes v, with a checksum, to the file name in dir. If the file has a copy, writeChecked
+// then updates the copy too.
 func writeChecked(dir, name string, v any) error {
 	copying.RLock()
 	defer copying.RUnlock()
@@ -85,12 +88,14 @@ func writeChecked(dir, name string, v any) error {
 	if writeFile(dir, name+copySuffix, b) == nil {
 		return nil
 	}
-	// An outdated copy must never be restored. The next start makes a new one.
+	// The copy could not be updated. Remove it, because an outdated copy must never be restored. The next start
+	// creates a new copy.
 	return errors.Join(os.Remove(filepath.Join(dir, name+copySuffix)), syncDir(dir))
 }
 
-// readIntact returns the contents of a file that is node.json or secrets.json (name), or a
-// copy of it, unless it is damaged.
+// readIntact returns the contents of the file at path, or an error that wraps errDamaged if they do not parse or
+// fail the checksum. name is IdentityFile or SecretsFile, and selects the format. path may be that file or its
+// copy.
 func readIntact(path, name string) ([]byte, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -136,7 +141,8 @@ func hasCopy(dir, name string) bool {
 	return err == nil
 }
 
-// RestoreAdvice tells an operator how to get back IdentityFile or SecretsFile (name).
+// RestoreAdvice returns a message that tells an operator how to restore the file name in dir. name is IdentityFile
+// or SecretsFile.
 func RestoreAdvice(dir, name string) string {
 	if !hasCopy(dir, name) {
 		return "restore it from a backup of the data directory"

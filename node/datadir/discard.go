@@ -6,12 +6,12 @@ import (
 	"fmt"
 )
 
-// ErrLastCopy reports a copy of the registry that must not be given up, for
-// nobody else has one to go on with.
+// ErrLastCopy reports that the node's copy of the registry (the metadata store that Raft replicates) must not be
+// discarded, because no other node is known to have a working copy.
 var ErrLastCopy = errors.New("this may be the last copy of the registry")
 
-// CheckDiscard returns nil if the others read the registry, so that they can fill
-// another copy of it.
+// CheckDiscard returns nil if it is safe to call Discard. That is the case if another node can read the registry,
+// which proves that the cluster has a quorum and can send this node a new copy.
 func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 	if err := d.checkFormed(); err != nil {
 		return err
@@ -34,8 +34,9 @@ func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 	return err
 }
 
-// Discard gives up the copy of the registry in the directory. When the node
-// starts, the copy is set aside, and the others fill another.
+// Discard marks the node's copy of the registry as discarded, by raising the generation (the number of the copy)
+// in node.json. At its next start, the node moves the old copy to a quarantine directory and resyncs from the
+// other nodes.
 func (d *Directory) Discard() error {
 	return d.set(func(id *Identity) {
 		id.Generation, id.Damage, id.Unusable = id.CurrentGeneration()+1, "discarded by an operator", ""

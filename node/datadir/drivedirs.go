@@ -12,12 +12,15 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A drive that was added to a running node is not in the settings. node.json has its directory,
-// and so has the trace, for the day that the data directory is lost. Such a directory is searched
-// for the node's stores like one in store_dirs, but a start never makes a new store in it.
+// This file tracks the directories of a node's drives ("stores" in the code).
+//
+// An added drive is a drive that an operator added while the node was running, so the setting store_dirs does not
+// list it. Its directory is recorded in node.json. In case the data directory is lost, it is also recorded in the
+// trace file, which is kept outside the data directory (see trace.go). A starting node searches such a directory
+// for its drives, as it does the directories in store_dirs, but never creates a new drive there.
 
-// DriveDirs returns storeDirs, and then the directories of the drives that were added to the node of
-// the data directory dir.
+// DriveDirs returns storeDirs, followed by the directories of the added drives of the node whose data directory is
+// dir.
 func DriveDirs(dir string, storeDirs []string) []string {
 	return withAdded(storeDirs, addedStores(dir))
 }
@@ -29,19 +32,19 @@ func addedStores(dir string) []KnownStore {
 	if id, err := read(dir); err == nil {
 		return id.AddedStores()
 	}
-	t, _, _ := nearestTrace(dir) // whoever needs a trace reports one that cannot be read
+	t, _, _ := nearestTrace(dir) // code that requires the trace file reports read errors
 	return t.Added
 }
 
-// AddedStores returns the stores whose directories are used although the settings do not list them.
+// AddedStores returns the added drives, whose directories the node uses even if store_dirs does not list them.
 func (id Identity) AddedStores() []KnownStore {
 	return slices.DeleteFunc(slices.Clone(id.Stores), func(k KnownStore) bool { return !k.Added })
 }
 
-// IsDead reports whether the node has learned that one of its additional stores was marked dead.
+// IsDead reports whether the node has learned that store, a drive in id.Stores, was marked dead.
 func (id Identity) IsDead(store layout.StoreID) bool { return id.Known(store).Dead }
 
-// Known returns what the node knows of one of its additional stores, or the zero value.
+// Known returns the entry of id.Stores for store, or the zero value if there is no such entry.
 func (id Identity) Known(store layout.StoreID) KnownStore {
 	if i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store }); i >= 0 {
 		return id.Stores[i]
@@ -49,13 +52,13 @@ func (id Identity) Known(store layout.StoreID) KnownStore {
 	return KnownStore{}
 }
 
-// Forget keeps later starts from looking for an added store.
+// Forget clears the Added flag of store, so that later starts no longer search its directory.
 func (id *Identity) Forget(store layout.StoreID) {
 	id.edit(store, func(k KnownStore) KnownStore { k.Added = false; return k })
 }
 
 func (id *Identity) edit(store layout.StoreID, change func(KnownStore) KnownStore) {
-	id.Stores = slices.Clone(id.Stores) // others may hold it
+	id.Stores = slices.Clone(id.Stores) // copies of the Identity may share the slice
 	for i, k := range id.Stores {
 		if k.Store == store {
 			id.Stores[i] = change(k)
@@ -73,12 +76,14 @@ func withAdded(dirs []string, known []KnownStore) []string {
 	return dirs
 }
 
-// lists compares the names only, because a drive may hang.
+// containsDir reports whether dirs contains dir. It compares only the paths, because a file system call could hang
+// on a failing drive.
 func lists(dirs []string, dir string) bool {
 	return slices.ContainsFunc(dirs, func(other string) bool { return SameDir(other, dir) })
 }
 
-// SameDir reports whether two paths are the same, apart from their spelling. It does not follow links.
+// SameDir reports whether a and b are the same path after both are made absolute and cleaned. It does not follow
+// symbolic links.
 func SameDir(a, b string) bool { return a != "" && b != "" && absolute(a) == absolute(b) }
 
 func absolute(dir string) string {
@@ -88,7 +93,7 @@ func absolute(dir string) string {
 	return filepath.Clean(dir)
 }
 
-// Directories returns all directories in which the node looks for its stores.
+// Directories returns all directories that the node searches for its drives.
 func (cfg StoresConfig) Directories() (dirs []string) {
 	if !cfg.NoOwnStore {
 		dirs = append(dirs, filepath.Join(cfg.DataDir, StoreDir))
@@ -101,7 +106,7 @@ func (cfg StoresConfig) Directories() (dirs []string) {
 
 func (o *opener) isAdded(dir string) bool { return dir != o.own && !lists(o.Dirs, dir) }
 
-// foundIn returns k for a store that is in dir.
+// foundIn returns k, updated to record that the drive was found in dir.
 func (o *opener) foundIn(k KnownStore, dir string) KnownStore {
 	k.Dir, k.Added, k.Creating, k.Mount = dir, dir != o.own && (k.Added || o.isAdded(dir)), false, o.separateMount(dir)
 	if k.Added {
@@ -110,7 +115,8 @@ func (o *opener) foundIn(k KnownStore, dir string) KnownStore {
 	return k
 }
 
-// separateMount is mountOf, but "" for the file systems of / and of the data directory.
+// separateMount is like mountOf, but returns "" if dir is on the root file system or on the same file system as
+// the data directory.
 func (o *opener) separateMount(dir string) string {
 	if at := mountOf(dir); at != string(filepath.Separator) && OnOtherDrive(dir, o.DataDir) {
 		return at
@@ -127,20 +133,22 @@ func mountOf(dir string) string {
 	return at
 }
 
-// unmountedFrom reports whether dir is where the store's file system was mounted, and none is now.
+// unmountedFrom reports whether dir is at or below the drive's recorded mount point, and nothing is mounted there
+// now.
 func (k KnownStore) unmountedFrom(dir string) bool {
 	return k.Mount != "" && vfs.Within(vfs.Resolve(absolute(dir)), k.Mount) && !vfs.Within(mountOf(dir), k.Mount)
 }
 
-// vacatedBy returns the store that has left a listed directory empty because it was replaced
-// elsewhere, or was removed and unmounted. A new store there could fill the root file system.
+// vacatedBy reports whether the empty directory dir is the former location of a dead drive and must stay empty,
+// and returns that drive. This is the case if the drive was unmounted, or if it was replaced by a drive elsewhere
+// and dir is not on a separate file system. A new drive in such a directory could fill the root file system.
 func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 	for _, k := range o.Identity.Stores {
 		switch {
 		case dir == o.own || !SameDir(k.Dir, dir) || k.Creating:
 		case !k.Dead:
 			return former, false
-		default: // the last one counts
+		default: // if several dead drives were in dir, the last entry decides
 			replaced := slices.ContainsFunc(o.Identity.Stores, func(other KnownStore) bool { return other.Replaces == k.Store && !other.Creating })
 			former, found = k.Store, k.unmountedFrom(dir) || replaced && o.separateMount(dir) == ""
 		}
@@ -149,7 +157,9 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 	return former, found && !elsewhere
 }
 
-// explainAdded drops the added directories that hold none of the node's stores, unless one is missing there.
+// explainAdded removes from stores the directories of added drives that have no drive ID, which means that no
+// drive of this node is there or is expected there. If an added drive is expected but its directory has no drive,
+// explainAdded sets the error to chunkstore.ErrMissing.
 func (o *opener) explainAdded(stores []Store) []Store {
 	stores = slices.DeleteFunc(stores, func(s Store) bool { return s.ID.IsZero() && o.isAdded(s.Dir) })
 	for i, s := range stores {

@@ -16,73 +16,79 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Identity is who a data directory belongs to. It is kept in node.json and
-// changes only while a node finds its cluster, or is taken over by another.
+// Identity is the content of node.json. It records which node and cluster a data directory belongs to, which
+// drives ("stores") the node has, and the state of the node's copy of the registry (the metadata store that Raft
+// replicates).
+//
+// To bootstrap a cluster, one node, the proposer, picks a cluster ID and collects promises to join from other
+// nodes. The proposer then either forms the cluster or withdraws the proposal.
 type Identity struct {
-	// Version is the version of a cluster that the node has pledged: no program that
-	// does not know it may run here again.
+	// Version is the node's minimum version. The node has promised never again to run a release that does not
+	// support this cluster version.
 	Version metadata.Version `json:"version"`
 	Node    layout.NodeID    `json:"node"`
 	Name    string           `json:"name"`
 
-	// Held is true while an operator wants no later version to be pledged.
+	// Held is true while an operator has blocked raising Version.
 	Held bool `json:"held,omitempty"`
 
-	// Cluster is the cluster the node belongs to, or has promised to be part
-	// of while Formed is false. Zero: none yet.
+	// Cluster is the cluster that the node belongs to or, while Formed is false, has promised to join. It is zero
+	// if there is no such cluster yet.
 	Cluster layout.ClusterID `json:"cluster"`
-	// Formed is true once the cluster exists. From then on nothing changes.
+	// Formed is true once the cluster exists. From then on, Cluster changes only if the node moves to a restored
+	// cluster.
 	Formed bool `json:"formed"`
-	// Proposer is the node that proposed Cluster and alone decides whether it
-	// comes to exist. Zero for a node that joined a formed cluster.
+	// Proposer is the node that proposed Cluster. Only that node decides whether the cluster is formed. Proposer
+	// is zero if this node joined a cluster that was already formed.
 	Proposer layout.NodeID `json:"proposer"`
-	// Promised are the nodes that had promised when the proposer, this node,
-	// formed the cluster; the first voters are among them.
+	// Promised is set only on the proposer. It lists the nodes that had promised to join when the cluster was
+	// formed. The initial Raft voters are chosen from them.
 	Promised []layout.NodeID `json:"promised,omitempty"`
-	// Bootstrapped is true once this node, the proposer, told Raft the first
-	// voters.
+	// Bootstrapped is set only on the proposer. It is true once the proposer has given Raft the initial voters.
 	Bootstrapped bool `json:"bootstrapped,omitempty"`
-	// Store is the store in the data directory, from the node's first start on. Zero
-	// after that: the data directory stores no chunks.
+	// Store is the drive inside the data directory. It is set during the node's first start. If it is zero after
+	// that start, the data directory stores no chunks.
 	Store layout.StoreID `json:"store"`
-	// Retired equals Store while that is marked dead and has no slots left.
+	// Retired equals Store while that drive is marked dead and no placement group uses it. Otherwise it is zero.
 	Retired layout.StoreID `json:"retired_store,omitzero"`
-	// Stores are those in directories of their own; see OpenStores.
+	// Stores lists the node's other drives; see OpenStores.
 	Stores []KnownStore `json:"stores,omitempty"`
-	// NewStore is the next one while it is being made.
+	// NewStore is the ID of a drive that is being created and is not yet recorded in Store or Stores.
 	NewStore layout.StoreID `json:"new_store,omitzero"`
-	// Generation is that of the registry the node has, or is to have; 0 is the
-	// first, as 1 is. It is taken, durably, before an empty registry is opened
-	// in place of one that was given up.
+	// Generation numbers the copies of the registry that the node has had. It identifies the current copy, or the
+	// copy that the node is about to create. Both 0 and 1 mean the first copy. When a copy is discarded, the
+	// higher number is made durable before an empty registry is opened in its place.
 	Generation metadata.Generation `json:"generation,omitempty"`
-	// Registry is the generation whose registry was made in the directory. From
-	// then on it must not be missing.
+	// Registry is the latest generation whose registry was created in the directory. Once it equals the current
+	// generation, a missing registry is an error.
 	Registry metadata.Generation `json:"registry,omitempty"`
-	// Damage is why the generation before was given up, until the node has
-	// caught up with the others again.
+	// Damage is the reason why the previous generation was discarded. It is cleared when the node has caught up
+	// with the other nodes.
 	Damage string `json:"damage,omitempty"`
-	// Unusable is why the registry of this generation must not be opened as it is. Unlike one
-	// that was given up, it stays in place until it is rebuilt or recovered.
+	// Unusable, if set, is the reason why the registry of the current generation must not be opened. Unlike a
+	// discarded registry, an unusable registry stays in place until it is rebuilt or recovered.
 	Unusable string `json:"registry_unusable,omitempty"`
-	// RestoreHold is true from a restore, recovery or adoption until an operator releases it.
-	// The node frees no chunk meanwhile, nor before GCPausedUntil.
+	// RestoreHold is set when the registry is restored or recovered, or when the node joins a restored cluster,
+	// and stays set until an operator releases it. The node frees no chunks while RestoreHold is true, or before
+	// GCPausedUntil.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
-	// PauseFeeds is true from a recovery from the mirror until the node has paused the change feeds.
+	// PauseFeeds is set when the node is recovered from its mirror (see Mirror.Recover). It is cleared once the
+	// node has paused the change feeds, which drive notifications and replication.
 	PauseFeeds bool `json:"pause_feeds,omitempty"`
-	// Gossip is the address at which others reached the node last. Another of them may have it
-	// by now.
+	// Gossip is the address at which other nodes last reached this node. The address may have been reassigned to
+	// another node since.
 	Gossip string `json:"gossip,omitempty"`
-	// Released are proposals of this node that it gave up and never formed.
+	// Released lists the cluster IDs that this node proposed and then withdrew. Those clusters were never formed.
 	Released []layout.ClusterID `json:"released,omitempty"`
-	// Predecessors are the clusters that Cluster succeeded, oldest first.
+	// Predecessors lists the clusters that Cluster was restored from, oldest first.
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
-	// Successor is the cluster that the directory is being taken over into, step
-	// by step. Until it is, the node does not start.
+	// Successor, if not nil, is the restored cluster that the directory is being moved into. The node does not
+	// start until the move is finished.
 	Successor *Successor `json:"successor,omitempty"`
 }
 
-// CheckVersion returns nil if this program may run the node.
+// CheckVersion returns an error if this release does not support the node's minimum version.
 func (id Identity) CheckVersion() error {
 	if id.Version > metadata.Known {
 		return fmt.Errorf("%w: node %s was upgraded beyond what this release supports; install the release that the other nodes run", metadata.ErrNewer, id.Name)
@@ -90,18 +96,19 @@ func (id Identity) CheckVersion() error {
 	return nil
 }
 
-// CurrentGeneration is the generation of the node's registry.
+// CurrentGeneration returns the generation of the node's registry, which is at least 1.
 func (id Identity) CurrentGeneration() metadata.Generation { return max(1, id.Generation) }
 
-// Made reports whether the registry of the current generation was formatted.
+// Made reports whether the registry of the current generation has been created.
 func (id Identity) Made() bool {
 	if id.Registry == 0 && id.CurrentGeneration() == 1 {
-		return !id.Store.IsZero() // as older programs marked it
+		return !id.Store.IsZero() // older releases did not set Registry, and set Store once the registry existed
 	}
 	return id.Registry == id.CurrentGeneration()
 }
 
-// Predecessor is the cluster that Cluster succeeded; zero if it is the first.
+// Predecessor returns the cluster that Cluster was most recently restored from, or zero if Cluster is not a
+// restored cluster.
 func (id Identity) Predecessor() (p layout.ClusterID) {
 	if n := len(id.Predecessors); n > 0 {
 		p = id.Predecessors[n-1]
@@ -109,24 +116,28 @@ func (id Identity) Predecessor() (p layout.ClusterID) {
 	return p
 }
 
-// Release gives up this node's proposal.
+// Release records that this node has withdrawn its proposal of id.Cluster.
 func (id *Identity) Release() { id.Released = append(slices.Clone(id.Released), id.Cluster) }
 
 // ErrInUse reports a directory that a running process has locked.
 var ErrInUse = errors.New("is in use by another process")
 
-// IdentityFile is the file in a data directory that says whose it is.
+// IdentityFile is the name of the file in a data directory that holds the Identity.
 const IdentityFile = "node.json"
 
 const lockFile = "LOCK"
 
-// Load reads the identity in dir. For an empty directory it makes one, which is kept
-// once the node has found its cluster: nothing is written to what may be the mount
-// point of a drive. It refuses a directory of another node: names are how an operator tells directories
-// apart, and two swapped ones must not start. Without a name, the node has the one it had,
-// and a new one is named for its ID. It refuses one that is half-way
-// into a successor cluster, too. Whether this program may use the registry there is for
-// CheckVersion to say.
+// Load reads the identity in dir.
+//
+// If dir has no identity, Load returns a new identity without saving it, because an empty directory may be the
+// mount point of a drive that is not mounted. The caller saves the identity once the node has a cluster.
+//
+// If name is empty, the node keeps its previous name, and a new node is named after its ID. Otherwise Load rejects
+// a directory whose node has a different name. Operators tell directories apart by name, so two nodes whose
+// directories were swapped must not start.
+//
+// Load also rejects a directory whose move to a restored cluster is unfinished. It does not check the minimum
+// version; use CheckVersion for that.
 func Load(dir, name string) (Identity, error) {
 	id, err := read(dir)
 	switch {
@@ -150,13 +161,14 @@ func newIdentity(name string) Identity {
 	return Identity{Version: metadata.Version1, Node: id, Name: cmp.Or(name, "node-"+id.String()[:8])}
 }
 
-// HasCluster reports whether the node of a directory has a cluster, or may have one.
+// HasCluster reports whether the node in dir belongs to a formed cluster. It also returns true if the identity is
+// damaged or unreadable, because the node may then belong to a cluster.
 func HasCluster(dir string) bool {
 	id, err := read(dir)
 	return id.Formed || err != nil && !errors.Is(err, os.ErrNotExist)
 }
 
-// read reads node.json. It returns os.ErrNotExist if there is neither the file nor its copy.
+// read reads node.json. The error matches os.ErrNotExist only if the file is missing and has no intact copy.
 func read(dir string) (Identity, error) {
 	path := filepath.Join(dir, IdentityFile)
 	b, err := os.ReadFile(path)
@@ -185,8 +197,8 @@ func parseIdentity(b []byte) (id Identity, err error) {
 	return id, nil
 }
 
-// Save returns when the identity would survive power loss: write
-// temporary, sync file, rename, sync directory.
+// Save durably replaces the identity in dir. It writes and syncs a temporary file, renames the file, and syncs the
+// directory.
 func Save(dir string, id Identity) error {
 	if err := writeChecked(dir, IdentityFile, id); err != nil {
 		return fmt.Errorf("save identity: %w", err)
@@ -227,8 +239,8 @@ func writeSynced(path string, b []byte) (err error) {
 
 func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }
 
-// Lock makes sure no other process uses dir until the file is closed. It refuses a
-// directory that cannot hold a registry (CheckMmap).
+// Lock locks the data directory dir against other processes until the returned file is closed. It rejects a
+// directory whose file system lacks shared mmap, which the Raft log needs (see CheckMmap).
 func Lock(dir string) (*os.File, error) {
 	if runtime.GOOS == "windows" {
 		return nil, fmt.Errorf("open the data directory %s: %w on Windows; use Linux", dir, errors.ErrUnsupported)
@@ -246,11 +258,13 @@ func Lock(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// ErrCovered reports a directory in whose place another is since it was locked.
+// ErrCovered reports that the path of a locked data directory now leads to a different directory, usually because
+// a drive was mounted over it.
 var ErrCovered = errors.New("the directory was replaced while in use, probably because a drive was mounted on it")
 
-// Covered returns ErrCovered if dir is not the directory any more in which lock was
-// taken. Fresh says that the process has kept no identity there.
+// Covered returns ErrCovered if dir is no longer the directory that Lock locked. lock is the file that Lock
+// returned. fresh means that this process has neither found nor saved a node.json in dir, so such a file can only
+// belong to a different directory.
 func Covered(dir string, lock *os.File, fresh bool) error {
 	covered := fmt.Errorf("%s: %w", dir, ErrCovered)
 	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {
@@ -264,7 +278,8 @@ func Covered(dir string, lock *os.File, fresh bool) error {
 	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
 		return nil
 	}
-	// Some file systems number their files anew. But no lock is had twice.
+	// The lock file has a different inode number, but some file systems renumber their files. If it is still the
+	// file that this process has locked, a second attempt to lock it fails.
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil

@@ -57,8 +57,8 @@ func TestIdentityRefusesDamage(t *testing.T) {
 	}
 }
 
-// A directory that has pledged a later version belongs to a later program, which will be
-// back: the node starts, and leaves its registry alone.
+// If the minimum version in node.json is newer than this release supports, Load still succeeds, so that the node
+// can start without opening its registry. CheckVersion and Open reject the directory.
 func TestALaterDirectoryIsLeftToItsProgram(t *testing.T) {
 	dir := t.TempDir()
 	id := newIdentity("node1")

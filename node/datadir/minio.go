@@ -26,7 +26,8 @@ func IsOwnEntry(name string) bool {
 	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name)
 }
 
-// ownJSON matches the node's JSON files, of which some exist once for each drive.
+// ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix
+// that identifies the drive.
 var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|(orphans|reencode|scrub)(-[0-9a-z-]+)?)\.json(\.new|\.damaged)?$`)
 
 // IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
@@ -34,7 +35,8 @@ func IsOwnDriveEntry(name string) bool {
 	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == RestoringDir || strings.HasPrefix(name, ReplacedPrefix)
 }
 
-// The files in which "partd server" notes something for later starts. Backups of a node have them.
+// Notes are small files in the data directory, in which "partd server" records MinIO-compatible settings for later
+// starts. A backup of a node includes them. These are their names.
 const (
 	KMSKeyNote   = ".kms-key"
 	ExpiryNote   = ".upload-expiry"
@@ -43,7 +45,8 @@ const (
 
 var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote}
 
-// LoadNotes returns the notes in a data directory by name. It leaves out those that it cannot read.
+// LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
+// cannot read.
 func LoadNotes(dir string) map[string]string {
 	texts := map[string]string{}
 	for _, name := range notes {
@@ -54,7 +57,8 @@ func LoadNotes(dir string) map[string]string {
 	return texts
 }
 
-// SaveNotes writes what LoadNotes returned. It ignores other names.
+// SaveNotes writes the notes in texts, a map as returned by LoadNotes, to dir. It ignores empty texts and unknown
+// names.
 func SaveNotes(dir string, texts map[string]string) (err error) {
 	for _, name := range notes {
 		if text := texts[name]; text != "" {
@@ -67,8 +71,9 @@ func SaveNotes(dir string, texts map[string]string) (err error) {
 // SaveNote durably replaces a small file in a data directory.
 func SaveNote(dir, name, text string) error { return writeFile(dir, name, []byte(text)) }
 
-// CheckMinIO refuses to create a node on directories that hold MinIO's data. The node would
-// start empty and answer 404 for objects that seem to be there. An existing node is accepted.
+// CheckMinIO returns an error if a new node would be created on directories that hold MinIO's data. That node
+// would start empty, and return 404 for objects that the operator expects to exist. CheckMinIO always accepts a
+// data directory that already has a node.
 func CheckMinIO(dir string, storeDirs []string) error {
 	if dir == "" || !LacksIdentity(dir) {
 		return nil

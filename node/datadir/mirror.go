@@ -10,24 +10,27 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// MirrorDir is the directory in a store on another drive than the data directory that has
-// what is in there but the store: the mirror of the registry, and the mirrored files.
+// MirrorDir is the name of the directory that holds a node's mirror. A mirror is a copy of the registry (the
+// metadata store) and of the small files in the data directory, kept on another drive of the same node in case the
+// data directory is lost. Package metadata mirrors the registry, and MirrorFiles mirrors the small files.
 const MirrorDir = "mirror"
 
-// mirrored are the files that a start needs besides the registry, and those that help it.
+// mirrored lists the files, other than the registry, that a node needs or uses when it starts.
 var mirrored = []string{SecretsFile, TokenName, peersFile, IdentityFile}
 
-// BackupMountsFile is in the data directory. Each line is a mount point that has taken backups.
+// BackupMountsFile is the name of a file in the data directory. Each of its lines is a mount point to which
+// backups have been written.
 const BackupMountsFile = "backup-mounts"
 
-// OnOtherDrive reports whether two directories are there, each on a file system of its own.
+// OnOtherDrive reports whether the directories a and b both exist and are on different file systems.
 func OnOtherDrive(a, b string) bool {
 	one, errOne := vfs.Device(a)
 	other, errOther := vfs.Device(b)
 	return errOne == nil && errOther == nil && one != other
 }
 
-// MirrorFiles brings the files in a mirror up to date, durably.
+// MirrorFiles durably copies the mirrored files from dir to the directory mirror. It skips files that are absent
+// from dir or unchanged.
 func MirrorFiles(dir, mirror string) error {
 	for _, name := range mirrored {
 		b, err := os.ReadFile(filepath.Join(dir, name))
@@ -48,7 +51,8 @@ func MirrorFiles(dir, mirror string) error {
 	return nil
 }
 
-// mirrorBackupMounts ignores errors, because neither a mirror nor a recovery may fail for this file.
+// mirrorBackupMounts copies BackupMountsFile from dir to mirror, or removes it from mirror if dir has no such
+// file. It ignores errors, because the file is not important enough to make mirroring or a recovery fail.
 func mirrorBackupMounts(dir, mirror string) {
 	to := filepath.Join(mirror, BackupMountsFile)
 	b, err := os.ReadFile(filepath.Join(dir, BackupMountsFile))

@@ -15,19 +15,19 @@ func CheckMmap(dir string) error {
 		return nil // other checks report a directory that is not writable
 	}
 	defer f.Close()
-	_ = os.Remove(f.Name()) // at worst, an empty file stays
+	_ = os.Remove(f.Name()) // at worst, an empty file is left behind
 	return checkMmap(dir, f)
 }
 
-// checkMmap is CheckMmap with an open file in dir, which may be empty.
+// checkMmap is like CheckMmap, but tests f, which is an open file in dir. The file may be empty.
 func checkMmap(dir string, f *os.File) error {
 	if err := tryMmap(f); errors.Is(err, syscall.ENODEV) || errors.Is(err, errors.ErrUnsupported) {
-		// The error is not wrapped, because ENODEV would be taken for a failing drive.
+		// Do not wrap err, because callers would mistake ENODEV for a failing drive.
 		return fmt.Errorf("the file system of %s does not support shared mmap, which the registry needs (typical of mergerfs with cache.files=off)", dir)
 	}
 	return nil
 }
 
-// MmapAdvice says what to do about an error of CheckMmap.
+// MmapAdvice tells an operator how to fix an error from CheckMmap.
 const MmapAdvice = "put data_dir on a local file system such as ext4 or XFS, list a directory of this file system in store_dirs, " +
 	"and set chunks_in_data_dir to false; see docs/reference/hardware.md"

@@ -17,7 +17,7 @@ func TestADirectoryWithoutSharedMmapIsRefusedWithAdvice(t *testing.T) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("the check left %v", left)
 	}
-	if err := os.Symlink(os.DevNull, filepath.Join(dir, lockFile)); err != nil { // mmap fails on it as on mergerfs
+	if err := os.Symlink(os.DevNull, filepath.Join(dir, lockFile)); err != nil { // mmap fails on /dev/null with the same error as on mergerfs
 		t.Fatal(err)
 	}
 	_, err := Lock(dir)

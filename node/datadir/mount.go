@@ -11,9 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Unmounted returns the mount point above a directory, which may not be there yet, or the
-// directory itself, at which the machine's table of file systems wants a drive and there
-// is none; "" if all are there.
+// Unmounted returns a mount point at or above dir that /etc/fstab lists for mounting at boot, but on which nothing
+// is mounted. It returns "" if there is no such mount point. dir need not exist.
 func Unmounted(dir string) string { return unmounted(mountTables(dir)) }
 
 // AbsentMounts is like Unmounted, but returns all such mount points, including those with the
@@ -22,7 +21,7 @@ func AbsentMounts(dir string) (absent []string) {
 	dir, fstab, mountinfo := mountTables(dir)
 	for l := range strings.Lines(fstab) {
 		if fields := strings.Fields(l); len(fields) >= 3 {
-			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // without its options
+			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // omit the options, so that noauto has no effect
 				absent = append(absent, at)
 			}
 		}
@@ -30,7 +29,8 @@ func AbsentMounts(dir string) (absent []string) {
 	return absent
 }
 
-// mountTables resolves dir and reads both tables. They are empty if either cannot be read.
+// mountTables returns dir with symbolic links resolved, and the contents of /etc/fstab and /proc/self/mountinfo.
+// Both contents are empty if either file cannot be read.
 func mountTables(dir string) (resolved, fstab, mountinfo string) {
 	dir, err := filepath.Abs(dir)
 	wanted, errWanted := os.ReadFile("/etc/fstab")
@@ -41,8 +41,8 @@ func mountTables(dir string) (resolved, fstab, mountinfo string) {
 	return vfs.Resolve(dir), string(wanted), string(mounted)
 }
 
-// isMountPoint reports whether something is mounted on dir, a bind mount included. It is
-// false on systems that have no list of mounts, where the device number has to tell.
+// isMountPoint reports whether a file system or a bind mount is mounted on dir. It always returns false on systems
+// without /proc/self/mountinfo, where callers must compare device numbers instead.
 func isMountPoint(dir string) bool {
 	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
 	return err == nil && slices.Contains(mountPoints(string(mountinfo)), dir)
@@ -64,7 +64,7 @@ func unmounted(dir, fstab, mountinfo string) string {
 		if at == "" || slices.Contains(mounted, at) {
 			continue
 		}
-		at = vfs.Resolve(at) // as the kernel lists it
+		at = vfs.Resolve(at) // mountinfo lists paths with symbolic links resolved
 		if below, err := filepath.Rel(at, dir); err == nil && filepath.IsLocal(below) && !slices.Contains(mounted, at) {
 			return at
 		}
@@ -72,8 +72,8 @@ func unmounted(dir, fstab, mountinfo string) string {
 	return ""
 }
 
-// mountPointAtBoot returns the clean path at which a line of fstab has a file system other than
-// the root mounted at boot; "" if it has none.
+// mountPointAtBoot returns the cleaned mount point of a line of fstab. It returns "" if the line mounts nothing at
+// boot, or mounts the root file system.
 func mountPointAtBoot(line string) string {
 	fields := strings.Fields(line) // device, mount point, type, and optionally options
 	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || fields[2] == "swap" || fields[2] == "ignore" ||
@@ -86,7 +86,7 @@ func mountPointAtBoot(line string) string {
 	return ""
 }
 
-// unescaped reads a path as both tables write it: a blank is \040.
+// unescaped decodes the octal escapes that fstab and mountinfo use in paths, such as \040 for a space.
 func unescaped(path string) string {
 	var b strings.Builder
 	for path != "" {
@@ -103,8 +103,8 @@ func unescaped(path string) string {
 	return b.String()
 }
 
-// OnAnonymousVolume reports whether dir is a container volume without a name, which a new
-// container does not get again.
+// OnAnonymousVolume reports whether dir is an anonymous container volume. Such a volume is not attached again when
+// the container is recreated.
 func OnAnonymousVolume(dir string) bool {
 	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
 	return err == nil && onAnonymousVolume(dir, string(mountinfo))

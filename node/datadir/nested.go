@@ -26,7 +26,7 @@ func CheckNesting(dir string) error {
 			return fmt.Errorf("data directory %s is inside %s, the data directory of another node. "+advice, dir, at, at)
 		}
 	}
-	entries, _ := os.ReadDir(abs) // opening the directory reports what is wrong with it
+	entries, _ := os.ReadDir(abs) // the error is reported later, when the node opens the directory
 	for _, e := range entries {
 		if below := filepath.Join(abs, e.Name()); e.Name() != recoveringDir && e.Name() != RestoringDir && !vfs.IsSystemEntry(e.Name()) && holdsNode(below) {
 			return fmt.Errorf("data directory %s contains %s, the data directory of another node. "+advice, dir, below, below)
@@ -35,8 +35,8 @@ func CheckNesting(dir string) error {
 	return nil
 }
 
-// holdsNode reports whether dir is a data directory. A node.json that cannot be read may be
-// another program's, so it counts only beside a lock file.
+// holdsNode reports whether dir is a node's data directory. A node.json that cannot be read or parsed may belong
+// to other software, so it is accepted as evidence only if dir also has a lock file.
 func holdsNode(dir string) bool {
 	if info, err := os.Stat(filepath.Join(dir, IdentityFile)); err != nil || !info.Mode().IsRegular() {
 		return false

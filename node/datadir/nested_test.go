@@ -34,7 +34,7 @@ func TestANewNodeIsNotNestedWithAnother(t *testing.T) {
 		"a":                 "a/node",
 		"damaged/data":      "damaged",
 		"a/node":            "",
-		"a/node/old":        "", // nested before this check existed
+		"a/node/old":        "", // an existing node is accepted even if it is nested
 		"a/node2":           "",
 		"app/data":          "",
 		"nas":               "",

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// newDrive returns a directory as a NAS leaves it after formatting.
+// newDrive returns a directory with the system folders that a NAS creates on a newly formatted drive.
 func newDrive(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,7 +32,8 @@ func TestAMirrorIsRecoveredOntoADriveWithSystemFolders(t *testing.T) {
 	checkRecovered(t, dir, old)
 }
 
-// Nothing but the backup tells the new machine what the cluster's default was.
+// A cluster ID encodes whether local admin access is restricted by default. A restored cluster must inherit that
+// default from the backup, because a new machine has no other record of it.
 func TestARestoreOntoANewDriveKeepsTheAdminDefault(t *testing.T) {
 	for _, cluster := range []layout.ClusterID{layout.NewClusterID(), layout.NewRestrictedClusterID()} {
 		id := newIdentity("old")

@@ -14,7 +14,8 @@ import (
 // Owner is the account that runs a node. The zero Owner is root.
 type Owner struct{ UID, GID int }
 
-// OwnerOf returns who owns the node in dir, or else the directory. It is root if neither exists.
+// OwnerOf returns the owner of node.json in dir. If that file is missing or belongs to root, OwnerOf returns the
+// owner of dir itself. It returns root if dir does not exist.
 func OwnerOf(dir string) Owner {
 	for _, path := range []string{filepath.Join(dir, IdentityFile), dir} {
 		if info, err := os.Stat(path); err == nil {
@@ -26,15 +27,19 @@ func OwnerOf(dir string) Owner {
 	return Owner{}
 }
 
-// Take gives o the files that root owns in dir, so that the node can open what a command has
-// written there. It does nothing unless this process is root, and never leaves dir through a link.
+// Take makes o the owner of all files in dir that belong to root, so that the node can open the files that a
+// command run as root has written. Take does nothing unless this process runs as root. It never follows a symbolic
+// link out of dir.
 func (o Owner) Take(dir string) error {
 	return o.take(dir, func(_ string, info fs.FileInfo) (bool, error) { return uidOf(info) == 0, nil })
 }
 
-// TakeFrom is Take for the files of any user. It changes only the entries of dir that own accepts,
-// with all that they contain; "." is dir itself. It follows such an entry if it is a link that root made,
-// and then asks own about ENTRY/. and each ENTRY/NAME.
+// TakeFrom is like Take, but changes the owner of files that belong to any user. It changes only those top-level
+// entries of dir for which own returns true, and everything below them. The name "." stands for dir itself.
+//
+// If such an entry is a symbolic link that belongs to root and has the name of one of the node's folders (see
+// IsOwnFolder), TakeFrom follows the link. For a link named ENTRY, it then calls own with "ENTRY/." for the target
+// directory, and with "ENTRY/NAME" for each entry NAME in that directory.
 func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
 	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
 		topLevel := !strings.Contains(name, "/")
@@ -58,7 +63,8 @@ func uidOf(info fs.FileInfo) int {
 	return uid
 }
 
-// take gives o the files in dir that choose accepts. choose can return fs.SkipDir.
+// take makes o the owner of each file in dir for which choose returns true. choose can return fs.SkipDir to skip a
+// directory.
 func (o Owner) take(dir string, choose func(name string, info fs.FileInfo) (bool, error)) error {
 	if o.UID == 0 || os.Geteuid() != 0 {
 		return nil

@@ -13,20 +13,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The store in the data directory, the node's own store, is optional (chunks_in_data_dir).
-// A node stops having one only if that store was moved to another directory, or if the registry
-// no longer needs it. One write of node.json then moves its ID from Store to Stores. No files
-// are deleted.
+// The drive inside the data directory is called the node's own store. It is optional, and controlled by the
+// setting chunks_in_data_dir. A node may stop using it only if the drive was moved to another directory, or if it
+// is retired: marked dead and no longer used by any placement group. A single write of node.json then moves the
+// drive's ID from Identity.Store to Identity.Stores. No files are deleted.
 
 // isNew reports whether the node has not finished its first start.
 func (id Identity) isNew() bool { return id.Store.IsZero() && id.Registry == 0 }
 
-// lacksOwnStore reports whether the node has run without a store in its data directory.
+// lacksOwnStore reports whether the node has finished its first start and has drives only outside its data
+// directory.
 func (id Identity) lacksOwnStore() bool {
 	return id.Store.IsZero() && len(id.Stores) > 0 && !id.isNew()
 }
 
-// gaveUp reports whether the node may start without opening a store.
+// isDeadOrRetired reports whether the node no longer needs store. The own store must be retired for that, and any
+// other drive must be marked dead.
 func (id Identity) gaveUp(store layout.StoreID) bool {
 	if store == id.Store {
 		return store == id.Retired
@@ -34,8 +36,8 @@ func (id Identity) gaveUp(store layout.StoreID) bool {
 	return slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == store && k.Dead })
 }
 
-// CheckNoOwnStore returns nil if the node in dir can run with only the stores in storeDirs,
-// without abandoning chunks.
+// CheckNoOwnStore returns nil if the node in dir can run with chunks_in_data_dir set to false, without losing
+// access to chunks that it still needs. storeDirs is the setting store_dirs.
 func CheckNoOwnStore(dir string, storeDirs []string) error {
 	if len(DriveDirs(dir, storeDirs)) == 0 {
 		return errors.New("chunks_in_data_dir is false, so store_dirs must list at least one drive")
@@ -63,7 +65,7 @@ func (id Identity) checkNoOwnStore(own string, storeDirs []string) error {
 	return nil
 }
 
-// findStore returns which of dirs holds a store, or "".
+// findStore returns the directory in dirs that holds store, or "" if none does.
 func findStore(store layout.StoreID, dirs []string) string {
 	for _, dir := range dirs {
 		if found, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && found == store {
@@ -73,7 +75,7 @@ func findStore(store layout.StoreID, dirs []string) string {
 	return ""
 }
 
-// dropOwn records that the node has no store in its data directory.
+// dropOwn records in node.json that the node no longer has a drive in its data directory.
 func (o *opener) dropOwn() error {
 	if err := o.Identity.checkNoOwnStore(o.own, o.Dirs); err != nil || o.Identity.Store.IsZero() {
 		return err
@@ -82,11 +84,11 @@ func (o *opener) dropOwn() error {
 	o.Logger.Info("the data directory no longer stores chunks", "store", former.Store, "dir", o.own)
 	return o.change(func(i *Identity) {
 		i.Stores, i.Store, i.Retired = append(slices.Clone(i.Stores), former), layout.StoreID{}, layout.StoreID{}
-		i.Registry = max(i.Registry, 1) // early releases marked the first registry by Store alone
+		i.Registry = max(i.Registry, 1) // early releases left Registry zero, and relied on a nonzero Store to show that the registry exists
 	})
 }
 
-// prepareOwn creates the directory for the own store of a node that had none.
+// prepareOwn creates the directory for the own store, for a node that has been running without an own store.
 func (o *opener) prepareOwn() error {
 	if err := os.Mkdir(o.own, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
@@ -94,7 +96,8 @@ func (o *opener) prepareOwn() error {
 	return syncDir(o.DataDir)
 }
 
-// takeOwn records s, which is new or was moved back, as the store in the data directory.
+// takeOwn records s as the node's own store, unless s is not open or is marked dead. s is either a new drive, or a
+// drive that was moved back into the data directory.
 func (o *opener) takeOwn(s Store) error {
 	if s.Disk == nil {
 		return nil

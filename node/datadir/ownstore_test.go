@@ -31,7 +31,7 @@ func TestChunksInTheDataDirectoryAreNeverAbandoned(t *testing.T) {
 
 func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
 	d := newDriven(t)
-	d.id.Registry = 0 // as early releases left it
+	d.id.Registry = 0 // early releases did not set Registry
 	d.save()
 	d.rename("data/store", "c")
 	d.noOwnStore = true

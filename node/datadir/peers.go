@@ -15,15 +15,16 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Peer is another node, and where it was seen last. It is a hint, for whoever
-// looks for the others while the node does not run, and for the node when it starts.
+// Peer is an entry of peers.json: another node and its last known addresses. The addresses are only hints. A
+// starting node uses them to find its cluster, and commands that work on a stopped node use them to contact the
+// other nodes.
 type Peer struct {
 	Node layout.NodeID `json:"node"`
 	Name string        `json:"name"`
-	Addr string        `json:"address"` // of its peer listener
+	Addr string        `json:"address"` // the address of the node-to-node listener
 	TLS  bool          `json:"tls,omitempty"`
 
-	Gossip string `json:"gossip,omitempty"` // address; older programs do not write it down
+	Gossip string `json:"gossip,omitempty"` // the gossip address; older releases do not record it
 
 	// Seen is when gossip last showed the node alive, and Drives are the directories of its
 	// drives. Both are saved from cluster version 7 on. Drives is a pointer, nil if unknown, so
@@ -40,7 +41,7 @@ type PeerDrive struct {
 
 const peersFile = "peers.json"
 
-// SavePeers keeps the peers of a node.
+// SavePeers durably writes peers to peers.json in dir.
 func SavePeers(dir string, peers []Peer) error {
 	if err := writeJSON(dir, peersFile, peers); err != nil {
 		return fmt.Errorf("save peers: %w", err)
@@ -48,7 +49,7 @@ func SavePeers(dir string, peers []Peer) error {
 	return nil
 }
 
-// LoadPeers returns what SavePeers kept.
+// LoadPeers returns the peers that SavePeers wrote, or nil if the file does not exist.
 func LoadPeers(dir string) (peers []Peer, err error) {
 	path := filepath.Join(dir, peersFile)
 	b, err := os.ReadFile(path)
@@ -64,14 +65,15 @@ func LoadPeers(dir string) (peers []Peer, err error) {
 	return peers, nil
 }
 
-// connect makes the client that speaks for the node of the directory.
+// connect returns a client that calls the peers under the identity of the directory's node. It creates the client
+// on first use.
 func (d *Directory) connect(secret string) (_ *peer.Client, err error) {
 	if d.client != nil {
 		return d.client, nil
 	}
 	d.client, err = peer.NewClient(peer.ClientConfig{
 		Self: d.id.Node, Cluster: func() layout.ClusterID { return d.id.Cluster }, Secret: secret,
-		TLS: slices.ContainsFunc(d.peers, func(p Peer) bool { return p.TLS }), // it is the same on all nodes
+		TLS: slices.ContainsFunc(d.peers, func(p Peer) bool { return p.TLS }), // all nodes have the same TLS setting
 		Resolve: func(node layout.NodeID) (string, bool) {
 			i := slices.IndexFunc(d.peers, func(p Peer) bool { return p.Node == node })
 			if i < 0 {
@@ -83,17 +85,17 @@ func (d *Directory) connect(secret string) (_ *peer.Client, err error) {
 	return d.client, err
 }
 
-// Silence is a node that could not be asked, and why.
+// Silence describes a peer that could not be queried, and the reason.
 type Silence struct {
 	Peer
 	Err error
 }
 
-// askTimeout bounds the questions to other nodes together.
+// askTimeout limits the total time for querying the peers.
 const askTimeout = 15 * time.Second
 
-// RefuseRunning returns ErrRunning if a node of the directory's cluster runs.
-// Otherwise it returns those of which it could not find out.
+// RefuseRunning returns an error that wraps ErrRunning if any peer responds as a member of the directory's
+// cluster. Otherwise it returns the peers that it could not query, which may or may not be running.
 func (d *Directory) RefuseRunning(ctx context.Context, secret string) ([]Silence, error) {
 	if _, err := d.connect(secret); err != nil {
 		return nil, err
@@ -107,19 +109,20 @@ func (d *Directory) RefuseRunning(ctx context.Context, secret string) ([]Silence
 			return nil, p.asked(err)
 		case errors.Is(err, peer.ErrUnreachable), errors.Is(err, peer.ErrWrongCluster), errors.Is(err, peer.ErrWrongNode), ctx.Err() != nil:
 			silent = append(silent, Silence{p, err})
-		default: // it answered, whatever it said
+		default: // any other response, even an error, shows that the node is running
 			return nil, fmt.Errorf("%w: node %s responds at %s; stop all nodes of cluster %s first", ErrRunning, p.Name, p.Addr, d.id.Cluster)
 		}
 	}
 	return silent, nil
 }
 
-// asked says whom an error is of.
+// queryError adds the peer's name and address to err.
 func (p Peer) asked(err error) error {
 	return fmt.Errorf("cannot query node %s at %s: %w", p.Name, p.Addr, err)
 }
 
-// askAll asks a service of each peer; an answer is no error.
+// askAll calls service on all peers concurrently. It returns one error for each element of d.peers, which is nil
+// if the call succeeded.
 func (d *Directory) askAll(ctx context.Context, service string) []error {
 	return fanout.Map(d.peers, func(p Peer) error {
 		_, err := d.client.Call(ctx, p.Node, service, nil)
@@ -127,5 +130,5 @@ func (d *Directory) askAll(ctx context.Context, service string) []error {
 	})
 }
 
-// ErrRunning reports a cluster that must not run and does.
+// ErrRunning reports that a node is running although the operation requires the whole cluster to be stopped.
 var ErrRunning = errors.New("cluster is running")

@@ -10,28 +10,32 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// The only voter replaces its damaged registry with one rebuilt from what is intact. Each step
-// is durable before the next:
+// A node that is the only Raft voter cannot resync a damaged registry (the metadata store) from a leader. Instead
+// it rebuilds the registry from the intact parts of the old copy, its mirror on another drive, and its backups.
+// Each step is durable before the next begins:
 //
-//  1. node.json records that the registry is unusable
-//  2. the new registry is built in registry-rebuilding/, which becomes registry-rebuilt/
-//  3. registry/ becomes registry-damaged/, replacing that of an earlier rebuild
-//  4. registry-rebuilt/ becomes registry/
-//  5. node.json no longer says that the registry is unusable
+//  1. The caller records in node.json that the registry is unusable.
+//  2. The new registry is built in registry-rebuilding/, which is then renamed to
+//     registry-rebuilt/.
+//  3. registry/ is renamed to registry-damaged/, which replaces any directory of that
+//     name from an earlier rebuild.
+//  4. registry-rebuilt/ is renamed to registry/.
+//  5. The caller removes the record of step 1 from node.json.
 //
-// After a crash between 3 and 4, FinishRebuild continues. After any other, the node starts again
-// at 2, from the old registry or from the new one.
+// After a crash between steps 3 and 4, FinishRebuild performs step 4. After a crash at any other point, the node
+// starts again at step 2, with whichever registry is then in registry/.
 const (
 	rebuildingDir = "registry-rebuilding"
 	rebuiltDir    = "registry-rebuilt"
 
-	// DamagedDir holds the registry that was replaced last. The node never reads it.
+	// DamagedDir holds the registry that was most recently replaced. The node never reads it.
 	DamagedDir = "registry-damaged"
 	// BackupsDir holds the scheduled backups of a node that has no backup_dir.
 	BackupsDir = "backups"
 )
 
-// RebuildRegistry runs steps 2 to 4. Build makes the new registry in the directory it is given.
+// RebuildRegistry performs steps 2 to 4 in the data directory dir. The function build must create the new registry
+// in the directory that it is given.
 func RebuildRegistry(dir string, build func(dir string) error) error {
 	building, rebuilt, damaged := filepath.Join(dir, rebuildingDir), filepath.Join(dir, rebuiltDir), filepath.Join(dir, DamagedDir)
 	if err := errors.Join(os.RemoveAll(building), os.RemoveAll(rebuilt), os.RemoveAll(damaged)); err != nil {
@@ -51,7 +55,8 @@ func RebuildRegistry(dir string, build func(dir string) error) error {
 	return FinishRebuild(dir)
 }
 
-// FinishRebuild runs step 4 if it is the next one.
+// FinishRebuild performs step 4 if a crash interrupted the rebuild just before that step. Otherwise it changes
+// nothing.
 func FinishRebuild(dir string) error {
 	registry := filepath.Join(dir, RegistryDir)
 	if _, err := os.Stat(registry); !errors.Is(err, fs.ErrNotExist) {
@@ -63,8 +68,8 @@ func FinishRebuild(dir string) error {
 	return syncDir(dir)
 }
 
-// SalvageSources are the places where the node of a data directory may have parts of its
-// registry. backupDir is the setting backup_dir, or empty.
+// SalvageSources returns the backup and mirror directories that may hold parts of the registry of the node in dir.
+// backupDir is the setting backup_dir, and may be empty.
 func SalvageSources(dir string, id Identity, backupDir string) metadata.SalvageSources {
 	s := metadata.SalvageSources{BackupDirs: []string{filepath.Join(dir, BackupsDir)}}
 	if backupDir != "" && filepath.Clean(backupDir) != s.BackupDirs[0] {

@@ -10,18 +10,19 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A drive names its cluster but not its node. After the loss of the data directory, the registry
-// says which node the drives belong to, and node.json is rebuilt from that.
+// The functions in this file let a node that has lost its data directory rejoin its cluster with its remaining
+// drives. A drive records its cluster ID but not its node ID. The caller therefore asks the cluster's registry
+// (the metadata store) which node the drives belong to, and rebuilds node.json from the response.
 
-// UsedDrive is a drive that already has an identity.
+// UsedDrive is a directory that a node has already initialized as a drive.
 type UsedDrive struct {
 	Store   layout.StoreID
 	Cluster layout.ClusterID
 	Dir     string
 }
 
-// FindUsedDrives returns the drives in storeDirs and, if there are any, the one in the data
-// directory dir. It changes nothing.
+// FindUsedDrives returns the drives in storeDirs. If there are any, it also returns the drive in the data
+// directory dir, if that exists. It changes nothing.
 func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	add := func(dir string) {
 		if store, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
@@ -37,8 +38,9 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	return used
 }
 
-// Reclaim lists the drives that the registry has for the node in the data directory dir. Those
-// that are not among found are missing. Other drives in found stay unlisted, and so untouched.
+// Reclaim records in id the drives in registered, which are the drives that the registry lists for the node. found
+// is the result of FindUsedDrives, and dir is the data directory. A registered drive that is not in found will
+// count as missing. A drive in found that is not registered is not recorded, so the node will leave it untouched.
 func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDrive) {
 	added := addedStores(dir)
 	for _, k := range registered {
@@ -47,7 +49,9 @@ func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDri
 		}
 		if i := slices.IndexFunc(found, func(d UsedDrive) bool { return d.Store == k.Store }); i >= 0 {
 			k.Dir = found[i].Dir
-			// The new registry may be older than the drive's chunks, as after "registry adopt".
+			// A drive with another cluster ID dates from before the cluster was restored. The restored registry
+			// may be older than the drive's chunks, so the node must free no chunks until an operator releases the
+			// hold.
 			id.RestoreHold = id.RestoreHold || found[i].Cluster != id.Cluster
 		}
 		if k.Dir == filepath.Join(dir, StoreDir) {
@@ -68,7 +72,8 @@ func CheckMounted(dir string) error {
 	if err != nil {
 		return err
 	}
-	// A trace above the directory was left beside the mount point of its drive.
+	// A node leaves a trace file next to the mount point of its data directory (see LeaveTrace). A trace file next
+	// to an ancestor of dir therefore shows that this ancestor was a mount point.
 	if _, at, _ := nearestTrace(dir); at != "" && at != dir && !isMountPoint(at) && !isMountPoint(dir) {
 		return fmt.Errorf("%s was a mount point but is not mounted; mount its drive, or a new one. To use the directory as it is, delete %s", at, traceOf(at, dir))
 	}

@@ -14,31 +14,33 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// The drive of a data directory is lost, and there is a mirror of it on another one. The
-// directory is made again in these steps, each of which is durable before the next:
+// This file recovers a lost data directory from its mirror, which is a copy of the registry (the metadata store)
+// and of a few small files on another drive of the node. Each step is durable before the next begins:
 //
-//  1. recovering/ is made in the empty directory, with all that belongs there: the
-//     registry, the mirrored files, and a new store if the directory had one
-//  2. one after the other, each takes its place
-//  3. node.json is the last
+//	1. The subdirectory recovering/ is created in the empty data directory. It receives the
+//	   registry, the mirrored files, and a new, empty drive if the lost directory had a drive.
+//	2. These entries, except node.json, are moved up into the data directory one at a time.
+//	3. node.json is moved last.
 //
-// A crash before 3 leaves a directory that is nobody's, and the same command begins anew.
+// A crash before step 3 leaves a directory without an identity, and repeating the command starts again from step
+// 1.
 //
-// If the directory is there, and only its registry was given up, that alone is made again.
+// If the data directory still exists, and only its registry was discarded or is unusable, then only the registry
+// is replaced.
 
 const recoveringDir = "recovering"
 
 // ErrNoMirror reports that no drive has a mirror of a data directory.
 var ErrNoMirror = errors.New("no mirror of the data directory was found")
 
-// Mirror is what is left of a data directory whose drive is lost.
+// Mirror describes a mirror from which a data directory can be recovered.
 type Mirror struct {
 	Dir string
 	metadata.MirrorInfo
 	Identity Identity
 }
 
-// FindMirror returns the newest mirror in the stores in dirs.
+// FindMirror searches the drive directories dirs, and returns the mirror with the most up-to-date Raft log.
 func FindMirror(dirs []string) (newest Mirror, err error) {
 	var errs []error
 	for _, dir := range dirs {
@@ -62,15 +64,15 @@ func FindMirror(dirs []string) (newest Mirror, err error) {
 	return newest, errors.Join(append(errs, fmt.Errorf("%w on the drives %q; check store_dirs and that the drives are mounted, or restore a backup", ErrNoMirror, dirs))...)
 }
 
-// Recovered is what Recover made.
+// Recovered is the result of Mirror.Recover.
 type Recovered struct {
 	Registry metadata.SurvivorReport
-	Lost     layout.StoreID // the store that was on the lost drive; zero: none was lost
-	Store    layout.StoreID // the empty one in its place
+	Lost     layout.StoreID // the drive that was lost with the data directory, or zero
+	Store    layout.StoreID // the new, empty drive that replaces Lost, or zero
 }
 
-// Recover makes the data directory that m mirrors in dir, which is empty, or the registry
-// there if that was given up.
+// Recover recreates the data directory from m in dir, which must be empty. As an exception, dir may hold the same
+// node with a discarded or unusable registry. Recover then replaces only the registry.
 func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return r, err
@@ -96,11 +98,12 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 	return r, takePlaces(part, dir)
 }
 
-// places are what a recovered directory has, node.json last.
+// recoveredEntries lists the entries of a recovered data directory, in the order in which they are moved into
+// place. node.json must be last.
 var places = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
 
-// clearRecovery removes what a recovery left that was cut short, and refuses a
-// directory that holds anything else.
+// clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
+// anything else.
 func clearRecovery(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); err == nil {
 		return fmt.Errorf("%s already holds a node (%s exists); recover into an empty directory", dir, IdentityFile)
@@ -120,7 +123,7 @@ func clearRecovery(dir string) error {
 	if !begun {
 		return nil
 	}
-	for _, name := range append(slices.Clone(places), recoveringDir) { // which says that the others may go
+	for _, name := range append(slices.Clone(places), recoveringDir) { // remove recoveringDir last: it marks the other entries as leftovers
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}
@@ -131,7 +134,7 @@ func clearRecovery(dir string) error {
 	return nil
 }
 
-// fill makes all that belongs into dir in part.
+// build performs step 1. It creates the future contents of the data directory dir in the directory staging.
 func (m Mirror) fill(ctx context.Context, dir, part string) (r Recovered, err error) {
 	id := m.Identity
 	r.Lost = id.Store
@@ -162,16 +165,16 @@ func (m Mirror) restore(ctx context.Context, part string) (metadata.SurvivorRepo
 	})
 }
 
-// owns returns the identity of a node whose registry is that of the mirror. The mirror may be
-// stale, so the node frees no chunks until an operator releases the hold.
+// recoveredIdentity returns id, updated for a node whose registry was recovered from m. The mirror may be stale,
+// so the node pauses its change feeds, and frees no chunks until an operator releases the hold.
 func (m Mirror) owns(id Identity) Identity {
 	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
 	id.RestoreHold, id.PauseFeeds = true, true
 	return id
 }
 
-// replaceRegistry puts the registry of the mirror into the place of the empty one that the node
-// has since it gave up its own. Until node.json says so, the same command does it again.
+// replaceRegistry replaces the registry in dir with the registry from the mirror. It updates node.json last, so
+// after a crash the same command repeats the replacement.
 func (m Mirror) replaceRegistry(ctx context.Context, dir, part string, id Identity) (r Recovered, err error) {
 	if err := os.RemoveAll(part); err != nil {
 		return r, err
@@ -189,8 +192,9 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, part string, id Identi
 	return r, errors.Join(syncDir(dir), Save(dir, m.owns(id)), os.Remove(part))
 }
 
-// clearRegistry removes the empty registry of a node that gave up its own. One that is only
-// unusable is kept beside: it may have more than the mirror.
+// clearRegistry frees the path of the registry in dir. If the node discarded its registry, the path holds only the
+// empty replacement, which is deleted. An unusable registry is moved to DamagedDir instead, because it may have
+// entries that the mirror lacks.
 func clearRegistry(dir string, id Identity) error {
 	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
 	if _, err := os.Stat(registry); err != nil || id.Unusable == "" {

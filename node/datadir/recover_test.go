@@ -14,7 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// mirroredNode is oneNode with a mirror in a store, which it returns.
+// mirroredNode is like oneNode, but also mirrors the data directory to a second drive. It returns the directory of
+// that drive as store.
 func mirroredNode(t *testing.T) (dir, store string, id Identity) {
 	t.Helper()
 	dir, id, _ = oneNode(t)
@@ -56,7 +57,8 @@ func findMirror(t *testing.T, store string) Mirror {
 	return m
 }
 
-// checkRecovered looks whether a directory is that of the node, with all that was acknowledged.
+// checkRecovered checks that dir holds the node old, with its secrets and with the bucket that mirroredNode
+// created.
 func checkRecovered(t *testing.T, dir string, old Identity) Identity {
 	t.Helper()
 	id, err := Load(dir, old.Name)
@@ -80,7 +82,7 @@ func checkRecovered(t *testing.T, dir string, old Identity) Identity {
 	return id
 }
 
-// Property: wherever a crash comes, the same command makes the whole directory.
+// After a crash at any step, repeating the recovery produces a complete data directory.
 func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 	lost, store, old := mirroredNode(t)
 	for crash := range places {
@@ -88,7 +90,7 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 		if _, err := findMirror(t, store).Recover(t.Context(), dir); err != nil {
 			t.Fatal(err)
 		}
-		part := filepath.Join(dir, recoveringDir) // back to where so many have their places
+		part := filepath.Join(dir, recoveringDir) // simulate a crash: move the entries from index crash onward back to recoveringDir
 		if err := os.Mkdir(part, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -125,7 +127,8 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 	}
 }
 
-// A registry that was found damaged has its mirror's in its place, and the chunks stay.
+// If only the registry was discarded as damaged, Recover replaces it from the mirror and keeps the drive in the
+// data directory.
 func TestADamagedRegistryIsMadeOfItsMirror(t *testing.T) {
 	dir, store, old := mirroredNode(t)
 	next := old

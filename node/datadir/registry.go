@@ -12,15 +12,19 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Directories in the data directory.
+// Names of directories in the data directory.
 const (
-	StoreDir          = "store" // beside the registry: the node's store
+	StoreDir          = "store" // the drive inside the data directory, which stores chunks
 	RegistryDir       = "registry"
-	QuarantinedPrefix = "registry-quarantined-" // and a generation that was given up
+	QuarantinedPrefix = "registry-quarantined-" // a discarded registry; followed by its generation
 )
 
-// MoveRegistryAside makes room for the registry of a generation. Once the one
-// before is aside, what is in its place was never opened.
+// MoveRegistryAside prepares the data directory dir for a new copy of the registry (the metadata store). Each copy
+// has a number, its generation, and generation is the number of the new copy. The function quarantines the
+// previous copy by renaming its directory.
+//
+// If the previous copy is already quarantined, then RegistryDir can only hold the result of an interrupted attempt
+// to create the new copy. That copy was never used, so it is deleted.
 func MoveRegistryAside(dir string, generation metadata.Generation) error {
 	if generation == 1 {
 		return nil
@@ -40,7 +44,7 @@ func MoveRegistryAside(dir string, generation metadata.Generation) error {
 	return syncDir(dir)
 }
 
-// SweepQuarantined removes all registries that were moved aside but the newest.
+// SweepQuarantined removes all quarantined registries except the newest.
 func SweepQuarantined(dir string) error {
 	paths, err := filepath.Glob(filepath.Join(dir, QuarantinedPrefix+"*"))
 	if err != nil || len(paths) == 0 {

@@ -17,10 +17,10 @@ import (
 
 func repairCommand(dir string) string { return "partd repair --data-dir " + terminal.Word(dir) }
 
-// Repair restores missing or damaged files that keep a node or one of its stores from
-// opening, and returns their paths: node.json and secrets.json from their copies, and the
-// identity file of a store from its segments. A store without its directory of segments gets
-// an empty one. The node must not be running.
+// Repair restores missing or damaged files that prevent a node or one of its drives ("stores" in the code) from
+// opening, and returns their paths. It restores node.json and secrets.json from their copies. It restores the
+// identity file of a drive from the headers of the drive's segments, which are the files that hold chunks. If a
+// drive has lost its segment directory, Repair creates an empty directory. The node must not be running.
 func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	lock, err := lockAsOwner(dir)
 	if err != nil {
@@ -55,7 +55,8 @@ func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	return restored, nil
 }
 
-// repairStore returns the path of what it restored in a store of the node, or "".
+// repairStore repairs the drive in dir, if the drive belongs to the node. It returns the restored path, or "" if
+// it restored nothing.
 func repairStore(dir string, id Identity) (string, error) {
 	if store, _, err := chunkstore.Identify(vfs.OS{}, dir); err == nil && id.owns(store) && chunkstore.LostSegments(vfs.OS{}, dir) {
 		return chunkstore.RestoreSegments(vfs.OS{}, dir)
@@ -63,8 +64,9 @@ func repairStore(dir string, id Identity) (string, error) {
 	return restoreIdentity(dir, id)
 }
 
-// RestoreStoreIdentities is the part of Repair that a starting node does automatically,
-// because the segments prove which store it is. If that fails, OpenStores reports the store.
+// RestoreStoreIdentities restores the lost identity files of the node's drives. A starting node runs this part of
+// Repair automatically, which is safe because the segment headers contain the drive's ID. Errors are ignored here,
+// because OpenStores then reports the affected drive.
 func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
 	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
 		if file, err := restoreIdentity(storeDir, id); err == nil && file != "" {
@@ -81,10 +83,12 @@ func restoreIdentity(dir string, id Identity) (string, error) {
 	return chunkstore.RestoreIdentity(vfs.OS{}, dir, store, id.Cluster)
 }
 
-// ReplaceStore creates an empty store in the place of the missing store of the data
-// directory, and returns the ID of the missing one. That stays the node's, so it is used
-// again if it is found in one of storeDirs. A node without such a store gets one in storeDirs
-// instead, if it has lost all of them. The node must not be running.
+// ReplaceStore creates an empty drive in place of the missing drive in the data directory, and returns the ID of
+// the missing drive. The missing drive stays listed in node.json, so the node uses it again if it later appears in
+// storeDirs.
+//
+// If the node keeps no drive in its data directory and has lost all its drives, ReplaceStore creates the new drive
+// in the first of storeDirs instead. The node must not be running.
 func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err error) {
 	lock, err := lockAsOwner(dir)
 	if err != nil {
@@ -115,8 +119,8 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	return lost, Save(dir, id)
 }
 
-// replaceLastStore creates a store in the first of storeDirs. Without any store the node cannot
-// start, and so cannot learn that its drives were marked dead.
+// replaceLastStore creates a drive in the first of storeDirs, for a node that has lost all its drives. Such a node
+// cannot start, and so cannot learn that an operator has marked its drives dead.
 func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.StoreID, err error) {
 	if len(storeDirs) == 0 {
 		return lost, errors.New("this node stores no chunks in its data directory; name the new drive with --store-dirs")
@@ -136,16 +140,17 @@ func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.
 	if _, err := os.Stat(target); err != nil || Unmounted(target) != "" {
 		return lost, fmt.Errorf("%s does not exist or is not mounted; mount an empty drive there first", target)
 	}
-	_, err = createStore(dir, target, id) // the next start adds it to Stores
+	_, err = createStore(dir, target, id) // the next start adds the drive to Identity.Stores
 	return lost, err
 }
 
-// createStore creates an empty store in storeDir, and saves its ID as NewStore.
+// createStore creates an empty drive in storeDir, and saves its ID as Identity.NewStore.
 func createStore(dir, storeDir string, id Identity) (store layout.StoreID, err error) {
 	if _, _, err := chunkstore.Identify(vfs.OS{}, storeDir); !errors.Is(err, fs.ErrNotExist) {
 		return store, fmt.Errorf("%s still holds drive data; to replace it, move the directory away first", storeDir)
 	}
-	// The ID is durable before the store exists, so that an interrupted run leaves no foreign store.
+	// Save the ID before creating the drive. Otherwise a crash could leave a drive that the node does not
+	// recognize as its own.
 	id.NewStore = layout.NewStoreID()
 	if err := Save(dir, id); err != nil {
 		return store, err
@@ -157,7 +162,8 @@ func createStore(dir, storeDir string, id Identity) (store layout.StoreID, err e
 	return id.NewStore, disk.Close()
 }
 
-// repairFile restores a file from its copy. A damaged file is kept with the suffix .damaged.
+// repairFile restores the file name from its copy, if the file is missing or damaged. A damaged file is kept with
+// the suffix .damaged.
 func repairFile(dir, name string) (restored bool, err error) {
 	path := filepath.Join(dir, name)
 	_, fault := readIntact(path, name)
@@ -167,7 +173,7 @@ func repairFile(dir, name string) (restored bool, err error) {
 	}
 	b, err := readIntact(path+copySuffix, name)
 	if missing && errors.Is(err, fs.ErrNotExist) {
-		return false, nil // the node gets its secrets from settings
+		return false, nil // a node whose secrets are all in its settings has no secrets.json
 	}
 	if err != nil {
 		return false, fmt.Errorf("cannot repair %s: %w; restore it from a backup of the data directory", name, err)
@@ -181,8 +187,8 @@ func repairFile(dir, name string) (restored bool, err error) {
 	return err == nil, err
 }
 
-// lockAsOwner locks a data directory, unless another account owns its files: the node could
-// not read what this process writes.
+// lockAsOwner locks the data directory dir. It fails if another user owns the node's files, because the node could
+// then not read the files that this process writes.
 func lockAsOwner(dir string) (io.Closer, error) {
 	for _, name := range []string{IdentityFile, IdentityFile + copySuffix} {
 		info, err := os.Stat(filepath.Join(dir, name))

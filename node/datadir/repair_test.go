@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// newCopied returns a node that has secrets, and copies of its files.
+// newCopied returns a test node that has secrets, and copies of node.json and secrets.json.
 func newCopied(t *testing.T) *driven {
 	d := newDriven(t)
 	if err := errors.Join(SaveSecrets(d.path("data"), NewSecrets()), keepCopies(d.path("data"))); err != nil {
@@ -76,7 +76,7 @@ func TestRepairRestoresTheLatestContents(t *testing.T) {
 				d.save()
 				want := d.contents(file)
 				damage(d)
-				_ = keepCopies(d.path("data")) // it may refuse, but must not copy the damage
+				_ = keepCopies(d.path("data")) // keepCopies may fail, but must not copy the damaged file
 				d.repair(file)
 				if got := d.contents(file); !bytes.Equal(got, want) {
 					t.Errorf("restored %q, want %q", got, want)

@@ -14,8 +14,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Test set-ups reset a node by deleting its data directory. An empty directory can also be a
-// drive that is not mounted, or a lost member of a larger cluster. The trace rules out both.
+// Test setups often reset a node by deleting its data directory, and expect a new cluster at the next start. But
+// the directory is also empty if its drive is not mounted, or if a member of a larger cluster has lost its data.
+// The node must not bootstrap a new cluster in those two cases. The functions in this file tell the cases apart by
+// the node's trace file, which is kept outside the data directory (see trace.go).
 
 // LacksIdentity reports whether dir, or its identity file, does not exist. It returns false
 // if that cannot be determined.
@@ -24,8 +26,8 @@ func LacksIdentity(dir string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// wasDeleted reports whether dir held a whole cluster, was no mount point, and is now missing or
-// empty. A directory that was only renamed is not deleted: it may be on its way to a new drive.
+// wasDeleted reports whether dir held a single-node cluster, was not a mount point, and is now missing or empty.
+// It returns false if the directory was only renamed, because the operator may be moving it to a new drive.
 func wasDeleted(dir string) bool {
 	t, found, err := FindTrace(dir)
 	if err != nil || !found || !t.Standalone {
@@ -38,7 +40,7 @@ func wasDeleted(dir string) bool {
 	return notRenamed(dir, t)
 }
 
-// notRenamed reports whether no directory beside dir holds the node of the trace.
+// notRenamed reports whether no sibling directory of dir holds the node that t describes.
 func notRenamed(dir string, t Trace) bool {
 	dir, err := resolved(dir)
 	if err != nil {
@@ -55,8 +57,8 @@ func notRenamed(dir string, t Trace) bool {
 	})
 }
 
-// ForgetDeleted clears the trace of a single-node cluster whose data directory was deleted, so
-// that a new cluster can be bootstrapped there. It reports whether it did.
+// ForgetDeleted clears the trace files of a single-node cluster whose data directory was deleted, so that a new
+// cluster can be bootstrapped in dir. It reports whether it cleared them.
 func ForgetDeleted(dir string) (bool, error) {
 	if !wasDeleted(dir) {
 		return false, nil
@@ -64,16 +66,17 @@ func ForgetDeleted(dir string) (bool, error) {
 	return clearTraces(dir)
 }
 
-// ForgetEmptied is like ForgetDeleted, but also accepts a directory with unrelated files, and one
-// whose drive is mounted, such as a tmpfs. It keeps the trace of a drive that is not mounted, and of a
-// node with added drives, from which the directory can be recovered.
+// ForgetEmptied is like ForgetDeleted, but also accepts a directory that contains unrelated files, and a directory
+// on a separate file system that is currently mounted, such as a tmpfs. It keeps the trace files if that file
+// system is not mounted. It also keeps them if they list drives that were added with "partctl drive add", because
+// a recovery needs the list to find those drives.
 func ForgetEmptied(dir string) (bool, error) {
 	for _, name := range []string{IdentityFile, IdentityFile + copySuffix, SecretsFile, RegistryDir, StoreDir} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
 			return false, nil
 		}
 	}
-	t, at, _ := nearestTrace(dir) // the node reports a trace that it cannot read
+	t, at, _ := nearestTrace(dir) // a starting node reports an unreadable trace file later
 	if at == "" || len(t.Added) > 0 || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t.Trace) {
 		return false, nil
 	}
@@ -93,9 +96,12 @@ func clearTraces(dir string) (bool, error) {
 	return true, nil
 }
 
-// CheckLeftovers refuses to bootstrap a single node whose data directory is gone while its other
-// drives still hold its data. If the drive of dir may only be unmounted, it returns nil and the
-// node waits. mayJoin says that the node has the secret of a cluster that could take it back.
+// CheckLeftovers returns an error if the data directory dir is empty while the drives in storeDirs still hold
+// data, so that no new cluster is bootstrapped over that data.
+//
+// Unless dir is known to have been deleted (see wasDeleted), CheckLeftovers returns nil in two such cases, in
+// which the node waits instead of bootstrapping: dir may be on a drive that is not mounted, or mayJoin is true.
+// mayJoin means that the node has a cluster secret, and so may be able to rejoin its cluster.
 func CheckLeftovers(dir string, storeDirs []string, mayJoin bool) error {
 	if dir == "" || len(storeDirs) == 0 || !LacksIdentity(dir) || hasCopy(dir, IdentityFile) || Unmounted(dir) != "" {
 		return nil
@@ -124,7 +130,7 @@ func CheckLeftovers(dir string, storeDirs []string, mayJoin bool) error {
 func emptyCommand(dirs ...string) string {
 	command := "find -H"
 	for _, d := range dirs {
-		if abs, err := filepath.Abs(d); err == nil { // so that no name looks like an option
+		if abs, err := filepath.Abs(d); err == nil { // find could mistake a relative path for an option
 			d = abs
 		}
 		command += " " + terminal.Word(d)

@@ -23,7 +23,7 @@ func TestOnlyADeletedSingleNodeIsForgotten(t *testing.T) {
 		dir, trace, id := filepath.Join(t.TempDir(), "data"), aTrace(), newIdentity("node1")
 		trace.Node, trace.Standalone = id.Node, true
 		err := errors.Join(os.Mkdir(dir, 0o700), Save(dir, id), LeaveTrace(dir, trace))
-		trace.Standalone = tc.standalone // the cluster may have grown since
+		trace.Standalone = tc.standalone // simulate a cluster that grew after the first trace file was written
 		if err := errors.Join(err, LeaveTrace(dir, trace), tc.change(dir)); err != nil {
 			t.Fatal(err)
 		}

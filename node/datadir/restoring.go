@@ -6,11 +6,12 @@ import (
 	"path/filepath"
 )
 
-// Names that "partctl backup restore" uses in a data directory, and the first two on each drive.
+// Names of the entries that "partctl backup restore" creates in a data directory when it restores a node from a
+// backup. It also creates RestoringDir and ReplacedPrefix directories on each drive.
 const (
-	RestoringDir        = "restoring"         // the restored files, until they are complete
-	ReplacedPrefix      = "before-restore-"   // and a time: what was there before
-	RestoredSettingsDir = "restored-settings" // settings that were not put in their places
+	RestoringDir        = "restoring"         // holds the restored files until they are complete
+	ReplacedPrefix      = "before-restore-"   // followed by a timestamp; holds the files that the restore replaced
+	RestoredSettingsDir = "restored-settings" // holds settings files from the backup that were not installed
 
 	// SwapMarker is a file in RestoringDir. It exists while old and restored files are mixed.
 	SwapMarker = "swapping"
@@ -22,8 +23,8 @@ func Swapping(dir string) bool {
 	return err == nil
 }
 
-// CheckRestoring refuses a data directory in which a restore has not finished, unless the node
-// that was there before is still untouched.
+// CheckRestoring returns an error if dir holds an unfinished restore. It returns nil if dir still holds its
+// previous node and the restore has not begun to replace that node's files.
 func CheckRestoring(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, RestoringDir)); dir != "" && err == nil && (Swapping(dir) || LacksIdentity(dir)) {
 		return fmt.Errorf(`a restore into %s has not finished; wait for it, or repeat "partctl backup restore" if it was interrupted`, dir)

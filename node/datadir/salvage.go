@@ -11,9 +11,10 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Salvage is Survivor for a registry that may be damaged, or copied from a running node. If the
-// node gave up its registry and was not refilled, it reads the copy that was given up.
-// backupDir is the node's setting backup_dir, or empty.
+// Salvage opens the node's copy of the registry (the metadata store) so that a cluster can be recovered from it.
+// Unlike Directory.Survivor, it accepts a copy that is damaged, or that was copied while the node was running. If
+// the node has discarded a copy and has not finished resyncing, Salvage also reads the discarded copy, and returns
+// the copy with the more up-to-date log. backupDir is the setting backup_dir, and may be empty.
 func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*metadata.Survivor, error) {
 	if err := d.checkFormed(); err != nil {
 		return nil, err
@@ -44,7 +45,7 @@ func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*met
 			s, best = best, s
 		}
 		if s != nil {
-			_ = s.Close() // it was only read
+			_ = s.Close() // the copy was only read, so a failure to close it loses nothing
 		}
 	}
 	if best == nil {
@@ -56,17 +57,18 @@ func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*met
 	return best, nil
 }
 
-// newer compares two logs by Raft's rule.
+// newer reports whether log a is more up-to-date than log b, as Raft defines it.
 func newer(a, b metadata.SurvivorReport) bool {
 	return a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.Last > b.Last
 }
 
-// copies returns the directory and generation of each registry that may hold the node's records.
+// copies returns the directory and generation of each copy of the registry that may hold data. The generation is a
+// number that increases whenever the node discards a copy.
 func (d *Directory) copies() (all []metadata.Config) {
 	registry, now := filepath.Join(d.path, RegistryDir), d.id.CurrentGeneration()
 	if d.id.Damage != "" {
 		given := metadata.Config{Dir: quarantinedDir(d.path, now-1), Generation: now - 1}
-		if _, err := os.Stat(given.Dir); err != nil && !d.id.Made() { // not moved yet
+		if _, err := os.Stat(given.Dir); err != nil && !d.id.Made() { // the discarded copy has not been moved to quarantine yet
 			given.Dir, given.Generation = registry, max(1, d.id.Registry)
 		}
 		all = append(all, given)

@@ -11,30 +11,30 @@ import (
 	"strings"
 )
 
-// Secrets are what a node counts on where its settings say nothing: made when it founded
-// a cluster of its own, or handed to it by the cluster that it joined.
+// Secrets is the content of secrets.json. A node uses these values for settings that are not configured. The node
+// either generated them when it bootstrapped its cluster, or received them from the cluster that it joined.
 type Secrets struct {
 	AccessKeyID     string `json:"access_key_id,omitempty"`
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
 	ClusterSecret   string `json:"cluster_secret,omitempty"`
 	SealingKeys     string `json:"sealing_keys,omitempty"`
 
-	// Seeds are gossip addresses of the cluster that the node was let into. With some, it
-	// never founds one.
+	// Seeds are gossip addresses of the cluster that the node joined. A node that has seeds never bootstraps a
+	// cluster.
 	Seeds []string `json:"seeds,omitempty"`
 
-	// Host is the address at which others reach the node, if it did not find that out by
-	// itself. It counts while the machine has it.
+	// Host is the address at which other nodes reach this node, if that differs from the address that the node
+	// detected. It applies only while the machine has that address.
 	Host string `json:"host,omitempty"`
 
-	// Told is true once somebody was told of all this.
+	// Told is true once the node has printed its access keys for the operator.
 	Told bool `json:"told,omitempty"`
 }
 
-// SecretsFile is the file in a data directory with the Secrets of its node.
+// SecretsFile is the name of the file in a data directory that holds the Secrets.
 const SecretsFile = "secrets.json"
 
-// LoadSecrets returns what SaveSecrets kept, or nothing.
+// LoadSecrets returns the secrets that SaveSecrets wrote, or the zero value if the file does not exist.
 func LoadSecrets(dir string) (s Secrets, err error) {
 	path := filepath.Join(dir, SecretsFile)
 	b, err := os.ReadFile(path)
@@ -49,8 +49,7 @@ func LoadSecrets(dir string) (s Secrets, err error) {
 	return s, explain(dir, err)
 }
 
-// SaveSecrets returns when the secrets would survive power loss. Only the owner of the
-// directory can read them.
+// SaveSecrets durably writes s to dir. Only the file's owner can read the file.
 func SaveSecrets(dir string, s Secrets) error {
 	if err := writeChecked(dir, SecretsFile, s); err != nil {
 		return fmt.Errorf("save secrets: %w", err)
@@ -58,7 +57,7 @@ func SaveSecrets(dir string, s Secrets) error {
 	return nil
 }
 
-// Or returns s with what it lacks from others.
+// Or returns s with its empty keys, cluster secret and seeds taken from others.
 func (s Secrets) Or(others Secrets) Secrets {
 	s.AccessKeyID = cmp.Or(s.AccessKeyID, others.AccessKeyID)
 	s.SecretAccessKey = cmp.Or(s.SecretAccessKey, others.SecretAccessKey)
@@ -70,8 +69,11 @@ func (s Secrets) Or(others Secrets) Secrets {
 	return s
 }
 
-// Without returns s without what others have. It may be missing there one day, and then
-// another in its place would open nothing.
+// Without returns s with each key or secret cleared that is set in others.
+//
+// Callers use it to avoid saving a generated value for a setting that is configured. If the setting were later
+// removed by mistake, the node would silently fall back to the saved value, which cannot decrypt or authenticate
+// anything that used the configured value.
 func (s Secrets) Without(others Secrets) Secrets {
 	for _, f := range []struct{ mine, given *string }{
 		{&s.AccessKeyID, &others.AccessKeyID}, {&s.SecretAccessKey, &others.SecretAccessKey},
@@ -84,24 +86,24 @@ func (s Secrets) Without(others Secrets) Secrets {
 	return s
 }
 
-// NewSecrets makes all that a cluster needs.
+// NewSecrets generates all the secrets that a new cluster needs.
 func NewSecrets() Secrets {
 	var sealing [32]byte
 	_, _ = rand.Read(sealing[:]) // never fails
 	return Secrets{
-		AccessKeyID:     rand.Text()[:20], // as long as clients of S3 know them
+		AccessKeyID:     rand.Text()[:20], // the length that S3 clients expect
 		SecretAccessKey: rand.Text() + rand.Text()[:14],
 		ClusterSecret:   rand.Text() + rand.Text(),
 		SealingKeys:     base64.StdEncoding.EncodeToString(sealing[:]),
 	}
 }
 
-// TokenName is the file in a data directory with the bearer token of the node's
-// operator API, where the operator chose none.
+// TokenName is the name of the file in a data directory that holds the bearer token of the node's admin API, if no
+// token is configured.
 const TokenName = "admin-token"
 
-// Token returns the token in a data directory that has an identity. It makes one if
-// there is none yet, which only the owner of the directory can read.
+// Token returns the admin token stored in dir, which must already have a node.json. If there is no valid token,
+// Token generates a new token and saves it in a file that only the file's owner can read.
 func Token(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, TokenName))
 	if token := strings.TrimSpace(string(b)); IsToken(token) {
@@ -119,8 +121,9 @@ func Token(dir string) (string, error) {
 
 const tokenPrefix = "partstore-"
 
-// IsToken reports whether text is a token as Token makes them. So a program that was
-// told to read a file tells no secret of another kind.
+// IsToken reports whether text has the format of the tokens that Token generates. A client that was directed to a
+// token file checks this before it sends the contents, so that it cannot be tricked into disclosing some other
+// secret.
 func IsToken(text string) bool {
 	secret, ok := strings.CutPrefix(text, tokenPrefix)
 	return ok && len(secret) == len(rand.Text()) && strings.Trim(secret, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""

@@ -19,42 +19,43 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A node usually has a store in its data directory, and others in directories of their
-// own, one for each further drive. Which store a directory holds is written in
-// it, so drives may change places. Which stores the node has made is written in
-// node.json: one that is not found is missing, and one that the node did not
-// make is not touched.
+// This file opens the drives of a starting node. In the code, a drive is called a store.
 //
-// An empty directory may be where a missing store would be mounted. So it
-// becomes a new store only while none is missing. One that was declared lost for
-// good is not missed, but stays the node's: if it is there, it may still be needed,
-// or be taken back.
+// A node usually has one drive inside its data directory, and a separate directory for each further drive. Each
+// drive has an identity file with its ID, so drives may change directories. node.json lists the drives that the
+// node has created. A listed drive that is not found is missing. A drive that is not listed is left untouched.
+//
+// An empty directory may be the mount point of a missing drive, so it becomes a new drive only while no drive is
+// missing. A drive that an operator has marked dead does not count as missing. It stays listed and is opened if it
+// is present, because its chunks may still be needed, or the operator may put it back into service.
 
-// KnownStore is a store that the node made.
+// KnownStore is the entry in node.json for a drive that the node has created.
 type KnownStore struct {
 	Store layout.StoreID `json:"store"`
-	Dir   string         `json:"dir"`            // where it was seen last, for people
-	Dead  bool           `json:"dead,omitempty"` // declared lost for good: another may take its place
+	Dir   string         `json:"dir"`            // the directory in which the drive was last found
+	Dead  bool           `json:"dead,omitempty"` // the drive is marked dead, so another drive may take its place
 
-	// Added says that Dir is used although the settings do not list it; see drivedirs.go.
+	// Added is true if the node uses Dir even if the setting store_dirs does not list it; see drivedirs.go.
 	Added bool `json:"added,omitempty"`
-	// Creating is true until an added store exists. It is not missed meanwhile.
+	// Creating is true while an added drive is being created. The drive does not count as missing during that
+	// time.
 	Creating bool `json:"creating,omitempty"`
-	// Replaces is the store that this one was added to replace.
+	// Replaces is the drive that this drive was added to replace, or zero.
 	Replaces layout.StoreID `json:"replaces,omitzero"`
-	// Mount is where the file system of Dir was mounted, unless it is that of / or of the data directory.
+	// Mount is the mount point of the file system that holds Dir. It is empty if that is the root file system or
+	// the file system of the data directory.
 	Mount string `json:"mount,omitempty"`
 }
 
-// Remember notes that a store is one of the node's, and whether it was declared lost
-// for good. It reports whether that is news. The store in the data directory is
-// always missed.
+// Remember records in id.Stores that store belongs to the node, and whether it is marked dead. It reports whether
+// id changed. It ignores the drive in the data directory, which counts as missing whenever it is absent, even if
+// it is marked dead.
 func (id *Identity) Remember(store layout.StoreID, dead bool) bool {
 	i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store })
 	if store == id.Store || i >= 0 && id.Stores[i].Dead == dead {
 		return false
 	}
-	id.Stores = slices.Clone(id.Stores) // others may hold it
+	id.Stores = slices.Clone(id.Stores) // copies of the Identity may share the slice
 	if i < 0 {
 		i, id.Stores = len(id.Stores), append(id.Stores, KnownStore{Store: store})
 	}
@@ -62,49 +63,50 @@ func (id *Identity) Remember(store layout.StoreID, dead bool) bool {
 	return true
 }
 
-// Why a directory has no store that could be opened.
+// Reasons why the drive in a directory is not opened.
 var (
 	errForeign = errors.New("it belongs to another node")
 	errTwice   = errors.New("check that it is not listed twice in store_dirs, or mounted twice")
 )
 
-// Store is a directory for a store of the node, or a store of the node that is
-// in none of them.
+// Store is the result of looking for a drive. It describes either a directory that was searched, or a drive of the
+// node that was not found in any directory.
 type Store struct {
-	ID   layout.StoreID   // zero if no store of the node is known to belong here
-	Dir  string           // where it is, or was seen last
-	Disk *chunkstore.Disk // nil if it is not open
-	Err  error            // why it is not
+	ID   layout.StoreID   // zero if no drive of the node is in Dir or is expected there
+	Dir  string           // the directory that holds the drive, or that last held it
+	Disk *chunkstore.Disk // nil if the drive is not open
+	Err  error            // the reason why the drive is not open
 }
 
-// StoresConfig says which stores to open. All fields but Dirs, NoOwnStore, Observer and FS are required.
+// StoresConfig describes which drives to open. DataDir, Identity, Change, OnFence and Logger are required.
 type StoresConfig struct {
 	DataDir  string
-	Dirs     []string // of the stores besides the one in the data directory
-	Identity Identity // of a node that has a cluster
-	// NoOwnStore opens only Dirs; see CheckNoOwnStore.
+	Dirs     []string // the directories of the drives outside the data directory
+	Identity Identity // the node's identity, which must have a cluster
+	// NoOwnStore is true if the data directory holds no drive; see CheckNoOwnStore.
 	NoOwnStore bool
-	// Change makes a change of the identity durable.
+	// Change applies a function to the node's identity and durably saves the result.
 	Change func(func(*Identity)) error
-	// OnFence hears of stores that fence themselves; it must not block.
+	// OnFence is called when a drive fences itself, that is, refuses all further writes because a sync failed. It
+	// must not block.
 	OnFence func(layout.StoreID, error)
-	// OnDamage, if set, is called with the damaged chunks that compaction finds; it must not block.
+	// OnDamage, if set, is called for each damaged chunk that compaction finds. It must not block.
 	OnDamage func(layout.StoreID, layout.ChunkID)
-	// Observer, if set, returns the chunkstore.DiskConfig.Observe of a store.
+	// Observer, if set, returns the chunkstore.DiskConfig.Observe function for a drive.
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
-	// Budget, if set, is the chunkstore.DiskConfig.Budget of every store.
+	// Budget, if set, is the chunkstore.DiskConfig.Budget of every drive.
 	Budget chunkstore.Budget
-	// Type is the chunkstore.DiskConfig.Type of every store.
+	// Type is the chunkstore.DiskConfig.Type of every drive.
 	Type chunkstore.DriveType
-	// FS holds the chunks. Default: vfs.OS.
+	// FS is the file system that holds the chunks. The default is vfs.OS.
 	FS     vfs.FS
 	Logger *slog.Logger
 }
 
-// OpenStores opens the stores of a node, and makes those that are new. A store
-// that cannot be opened leaves the others alone: it comes back without a Disk. It
-// is an error if no store is left, or if the data directory fails. It also updates
-// the copies that Repair uses.
+// OpenStores opens the drives of a node, and creates new drives in empty directories. A drive that cannot be
+// opened does not affect the other drives, and is returned with a nil Disk. OpenStores fails only if no drive
+// opens, or if the data directory cannot be used. It also updates the copies of node.json and secrets.json that
+// Repair uses.
 func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	o := cfg.opener()
 	defer func() {
@@ -114,7 +116,7 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 			}
 		}
 	}()
-	if err := keepCopies(cfg.DataDir); err != nil { // the node can run without them, for example on a full drive
+	if err := keepCopies(cfg.DataDir); err != nil { // the node can run without the copies, for example on a full drive
 		cfg.Logger.Warn("cannot copy node.json and secrets.json; the next start tries again", "err", err)
 	}
 	if stores, err = o.directories(); err != nil {
@@ -152,7 +154,8 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	return stores, o.checkAnyOpen(stores)
 }
 
-// directories applies NoOwnStore, and returns where to look for stores.
+// directories returns the directories to search for drives. If NoOwnStore has changed since the last start, it
+// also removes the drive in the data directory from node.json, or creates the directory for that drive.
 func (o *opener) directories() (stores []Store, err error) {
 	for _, dir := range withAdded(o.Dirs, o.Identity.Stores) {
 		stores = append(stores, Store{Dir: filepath.Clean(dir)})
@@ -181,15 +184,15 @@ func (o *opener) checkAnyOpen(stores []Store) error {
 	return errors.Join(errs...)
 }
 
-// opener opens the stores of a node once.
+// opener holds the state of one call that opens drives, such as OpenStores.
 type opener struct {
 	StoresConfig
-	own   string                    // directory of the store in the data directory
-	found map[layout.StoreID]string // where each store of the node is
+	own   string                    // the directory of the drive inside the data directory
+	found map[layout.StoreID]string // the directory of each drive of the node that has been found so far
 }
 
-// identify finds out which store of the node is in a directory; none at all is
-// fs.ErrNotExist.
+// identify determines which drive of the node is in s.Dir, and sets s.ID and s.Err. If the directory holds no
+// drive at all, s.Err matches fs.ErrNotExist.
 func (o *opener) identify(s *Store) {
 	id, cluster, err := chunkstore.Identify(vfs.OS{}, s.Dir)
 	there, twice := o.found[id]
@@ -208,7 +211,7 @@ func (o *opener) identify(s *Store) {
 		return
 	}
 	o.found[id], s.ID, s.Err = s.Dir, id, nil
-	if slices.Contains(o.Identity.Predecessors, cluster) { // it was away when the node went into the successor
+	if slices.Contains(o.Identity.Predecessors, cluster) { // the drive still has the cluster ID from before a restore
 		s.Err = chunkstore.Relabel(vfs.OS{}, s.Dir, cluster, o.Identity.Cluster)
 	}
 	if chunkstore.LostSegments(vfs.OS{}, s.Dir) {
@@ -221,13 +224,13 @@ func (o *opener) explainIdentity(dir string, err error) error {
 	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !o.Identity.owns(store) {
 		return err
 	}
-	if errors.Is(err, fs.ErrNotExist) { // the directory must not be taken for an empty one
+	if errors.Is(err, fs.ErrNotExist) { // the caller must not mistake the directory for an empty one
 		err = fmt.Errorf("%w: the identity file is missing", chunkstore.ErrBadStore)
 	}
 	return o.advise(dir, err)
 }
 
-// advise adds the command that repairs the store in dir to its error.
+// advise appends to err the command that repairs the drive in dir.
 func (o *opener) advise(dir string, err error) error {
 	command := repairCommand(o.DataDir)
 	if dir != o.own {
@@ -236,13 +239,14 @@ func (o *opener) advise(dir string, err error) error {
 	return fmt.Errorf("%w; to repair it, stop the node and run: %s", err, command)
 }
 
-// owns reports whether the node made a store.
+// owns reports whether the node created store.
 func (id Identity) owns(store layout.StoreID) bool {
 	return !store.IsZero() && (store == id.Store || store == id.NewStore ||
 		slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == store }))
 }
 
-// missing are the stores of the node that were not found and are not lost for good.
+// missing returns the drives of the node that were not found, except drives that are marked dead or are still
+// being created.
 func (o *opener) missing() (missing []KnownStore) {
 	for _, k := range append([]KnownStore{{Store: o.Identity.Store, Dir: o.own}}, o.Identity.Stores...) {
 		if _, found := o.found[k.Store]; !found && !k.Dead && !k.Creating && !k.Store.IsZero() {
@@ -252,8 +256,8 @@ func (o *opener) missing() (missing []KnownStore) {
 	return missing
 }
 
-// openFirst opens the store in the data directory of a new node. If there is one
-// already, a first start was cut short.
+// openFirst opens or creates the drive in the data directory of a new node. The drive already exists if an earlier
+// first start was interrupted.
 func (o *opener) openFirst(s *Store) error {
 	if s.ID.IsZero() {
 		s.ID = layout.NewStoreID()
@@ -262,8 +266,8 @@ func (o *opener) openFirst(s *Store) error {
 	return s.Err
 }
 
-// openFound opens the stores that were identified. All at once: one that was not
-// closed is read through.
+// openFound opens the drives that identify has found. It opens them concurrently, because a drive that was not
+// closed cleanly must be scanned, which is slow.
 func (o *opener) openFound(stores []Store) {
 	var wg sync.WaitGroup
 	for i := range stores {
@@ -274,8 +278,8 @@ func (o *opener) openFound(stores []Store) {
 	wg.Wait()
 }
 
-// openEmpty makes a store in a directory that has none, unless one is missing.
-// The error is one of the data directory.
+// openEmpty creates a drive in the empty directory s.Dir, unless a drive is missing. It reports problems with that
+// directory in s.Err, and returns an error only if node.json cannot be saved.
 func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 	if former, found := o.vacatedBy(s.Dir); found {
 		s.ID, s.Err = former, fmt.Errorf("drive %s was removed; to use another drive here, run: partctl drive add %s", former, terminal.Word(s.Dir))
@@ -295,7 +299,7 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 		return nil
 	}
 	if o.identify(s); !errors.Is(s.Err, fs.ErrNotExist) {
-		return nil // the directory was named before, and has got its store
+		return nil // the directory is listed twice, and its drive was created for the first entry
 	}
 	id := layout.NewStoreID()
 	if err := o.change(func(i *Identity) { i.NewStore = id }); err != nil {
@@ -308,7 +312,7 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 	return nil
 }
 
-// remember keeps which stores the node has and where they are.
+// remember saves the node's drives and their current directories in node.json, if they have changed.
 func (o *opener) remember() error {
 	known, adopt := slices.Clone(o.Identity.Stores), o.Identity.NewStore
 	for i, k := range known {
@@ -330,7 +334,8 @@ func (o *opener) change(change func(*Identity)) error {
 	return o.Change(change)
 }
 
-// Limits of the segment files that stay open, so that many drives need no more file descriptors than 12.
+// Limits on the number of open segment files, which hold the chunks. A node with more than 12 drives uses no more
+// file descriptors than a node with 12.
 const (
 	openSegmentsPerDrive = 1024
 	openSegmentsPerNode  = 12 * openSegmentsPerDrive
@@ -353,25 +358,25 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 	}
 	d, err := chunkstore.OpenDisk(cfg)
 	if err != nil {
-		return nil, err // without the half-open Disk
+		return nil, err // do not return a partly opened Disk
 	}
 	return d, nil
 }
 
-// reserve is the room on the drive of dir that chunks never take, in bytes. The
-// registry may be on the same drive: a drive full of chunks leaves it more than what it
-// takes for little (LowSpace in metadata).
+// reserve returns the number of bytes on the file system of dir that chunks never use. The registry (the metadata
+// store) may share that file system. The reserve is larger than the default of metadata.Config.LowSpace, so chunks
+// alone cannot make the registry run low on space.
 func reserve(dir string) int64 {
 	space, err := vfs.OS{}.Space(dir)
 	for up := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && up != dir; up = filepath.Dir(dir) {
 		dir = up
 		space, err = vfs.OS{}.Space(dir)
 	}
-	return layout.FixedReserve(space.Capacity) // zero if nobody says; then opening the store will
+	return layout.FixedReserve(space.Capacity) // zero if the capacity is unknown; opening the drive then reports the error
 }
 
-// addMissing adds a store that was not found, to the directory it was in if that
-// is still named.
+// addMissing adds the missing drive k to stores. If stores has an entry for the drive's last directory, and no
+// other drive is there, addMissing sets the ID of that entry. Otherwise it appends an entry.
 func addMissing(stores []Store, k KnownStore) []Store {
 	i := slices.IndexFunc(stores, func(s Store) bool { return s.Disk == nil && s.ID.IsZero() && s.Dir == k.Dir })
 	if i < 0 {

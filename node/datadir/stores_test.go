@@ -16,16 +16,16 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// driven is a node with a store in its data directory and two drives, a and b,
-// each with a chunk that tells them apart.
+// testNode is a node with three drives: one in its data directory, and two in the directories a and b. Each drive
+// holds a different chunk.
 type driven struct {
 	t    *testing.T
 	root string
 	id   Identity
-	had  map[string]layout.StoreID // by directory
+	had  map[string]layout.StoreID // the ID of each drive, by the name of its original directory
 
 	noOwnStore bool
-	change     func() error // called before a change is made durable
+	change     func() error // called before each change of node.json; an error prevents the change
 }
 
 func newDriven(t *testing.T) *driven {
@@ -49,7 +49,7 @@ func newDriven(t *testing.T) *driven {
 		}
 		d.close(s)
 	}
-	d.id.Store, d.id.Registry = d.had[StoreDir], 1 // as the node does once it has its registry
+	d.id.Store, d.id.Registry = d.had[StoreDir], 1 // a real node sets these once it has created its registry
 	d.save()
 	return d
 }
@@ -87,7 +87,7 @@ func (d *driven) close(s Store) {
 	}
 }
 
-// tryOpen opens the stores as the node does, by what is on disk.
+// tryOpen reloads node.json and opens the drives in dirs, as a starting node does.
 func (d *driven) tryOpen(dirs ...string) ([]Store, error) {
 	d.t.Helper()
 	for i := range dirs {
@@ -119,8 +119,9 @@ func (d *driven) open(dirs ...string) []Store {
 	return stores
 }
 
-// check opens the stores and compares: each as "directory: store", or
-// "directory: store: why" with a part of the reason.
+// check opens the drives in dirs and compares the results with want. Each element of want is "directory: drive",
+// or "directory: drive: reason" for a drive that must not open. The drive is given as the name of its original
+// directory, or as "new" or "none". The reason is a substring of the error.
 func (d *driven) check(dirs []string, want ...string) {
 	d.t.Helper()
 	var got []string
@@ -154,7 +155,7 @@ func (d *driven) check(dirs []string, want ...string) {
 	}
 }
 
-// cutLast parts "directory: store: why" into two.
+// cutLast splits "directory: drive: reason" into "directory: drive" and "reason".
 func cutLast(s string) (head, why string, ok bool) {
 	parts := strings.SplitN(s, ": ", 3)
 	if len(parts) < 3 {
@@ -227,7 +228,7 @@ func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 				tc.change(d)
 			}
 			d.check(slices.Clone(tc.dirs), tc.want...)
-			for i, line := range tc.want { // a new store is one of the node's from now on
+			for i, line := range tc.want { // at the second start, a new drive must be known to the node
 				if dir, isNew := strings.CutSuffix(line, ": new"); isNew {
 					d.had[dir], tc.want[i] = d.id.Stores[len(d.id.Stores)-1].Store, dir+": "+dir
 				}
@@ -237,7 +238,7 @@ func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 	}
 }
 
-// remember notes whether a store was declared lost for good, as a running node does.
+// remember records whether the drive from dir is marked dead, as a running node does.
 func (d *driven) remember(dir string, dead bool) {
 	d.t.Helper()
 	if !d.id.Remember(d.had[dir], dead) || d.id.Remember(d.had[dir], dead) {
@@ -253,7 +254,7 @@ func (d *driven) symlink(to, name string) {
 	}
 }
 
-// strange makes a store that the node has not made.
+// createForeign creates a drive in dir that does not belong to the node.
 func (d *driven) strange(dir string, cluster layout.ClusterID) {
 	d.t.Helper()
 	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: d.path(dir), Cluster: cluster})
@@ -265,7 +266,6 @@ func (d *driven) strange(dir string, cluster layout.ClusterID) {
 	}
 }
 
-// write writes a file.
 func (d *driven) write(name, text string) {
 	d.t.Helper()
 	if err := os.WriteFile(d.path(name), []byte(text), 0o600); err != nil {
@@ -290,8 +290,8 @@ func TestNoStoreLeftIsAnError(t *testing.T) {
 	}
 }
 
-// A crash, or a data directory that fails, between the two durable steps of
-// making a store leaves one that the node knows as its own.
+// Creating a drive takes two writes of node.json. If either write fails, the next start must end up with a drive
+// that the node recognizes as its own.
 func TestMakingAStoreSurvivesACrashAtEachStep(t *testing.T) {
 	errCrash := errors.New("crash")
 	for crash := range 2 {
@@ -319,7 +319,7 @@ func TestMakingAStoreSurvivesACrashAtEachStep(t *testing.T) {
 	}
 }
 
-// A drive that was away while the node went into a successor cluster follows.
+// A drive that was missing while its node moved to a restored cluster gets the new cluster ID when it returns.
 func TestADriveFollowsIntoASuccessor(t *testing.T) {
 	d := newDriven(t)
 	before := d.id.Cluster
@@ -347,7 +347,7 @@ func TestADriveFollowsIntoASuccessor(t *testing.T) {
 	}
 }
 
-// A data directory of a node with one store is opened as it was, byte for byte.
+// Opening the drive of a node that has only one drive does not change node.json.
 func TestASingleStoreIsOpenedUnchanged(t *testing.T) {
 	dir, id, _ := oneNode(t)
 	before := tree(t, dir)
@@ -369,19 +369,19 @@ func TestASingleStoreIsOpenedUnchanged(t *testing.T) {
 	}
 }
 
-// fileOf is the line of a file in what tree returns.
+// fileOf returns the line for the file name in the output of the function tree.
 func fileOf(tree, name string) string {
 	lines := strings.Split(tree, "\n")
 	i := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, name) })
 	return lines[i]
 }
 
-// Chunks leave room on the drive, for the registry and for what empties it.
+// A drive does not offer all its free space to chunks. It keeps a reserve for the registry and for deletes.
 func TestStoresKeepAReserve(t *testing.T) {
 	d := newDriven(t)
 	for _, s := range d.open("a", "b") {
 		want, got := int64(-1), int64(0)
-		for try := 0; try < 1000 && want != got; try++ { // others use the file system, too
+		for try := 0; try < 1000 && want != got; try++ { // retry, because other processes change the free space between the two calls
 			space, err := vfs.OS{}.Space(s.Dir)
 			own, ownErr := s.Disk.Space()
 			if err := errors.Join(err, ownErr); err != nil {

@@ -18,56 +18,60 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// A successor cluster goes on with nodes and stores of an earlier one, under
-// another ID, after its registry was restored or recovered. A data directory is
-// taken over into it in these steps, each of which is durable before the next:
+// This file moves the data directory of a stopped node into a restored cluster, which the code calls a successor.
+// A restored cluster has a new cluster ID, but reuses the nodes and drives ("stores") of an old cluster, its
+// predecessor. One node builds the new registry (the metadata store) from a backup or from its own copy. The other
+// nodes are adopted: they start without a registry and resync it from that node.
 //
-//  1. registry-successor/ is made: a registry with this node as its one voter
-//     (an adopted node gets none; it will be filled by the others)
-//  2. node.json names the successor, and partd starts no more
-//  3. the store is relabelled
-//  4. registry/ becomes registry-quarantined-<generation>
-//  5. registry-successor/ becomes registry/
-//  6. node.json says that the node belongs to the successor
+// The move has these steps, each of which is durable before the next begins:
 //
-// A crash before 2 leaves a directory in which nothing was touched. After it,
-// the same command goes on where the crash came: each step sees whether it was done.
+//	1. A registry with this node as its only voter is built in registry-successor/.
+//	   An adopted node skips this step.
+//	2. node.json records the restored cluster. The node now refuses to start.
+//	3. The drive in the data directory is relabelled with the new cluster ID.
+//	4. registry/ is renamed to registry-quarantined-<generation>/.
+//	5. registry-successor/ is renamed to registry/.
+//	6. node.json records that the node belongs to the restored cluster.
+//
+// A crash before step 2 leaves the old node intact. After a later crash, repeating the command finishes the move,
+// because each step detects whether it has already been done.
 
-// Successor is a cluster that a directory is half-way into.
+// Successor describes the restored cluster that a directory is being moved into.
 type Successor struct {
 	Cluster    layout.ClusterID    `json:"cluster"`
-	Generation metadata.Generation `json:"generation"` // of the node's registry there
+	Generation metadata.Generation `json:"generation"` // the node's Identity.Generation in the restored cluster
 	By         Takeover            `json:"by"`
 
-	// Predecessor, Index and Created tell of which registry the successor's was
-	// made: of a backup those it says of itself. Of an adopted node Index is 0.
+	// Predecessor, Index and Created identify the source of the new registry. For a restore, they are the cluster,
+	// log index and creation time of the backup. For a recovery, Index is the last log index of the node's copy.
+	// For an adopted node, only Predecessor is set.
 	Predecessor layout.ClusterID `json:"predecessor"`
 	Index       uint64           `json:"log_index,omitempty"`
 	Created     time.Time        `json:"created,omitzero"`
 }
 
-// Takeover is how a directory gets into a successor cluster.
+// Takeover is the method by which a directory moves into a restored cluster.
 type Takeover string
 
-// The values of Takeover. They are part of node.json.
+// The values of Takeover. They are stored in node.json.
 const (
-	ByRestore Takeover = "restore" // its registry is that of a backup
-	ByRecover Takeover = "recover" // its registry is the copy that was left
-	ByAdopt   Takeover = "adopt"   // another node has the registry
+	ByRestore Takeover = "restore" // the registry is built from a backup
+	ByRecover Takeover = "recover" // the registry is built from this node's surviving copy
+	ByAdopt   Takeover = "adopt"   // another node has built the registry
 )
 
 func (s *Successor) halfWay() error {
 	return fmt.Errorf("%w %s; to finish it, repeat the same \"partctl registry %s\" command", ErrHalfWay, s.Cluster, s.By)
 }
 
-// Errors of taking a directory over.
+// Errors from moving a directory into a restored cluster.
 var (
 	ErrWrongCluster = errors.New("wrong cluster")
-	// ErrHalfWay reports a takeover that was begun and not finished.
+	// ErrHalfWay reports a move that was started but not finished.
 	ErrHalfWay = errors.New("has an unfinished move to restored cluster")
-	// ErrNoCopy reports a node without a registry that could be recovered.
+	// ErrNoCopy reports that a node has no copy of the registry to recover from.
 	ErrNoCopy = errors.New("no copy of the registry")
-	// ErrNotNode reports a directory that is no node's data directory.
+	// ErrNotNode reports that a directory is not the data directory of the expected node.
 	ErrNotNode = errors.New("not the data directory of a node")
 
 	errStore         = errors.New("wrong or missing drive")
@@ -76,25 +80,25 @@ var (
 
 const successorDir = "registry-successor"
 
-// Directory is the data directory of a node that does not run.
+// Directory is the locked data directory of a stopped node.
 type Directory struct {
 	path   string
-	id     Identity // as on disk, but for a fresh directory
+	id     Identity // the content of node.json, or an unsaved identity if the directory is new
 	peers  []Peer
 	owner  Owner
 	lock   *os.File
-	client *peer.Client // nil until others are asked
+	client *peer.Client // nil until other nodes are queried
 
-	crash func() error // called before each step; tests replace it
+	crash func() error // called before each step, so that tests can simulate a crash
 }
 
-// Open takes up the directory of a node, and keeps others out until Close. An
-// empty or absent directory becomes one of a new node if it is given a name;
-// it stays empty until that node is taken over.
+// Open opens the data directory of a stopped node, and locks it until Close. If the directory is empty or missing
+// and name is not empty, Open prepares the identity of a new node with that name. That identity is saved only when
+// the directory is moved into a restored cluster.
 func Open(path, name string) (_ *Directory, err error) {
 	d := &Directory{path: path, crash: func() error { return nil }}
 	if _, err := identify(path, name); err != nil {
-		return nil, err // before anything is made there
+		return nil, err // fail before creating the directory or its lock file
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
@@ -108,14 +112,14 @@ func Open(path, name string) (_ *Directory, err error) {
 			err = errors.Join(err, d.Close())
 		}
 	}()
-	if d.id, err = identify(path, name); err != nil { // nobody changes it any more
+	if d.id, err = identify(path, name); err != nil { // read again, because the identity may have changed before the lock was taken
 		return nil, err
 	}
 	d.peers, err = LoadPeers(path)
 	return d, err
 }
 
-// identify finds out whose directory it is.
+// identify returns the identity of the node in path, or a new identity if path has no node.json.
 func identify(path, name string) (Identity, error) {
 	id, err := read(path)
 	switch {
@@ -129,7 +133,8 @@ func identify(path, name string) (Identity, error) {
 	return id, err
 }
 
-// fresh makes sure that a directory without node.json holds nothing of anybody.
+// freshIdentity returns a new identity for a directory without node.json. It fails if the directory contains
+// anything other than system files and the leftovers of an interrupted restore.
 func fresh(path, name string) (Identity, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -146,8 +151,8 @@ func fresh(path, name string) (Identity, error) {
 	return newIdentity(name), nil
 }
 
-// Close lets others in. If this process is root, it first gives the files that it created to
-// the owner of the directory.
+// Close unlocks the directory. If this process runs as root, Close first transfers the files that belong to root
+// to the owner of the directory.
 func (d *Directory) Close() error {
 	err := errors.Join(d.owner.Take(d.path), vfs.LockedFile{File: d.lock}.Close())
 	if d.client != nil {
@@ -156,14 +161,14 @@ func (d *Directory) Close() error {
 	return err
 }
 
-// Identity is whose directory it is.
+// Identity returns the identity of the directory's node.
 func (d *Directory) Identity() Identity { return d.id }
 
-// Peers are the nodes it knew.
+// Peers returns the other nodes that the directory's node last knew.
 func (d *Directory) Peers() []Peer { return d.peers }
 
-// CheckBackup returns nil if a backup may be restored here: it is of the
-// directory's cluster or of a predecessor, or the directory is fresh.
+// CheckBackup returns nil if the backup b may be restored into the directory. The backup must come from the
+// directory's cluster or from a predecessor of that cluster, unless the directory has no cluster.
 func (d *Directory) CheckBackup(b metadata.BackupInfo) error {
 	switch {
 	case d.id.Cluster.IsZero() || slices.Contains(d.id.Predecessors, b.Cluster):
@@ -181,8 +186,8 @@ func (d *Directory) checkFormed() error {
 	return nil
 }
 
-// Survivor takes up the registry in the directory. The other nodes are asked
-// with the cluster secret, at the addresses it knew.
+// Survivor opens the node's copy of the registry so that a cluster can be recovered from it. The result uses the
+// cluster secret to query the other nodes at their last known addresses.
 func (d *Directory) Survivor(secret string) (*metadata.Survivor, error) {
 	if err := d.checkFormed(); err != nil {
 		return nil, err
@@ -200,9 +205,11 @@ func (d *Directory) Survivor(secret string) (*metadata.Survivor, error) {
 	})
 }
 
-// AskOthers is metadata.Survivor.AskOthers, with names for the nodes. Before, it
-// asks every node the directory knew to read the registry: the copy may be so old
-// that it does not know who votes.
+// AskOthers calls s.AskOthers to check that a recovery is needed and safe, and returns the names and addresses of
+// the nodes that did not respond.
+//
+// It first asks every known peer to read the registry, and fails if any peer can. s.AskOthers alone is not enough,
+// because the local copy may be too old to list the current voters.
 func (d *Directory) AskOthers(ctx context.Context, s *metadata.Survivor) (silent []Silence, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -228,7 +235,8 @@ func (d *Directory) AskOthers(ctx context.Context, s *metadata.Survivor) (silent
 	return silent, err
 }
 
-// findReader returns a node that reads the registry, which takes a quorum, or nil.
+// findReader returns a peer that can read the registry, which proves that the cluster has a quorum. It returns nil
+// if there is no such peer.
 func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 	for i, err := range d.askAll(ctx, peer.ServiceMembers) {
 		switch p := d.peers[i]; {
@@ -241,8 +249,8 @@ func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 	return nil, nil
 }
 
-// Restore takes the directory over into a successor cluster whose registry is
-// that of a backup. Info is what was found in it when it was verified.
+// Restore moves the directory into a restored cluster whose registry is built from backup. info must be the result
+// of verifying that backup.
 func (d *Directory) Restore(info metadata.BackupInfo, backup io.Reader, progress func(rows int)) (*Successor, error) {
 	if err := d.CheckBackup(info); err != nil {
 		return nil, err
@@ -260,18 +268,17 @@ func successorOf(b metadata.BackupInfo) Successor {
 	return Successor{By: ByRestore, Predecessor: b.Cluster, Index: b.Index, Created: b.Created}
 }
 
-// Recover takes the directory over into a successor cluster whose registry is
-// made of the directory's own.
+// Recover moves the directory into a restored cluster whose registry is built from s, the node's own copy.
 func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Successor, error) {
 	to := Successor{By: ByRecover, Predecessor: d.id.Cluster, Index: s.Report().Last}
 	return d.succeed(to, func(cfg metadata.Config) error {
 		_, err := s.Recover(cfg, progress)
-		return errors.Join(err, s.Close()) // its directory moves
+		return errors.Join(err, s.Close()) // close the old registry, because its directory is about to be renamed
 	})
 }
 
-// succeed makes the registry of a successor beside the old one and takes the
-// directory over.
+// buildAndMove picks the ID of the restored cluster, calls fill to build the new registry (step 1), and then
+// performs the remaining steps.
 func (d *Directory) succeed(to Successor, fill func(metadata.Config) error) (*Successor, error) {
 	to.Cluster = to.Predecessor.NewSuccessor()
 	if err := d.checkStore(to); err != nil {
@@ -288,8 +295,8 @@ func (d *Directory) succeed(to Successor, fill func(metadata.Config) error) (*Su
 	return &to, d.begin(to)
 }
 
-// Adopt takes the directory over from its cluster into a successor whose
-// registry another node has.
+// Adopt moves the directory from the cluster from into the restored cluster to, whose registry another node has
+// built.
 func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
 	s := &Successor{Cluster: to, By: ByAdopt, Predecessor: from}
 	if from.IsZero() || to.IsZero() || from == to {
@@ -304,8 +311,9 @@ func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
 	return s, d.begin(*s)
 }
 
-// FinishRestore ends the restore of a backup if one was begun, and returns it.
-// What else was begun is ErrHalfWay.
+// FinishRestore finishes an interrupted Restore of the backup that info describes, and returns the restored
+// cluster. It returns nil, nil if no move is in progress, and an error that wraps ErrHalfWay if a different move
+// is in progress.
 func (d *Directory) FinishRestore(info metadata.BackupInfo) (*Successor, error) {
 	want := successorOf(info)
 	return d.finishIf(func(s Successor) bool {
@@ -313,13 +321,13 @@ func (d *Directory) FinishRestore(info metadata.BackupInfo) (*Successor, error) 
 	})
 }
 
-// FinishRecover is FinishRestore for a recovery.
+// FinishRecover is like FinishRestore, but finishes an interrupted Recover.
 func (d *Directory) FinishRecover() (*Successor, error) {
 	return d.finishIf(func(s Successor) bool { return s.By == ByRecover })
 }
 
-// FinishAdopt is FinishRestore for the way from one cluster into another. It
-// counts as finished if the directory is there already.
+// FinishAdopt is like FinishRestore, but finishes an interrupted Adopt. It also succeeds if that Adopt has already
+// finished.
 func (d *Directory) FinishAdopt(from, to layout.ClusterID) (*Successor, error) {
 	if d.id.Cluster == to && slices.Contains(d.id.Predecessors, from) {
 		return &Successor{Cluster: to, By: ByAdopt, Predecessor: from}, nil
@@ -371,7 +379,7 @@ func (d *Directory) set(change func(*Identity)) error {
 func (d *Directory) storePath() string     { return filepath.Join(d.path, StoreDir) }
 func (d *Directory) successorPath() string { return filepath.Join(d.path, successorDir) }
 
-// checkStore looks whether takeStore can do its work.
+// checkStore returns an error if relabelStore would find the wrong drive, or no drive, in the data directory.
 func (d *Directory) checkStore(to Successor) error {
 	if d.id.lacksOwnStore() {
 		return nil
@@ -392,11 +400,11 @@ func (d *Directory) checkStore(to Successor) error {
 	return nil
 }
 
-// takeStore relabels the store. A new node gets one, so that from now
-// on it must not be missing.
+// relabelStore performs step 3. For a new node, it creates the drive instead, and records the drive in node.json
+// so that later starts notice if the drive is missing.
 func (d *Directory) takeStore() error {
 	if d.id.lacksOwnStore() {
-		return nil // OpenStores relabels the others
+		return nil // OpenStores relabels the drives outside the data directory
 	}
 	to := d.id.Successor.Cluster
 	if err := d.checkStore(*d.id.Successor); err != nil {
@@ -418,8 +426,7 @@ func (d *Directory) takeStore() error {
 	return d.set(func(id *Identity) { id.Store = store })
 }
 
-// moveAside makes room for the new registry, unless that is in its place
-// already.
+// quarantineRegistry performs step 4, unless the new registry has already been moved into place.
 func (d *Directory) moveAside() error {
 	s := d.id.Successor
 	if _, err := os.Stat(d.successorPath()); s.By != ByAdopt && errors.Is(err, os.ErrNotExist) {
@@ -431,10 +438,10 @@ func (d *Directory) moveAside() error {
 	return nil
 }
 
-// moveIn puts the new registry into its place.
+// installRegistry performs step 5.
 func (d *Directory) moveIn() error {
 	if d.id.Successor.By == ByAdopt {
-		return os.RemoveAll(d.successorPath()) // what a crash may have left of another takeover
+		return os.RemoveAll(d.successorPath()) // remove any leftovers of an interrupted restore or recovery
 	}
 	err := os.Rename(d.successorPath(), filepath.Join(d.path, RegistryDir))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

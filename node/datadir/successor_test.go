@@ -22,7 +22,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// alone is a registry's way to other nodes where there are none.
+// noPeers is a network transport for a registry whose cluster has no other nodes.
 type alone struct{ net.Listener }
 
 var errAlone = errors.New("no other node")
@@ -51,8 +51,8 @@ func openRegistry(t *testing.T, dir string, id Identity) *metadata.Raft {
 
 var chunk, content = chunkstoretest.ID(1), []byte("content of a chunk")
 
-// oneNode makes the data directory of a node that is a cluster of its own, with
-// a bucket in the registry and a chunk in the store, and a backup of it.
+// oneNode creates the data directory of a single-node cluster, with one bucket in the registry and one chunk on
+// the drive. It also returns a backup of the registry.
 func oneNode(t *testing.T) (dir string, id Identity, backup []byte) {
 	t.Helper()
 	dir = t.TempDir()
@@ -104,7 +104,8 @@ const secret = "secret of the test cluster"
 
 var adopted = layout.ClusterID{7}
 
-// ways are the ways into a successor cluster.
+// takeovers lists the three ways to move a data directory into a restored cluster (a "successor"). begin starts
+// the move, and finish resumes it after a crash.
 var ways = []struct {
 	by     Takeover
 	begin  func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
@@ -129,10 +130,9 @@ var ways = []struct {
 	}},
 }
 
-// Property: a crash after any step of a takeover leaves a directory that does
-// not start, that no other command touches, and in which the same command goes
-// on to the end: the node in the successor cluster, with its store and its
-// chunks, the old registry aside, and a new one unless it was adopted.
+// A crash in the middle of a move leaves a directory from which the node does not start, and which other commands
+// reject. Repeating the same command finishes the move. The node then belongs to the restored cluster and still
+// has its drive and chunks. Its old registry is quarantined, and it has a new registry unless it was adopted.
 func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 	errCrash := errors.New("crash")
 	template, old, backup := oneNode(t)
@@ -169,7 +169,7 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 				}
 				s, err := way.finish(t, d, backup)
 				if err == nil && s == nil && d.Identity().Cluster == old.Cluster {
-					_, err = way.begin(t, d, backup) // it had not begun
+					_, err = way.begin(t, d, backup) // the crash came before the move was recorded
 				}
 				if err != nil {
 					t.Fatalf("again: %v", err)
@@ -207,7 +207,7 @@ func checkOthersRefuse(t *testing.T, d *Directory, by Takeover, backup []byte) {
 	}
 }
 
-// checkTaken looks at a directory after the way into a successor.
+// checkMoved checks the state of dir after a finished move into a restored cluster.
 func checkTaken(t *testing.T, dir string, old Identity, by Takeover) {
 	t.Helper()
 	id, err := Load(dir, "node1")
@@ -249,7 +249,8 @@ func checkTaken(t *testing.T, dir string, old Identity, by Takeover) {
 	}
 }
 
-// tree lists all files of a directory but locks, with the content of small ones.
+// tree returns a listing of dir for comparisons. It includes the names of the top-level entries and the contents
+// of all files, except the lock file and the files of registries.
 func tree(t *testing.T, dir string) string {
 	t.Helper()
 	var list []string
@@ -277,7 +278,7 @@ func tree(t *testing.T, dir string) string {
 	return strings.Join(list, "\n")
 }
 
-// Property: what is refused leaves the directory as it was.
+// A move that is rejected leaves the directory unchanged.
 func TestTakeoverRefuses(t *testing.T) {
 	dir, id, backup := oneNode(t)
 	info := verified(t, backup)
@@ -354,7 +355,7 @@ func TestTakeoverRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tc.name == "store of another cluster" {
-				return // it was put right meanwhile
+				return // this case relabels the drive itself, so the directory has changed
 			}
 			if after := tree(t, dir); after != before {
 				t.Errorf("refused, and left\n%s\nof\n%s", after, before)
@@ -363,8 +364,8 @@ func TestTakeoverRefuses(t *testing.T) {
 	}
 }
 
-// A directory is opened while no other process uses it, and if it is a node's,
-// or empty and to be a new one's.
+// Open rejects a directory that is in use, that belongs to a node with another name, or that holds unrelated
+// files. It rejects an empty directory unless a name is given.
 func TestOpenRefuses(t *testing.T) {
 	dir, _, _ := oneNode(t)
 	d := open(t, dir, "node1")
@@ -393,7 +394,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// A backup becomes a cluster in an empty directory, as it does in a node's.
+// A backup can be restored into an empty directory, which then holds a new node.
 func TestRestoreIntoAnEmptyDirectory(t *testing.T) {
 	_, old, backup := oneNode(t)
 	dir := filepath.Join(t.TempDir(), "new")
@@ -421,7 +422,7 @@ func TestRestoreIntoAnEmptyDirectory(t *testing.T) {
 	}
 }
 
-// Restoring twice goes back to the same cluster's backup.
+// The same backup can be restored twice, although the first restore changes the directory's cluster ID.
 func TestABackupOfAPredecessorIsRestored(t *testing.T) {
 	dir, old, backup := oneNode(t)
 	for range 2 {
@@ -439,7 +440,7 @@ func TestABackupOfAPredecessorIsRestored(t *testing.T) {
 	}
 }
 
-// running is a node of a cluster that serves calls, at an address.
+// running starts a peer server that handles calls, and returns its address as a Peer.
 func running(t *testing.T, cluster func() layout.ClusterID, calls map[string]peer.Handler) Peer {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -464,7 +465,7 @@ func running(t *testing.T, cluster func() layout.ClusterID, calls map[string]pee
 	return p
 }
 
-// A node of the cluster that answers, whatever it says, forbids a restore.
+// Any response from a node of the same cluster, even an error, prevents a restore.
 func TestRefuseRunning(t *testing.T) {
 	dir, id, _ := oneNode(t)
 	cluster := id.Cluster
@@ -498,8 +499,8 @@ func TestRefuseRunning(t *testing.T) {
 	}
 }
 
-// A node that reads the registry forbids a recovery, also if the copy has never
-// heard of it.
+// A node that can read the registry prevents a recovery, even if the local copy of the registry does not list that
+// node as a member.
 func TestNoRecoveryBesideAReader(t *testing.T) {
 	dir, id, _ := oneNode(t)
 	answer := func(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, nil }
@@ -522,7 +523,7 @@ func TestNoRecoveryBesideAReader(t *testing.T) {
 	}
 }
 
-// A copy of the registry is given up only beside a node that reads another.
+// A copy of the registry may be discarded only if another node can read the registry.
 func TestTheLastCopyIsNotDiscarded(t *testing.T) {
 	dir, id, _ := oneNode(t)
 	fails := errors.New("no quorum")

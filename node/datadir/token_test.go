@@ -22,7 +22,7 @@ func TestATokenStaysAndIsForItsOwnerAlone(t *testing.T) {
 	if other, _ := Token(t.TempDir()); other == token || !IsToken(other) {
 		t.Errorf("another node has %q", other)
 	}
-	if err := os.WriteFile(filepath.Join(dir, TokenName), []byte(token[:20]), 0o600); err != nil { // a crash, or an editor
+	if err := os.WriteFile(filepath.Join(dir, TokenName), []byte(token[:20]), 0o600); err != nil { // simulate a file that a crash or an editor truncated
 		t.Fatal(err)
 	}
 	if anew, err := Token(dir); !IsToken(anew) || anew == token || err != nil {

@@ -14,33 +14,37 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Trace says that a data directory was of a node of a cluster. It is kept outside
-// the directory and outside its drive: an empty directory may be new, and may be
-// where the drive would be mounted.
+// Trace records that a data directory belonged to a node of a cluster. An empty data directory may be new, or may
+// be the mount point of a drive that is not mounted. To tell these cases apart, a node writes its Trace to trace
+// files outside the directory and outside the directory's drive.
 type Trace struct {
 	Node    layout.NodeID    `json:"node"`
 	Name    string           `json:"name"`
 	Cluster layout.ClusterID `json:"cluster"`
 	Since   time.Time        `json:"since"`
 
-	// Standalone says that the node was the only one of its cluster, and that its directory was
-	// on the same mount as this trace. If the directory is empty, no drive or node has its data.
+	// Standalone is true if the node was the only member of its cluster, and its directory was on the same mount
+	// as the trace file. An empty directory then means that the data was deleted: it cannot be on an unmounted
+	// drive or on another node.
 	Standalone bool `json:"standalone,omitempty"`
 }
 
-// traceFile is a Trace as it is stored.
+// traceFile is the content of a trace file.
 type traceFile struct {
 	Trace
-	// Added are the node's drives that its settings do not list. A recovery needs them to find its data.
+	// Added lists the node's drives that are not in its settings. A recovery needs the list to find the node's
+	// data.
 	Added []KnownStore `json:"added_drives,omitempty"`
 }
 
 const traceSuffix = ".partstore"
 
-// LeaveTrace keeps a trace of the node whose directory dir is: beside dir, for one
-// that is emptied, and beside the mount point of its drive, for one that is not
-// mounted. It returns an error if the latter, or the only one, cannot be written.
-// A file made for it beforehand will do where the node may make none.
+// LeaveTrace writes up to two trace files for the data directory dir. The first is next to dir, and survives if
+// dir is emptied. If dir is below a mount point other than /, the second is next to that mount point, and is
+// visible when the drive is not mounted.
+//
+// If there are two files, LeaveTrace reports only a failure to write the second. Where the node may not create
+// files, an operator can create an empty, writable file in advance.
 func LeaveTrace(dir string, trace Trace) error {
 	t := traceFile{trace, addedStores(dir)}
 	dir, err := resolved(dir)
@@ -56,17 +60,18 @@ func LeaveTrace(dir string, trace Trace) error {
 	if mount == dir || mount == string(filepath.Separator) {
 		return err
 	}
-	t.Standalone = false // this one is read when the drive is missing
+	t.Standalone = false // this file is on a different mount than dir
 	return writeTrace(traceOf(mount, dir), t)
 }
 
-// FindTrace returns the trace that LeaveTrace left, with the drive or without it.
+// FindTrace returns the trace that LeaveTrace wrote for dir. It works whether or not the drive of dir is mounted.
 func FindTrace(dir string) (t Trace, found bool, err error) {
 	file, at, err := nearestTrace(dir)
 	return file.Trace, at != "", err
 }
 
-// nearestTrace also returns the directory that the trace is beside, or "" if there is no trace.
+// nearestTrace returns the content of the trace file closest to dir, and the directory that the file is next to.
+// That directory is dir or one of its ancestors, or "" if there is no trace file.
 func nearestTrace(dir string) (t traceFile, beside string, err error) {
 	if dir, err = resolved(dir); err != nil {
 		return t, "", err
@@ -79,15 +84,16 @@ func nearestTrace(dir string) (t traceFile, beside string, err error) {
 		case err != nil:
 			return t, "", err
 		}
-		// One that a crash cut short is a trace as well; it only cannot say whose.
+		// A file that a crash has truncated still counts as a trace, although it does not identify the node.
 		_ = json.Unmarshal(b, &t)
 		return t, at, nil
 	}
 	return t, "", nil
 }
 
-// traceOf is the path of the trace of dir beside one of the directories above it,
-// or beside itself: /srv/drive-data.partstore for /srv/drive/data.
+// traceOf returns the path of the trace file for dir that lies next to the directory at, which is dir or one of
+// its ancestors. For example, if at is /srv/drive and dir is /srv/drive/data, the path is
+// /srv/drive-data.partstore.
 func traceOf(at, dir string) string {
 	below := strings.TrimPrefix(dir, at)
 	return at + strings.ReplaceAll(below, string(filepath.Separator), "-") + traceSuffix
@@ -112,7 +118,8 @@ func resolved(dir string) (string, error) {
 	return vfs.Resolve(dir), nil
 }
 
-// writeTrace writes in place: the directory may not be the node's.
+// writeTrace writes t to path, unless only t.Since has changed. It overwrites the file in place instead of
+// renaming a temporary file, because the node may not be allowed to create files in that directory.
 func writeTrace(path string, t traceFile) error {
 	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&

@@ -31,7 +31,7 @@ func TestATraceOutlivesItsDirectory(t *testing.T) {
 		t.Fatalf("FindTrace of a new directory = %+v, %t, %v", got, found, err)
 	}
 	first, second := aTrace(), aTrace()
-	for _, trace := range []Trace{first, first, second} { // the newest counts
+	for _, trace := range []Trace{first, first, second} { // each trace replaces the previous trace
 		if err := LeaveTrace(dir, trace); err != nil {
 			t.Fatal(err)
 		}
@@ -53,8 +53,8 @@ func TestATraceOutlivesItsDirectory(t *testing.T) {
 	}
 }
 
-// A trace that a crash cut short says that somebody was there, and a file made for
-// one says nothing.
+// A trace file that a crash has truncated still shows that a node used the directory. An empty file, which an
+// operator may create in advance, does not.
 func TestATraceMayBeShort(t *testing.T) {
 	dir := t.TempDir()
 	for content, want := range map[string]bool{"": false, "{\"node\":": true} {
@@ -70,7 +70,8 @@ func TestATraceMayBeShort(t *testing.T) {
 	}
 }
 
-// The data directory is often below the mount point of its drive.
+// If the data directory is below the mount point of its drive, the trace is still found after the drive is
+// unmounted.
 func TestATraceIsFoundWithoutTheDrive(t *testing.T) {
 	mount := filepath.Join(t.TempDir(), "drive")
 	dir := filepath.Join(mount, "of", "node1")
