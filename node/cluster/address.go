@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// whereabouts finds out where others reach this node. Addresses that lead
-// nowhere but to the machine itself are of no use to them, and not even a name
-// tells: Debian keeps the machine's own at 127.0.1.1.
+// addressFinder determines the address at which other nodes can reach this node. A loopback address is useless to
+// other machines. Resolving the machine's own name is therefore not enough, because Debian maps that name to
+// 127.0.1.1.
 type whereabouts struct {
-	host   string   // as the node was told; "" if it is to be found
-	bound  net.IP   // where gossip listens; unspecified for all addresses
-	seeds  []string // host:port
-	known  []string // ip:port of the members, as earlier runs saw them
-	last   net.IP   // the gossip address of the last run; nil if it is not known
+	host   string   // the configured host to advertise, or "" to detect it
+	bound  net.IP   // the address on which gossip listens; unspecified for all addresses
+	seeds  []string // the host:port of each configured seed (a member to join)
+	known  []string // the ip:port of other members, as stored by earlier runs
+	last   net.IP   // this node's gossip address in the previous run, or nil if unknown
 	lookup func(ctx context.Context, host string) (net.IP, error)
-	route  func(to net.IP) (net.IP, error) // the machine's own address on the way there
-	own    func() net.IP                   // an address that others may reach; nil if it has none
-	has    func(net.IP) bool               // whether an address is the machine's
+	route  func(to net.IP) (net.IP, error) // returns the local address that is used to reach the given address
+	own    func() net.IP                   // returns a non-loopback local address, or nil if there is none
+	has    func(net.IP) bool               // reports whether an address belongs to this machine
 }
 
-// lookupTimeout bounds the questions for one name.
+// lookupTimeout limits the DNS lookup of one name.
 const lookupTimeout = 5 * time.Second
 
-// shortLookupTimeout bounds all questions together for a node that can do without names.
+// shortLookupTimeout limits the total time of all DNS lookups, if the node can fall back on stored addresses.
 const shortLookupTimeout = time.Second
 
-// find returns the host that the node announces, and its address for gossip. An
-// error names what is not known yet and may be later. If names do not resolve, a node that
-// has run before goes by the addresses it stored.
+// find returns the host that the node announces, and its IP address for gossip. If names do not resolve, a node
+// that has run before falls back on the addresses that it stored. An error may be temporary, so the caller should
+// retry. Its message says which name or seed failed.
 func (w whereabouts) find(ctx context.Context) (host string, gossip net.IP, err error) {
 	if len(w.seeds) == 0 {
 		w.seeds = w.known
@@ -48,9 +48,10 @@ func (w whereabouts) find(ctx context.Context) (host string, gossip net.IP, err 
 	return host, gossip, nil
 }
 
-// byStoredAddresses is find without DNS.
+// byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
+// addresses are not sufficient.
 func (w whereabouts) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
-	stays := w.last != nil && w.has(w.last) // an address that was lost would be announced until the next start
+	stays := w.last != nil && w.has(w.last) // an address that the machine no longer has must not be announced for a whole run
 	switch {
 	case w.host != "":
 		return w.host, w.last, stays
@@ -62,7 +63,7 @@ func (w whereabouts) byStoredAddresses(ctx context.Context) (host string, gossip
 	return w.last.String(), w.last, stays
 }
 
-// byNames is find by the settings alone.
+// byNames is like find, but uses only w.host and w.seeds, which it resolves with DNS if needed.
 func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, err error) {
 	if w.host == "" {
 		own, err := w.onTheWay(ctx)
@@ -76,7 +77,7 @@ func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, e
 	}
 	gossip, err = w.lookup(ctx, w.host)
 	if err == nil && gossip.IsLoopback() && net.ParseIP(w.host) == nil {
-		gossip, err = w.onTheWay(ctx) // the others know the name by another address
+		gossip, err = w.onTheWay(ctx) // other machines resolve this name to a different address
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("advertised host %s: %w", w.host, err)
@@ -84,10 +85,12 @@ func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, e
 	return w.host, gossip, nil
 }
 
-// onTheWay returns the machine's own address on the way to the first seed that
-// is elsewhere. Seeds that are all loopback addresses make a cluster on one
-// machine. Without any seed, or with none but the machine's own name, others will
-// come by the way that leads out.
+// localAddress returns the local address that this machine uses to reach the first seed that is not a loopback
+// address.
+//
+// If all seeds are "localhost" or literal loopback addresses, the cluster runs on one machine, and localAddress
+// returns a loopback address. If there are no seeds, or the only seed is the machine's own name, it returns the
+// local address of the default route.
 func (w whereabouts) onTheWay(ctx context.Context) (net.IP, error) {
 	var unknown []error
 	var loopback net.IP
@@ -119,18 +122,18 @@ func (w whereabouts) onTheWay(ctx context.Context) (net.IP, error) {
 	case !named:
 		return loopback, nil
 	}
-	for _, outside := range []string{"192.0.2.1", "2001:db8::1"} { // addresses of nobody; nothing is sent
+	for _, outside := range []string{"192.0.2.1", "2001:db8::1"} { // addresses reserved for documentation, which select the default route; no packet is sent
 		if own, err := w.route(net.ParseIP(outside)); err == nil {
 			return own, nil
 		}
 	}
 	if ip := w.own(); ip != nil {
-		return ip, nil // a network that leads nowhere else
+		return ip, nil // the machine has a network but no default route
 	}
-	return net.IPv4(127, 0, 0, 1), nil // a machine without a network
+	return net.IPv4(127, 0, 0, 1), nil // the machine has no network
 }
 
-// lookup asks for an address of host, IPv4 if it has one.
+// lookup resolves host to one address. It prefers IPv4.
 func lookup(ctx context.Context, host string) (net.IP, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -146,7 +149,8 @@ func lookup(ctx context.Context, host string) (net.IP, error) {
 	return addrs[0].IP, nil
 }
 
-// own returns the first address that is not for the machine alone, IPv4 if there is one.
+// interfaceAddress returns the first global unicast address of the machine's network interfaces, or nil if there
+// is none. It prefers IPv4.
 func own() (first net.IP) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -167,19 +171,20 @@ func own() (first net.IP) {
 	return first
 }
 
-// has reports whether the machine has an address.
+// hasAddress reports whether ip is an address of this machine.
 func has(ip net.IP) bool {
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
 	return err == nil && conn.Close() == nil
 }
 
-// ipOf returns the IP address in ip:port, or nil.
+// ipOf returns the IP address of addr, which has the form ip:port. It returns nil if addr is invalid.
 func ipOf(addr string) net.IP {
-	host, _, _ := net.SplitHostPort(addr) // "" is no address
+	host, _, _ := net.SplitHostPort(addr) // on error, host is "", for which ParseIP returns nil
 	return net.ParseIP(host)
 }
 
-// route connects a UDP socket, which sends nothing: it asks the kernel for the way.
+// route returns the local address that the kernel would use to reach to. It finds out by connecting a UDP socket,
+// which sends no packet.
 func route(to net.IP) (net.IP, error) {
 	conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: to, Port: 9})
 	if err != nil {

@@ -15,12 +15,11 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// machine is what a node finds on its machine: names, and the ways that lead
-// from there. A name without an address does not resolve.
+// machine simulates a machine's name resolution and routing table. A name that is not in hosts does not resolve.
 type machine struct {
 	hosts map[string]string
-	ways  map[string]string // by the begin of the address they lead to; "" is the way out
-	own   string            // address; "" if it has none
+	ways  map[string]string // the local address for each destination prefix; "" is the default route
+	own   string            // the address of the machine's network interface, or "" if it has none
 }
 
 func (m machine) lookup(_ context.Context, host string) (net.IP, error) {
@@ -57,9 +56,9 @@ func TestTheAddressOthersReach(t *testing.T) {
 		host         string
 		bound        string
 		seeds        string
-		known, last  string // addresses that the last run stored
+		known, last  string // addresses that the previous run stored
 		want, gossip string
-		unknown      string // a name that the error tells
+		unknown      string // if set, find must fail with an error that contains this name
 	}{
 		{name: "own name first, at 127.0.1.1", on: debian, seeds: "node1:7072 node2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
 		{name: "own name last", on: debian, seeds: "node3:7072 node1:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
@@ -106,8 +105,8 @@ func TestTheAddressOthersReach(t *testing.T) {
 	}
 }
 
-// A node whose names are not there yet turns others away, tells which are missing,
-// and joins once they are.
+// While a node cannot resolve its advertised name, it closes incoming connections and logs the name. It joins the
+// cluster once the name resolves.
 func TestANodeWaitsForNames(t *testing.T) {
 	var log lockedBuffer
 	var mu sync.Mutex
@@ -155,7 +154,7 @@ func TestANodeEndsWhileItWaitsForNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(c.Port()))
-	for range 3 { // which nobody takes
+	for range 3 { // open connections that the node never handles
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)

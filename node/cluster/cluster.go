@@ -1,7 +1,7 @@
-// Package cluster tracks which nodes appear to be alive, using memberlist. Each node announces
-// itself by gossip, and learns within about two seconds when another joins, leaves or stops
-// responding. This is only a hint for choosing which node to try first. It never determines voters,
-// placement records or data.
+// Package cluster tracks which nodes appear to be alive, using the gossip library hashicorp/memberlist. Each node
+// announces itself by gossip, and learns within about two seconds when another node joins, leaves or stops
+// responding. This information is only a hint for choosing which node to try first. It never determines the Raft
+// voters, the recorded placement of data, or the data itself.
 package cluster
 
 import (
@@ -27,45 +27,46 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Config says how to take part in gossip.
+// Config configures a node's gossip.
 type Config struct {
-	// Self is what the node announces first; Update changes it. ID and Name are
-	// required. Without a Host, Run finds the address that leads to the seeds.
+	// Self is the node's initial announcement, which Cluster.Update can change. ID and Name are required. If Host
+	// is empty, Run uses the local address through which the seeds are reached.
 	Self Member
 
-	// Listen is the host:port for gossip, over UDP and TCP. Port 0 picks one.
+	// Listen is the host:port for gossip, over both UDP and TCP. Port 0 picks a free port.
 	Listen string
 
-	// Seeds are host:port addresses of members to join, again and again: a
-	// seed may start later or come back at another address.
+	// Seeds are the host:port addresses of members to join. They are retried periodically, because a seed may
+	// start later or return at another address.
 	Seeds []string
 
-	// Known returns the gossip addresses, ip:port, at which the other members were seen last,
-	// and LastAddr is the node's own. They are joined like Seeds, and need no DNS. Both are
-	// optional.
+	// Known returns the gossip addresses (ip:port) at which the other members were last seen. LastAddr is this
+	// node's own gossip address in its previous run. These addresses are joined like Seeds, but need no DNS. Both
+	// fields are optional.
 	Known    func() []string
 	LastAddr string
 
-	// Secret is shared by all nodes; gossip is encrypted with a key made of it.
+	// Secret is shared by all nodes. Gossip is encrypted with a key derived from it.
 	Secret string
 
-	// ProbeTimeout is how long a probe waits before other members are asked to try. A member is
-	// suspected after 2.5 times as long. Default: DefaultProbeTimeout.
+	// ProbeTimeout is how long the node waits for a member to acknowledge a ping before it asks other members to
+	// ping that member. After 2.5 times as long, it suspects that the member has failed. The default is
+	// DefaultProbeTimeout.
 	ProbeTimeout time.Duration
 
-	// Reachable, if set, says whether a gossip address can be reached. Tests
-	// cut the network with it. Default: everything can.
+	// Reachable, if set, reports whether a gossip address can be reached. Tests use it to simulate network
+	// partitions. By default, all addresses can be reached.
 	Reachable func(addr string) bool
 
-	// Logger receives the logs of memberlist. Default: discard.
+	// Logger receives the logs of this package and of memberlist. By default, they are discarded.
 	Logger *slog.Logger
 
-	rejoin time.Duration                                          // default rejoinInterval
-	lookup func(ctx context.Context, host string) (net.IP, error) // default that of the system
-	names  resolver                                               // of seeds; default that of the system
+	rejoin time.Duration                                          // for tests; defaults to rejoinInterval
+	lookup func(ctx context.Context, host string) (net.IP, error) // for tests; defaults to the system resolver
+	names  resolver                                               // for tests; resolves seeds, and defaults to the system resolver
 }
 
-// Cluster is one node's part in gossip.
+// Cluster runs gossip for one node, and holds that node's view of the other members.
 type Cluster struct {
 	seeds   []string
 	known   func() []string
@@ -74,44 +75,45 @@ type Cluster struct {
 	rejoin  time.Duration
 	port    int
 	key     []byte
-	timeout time.Duration // of a probe
+	timeout time.Duration // the probe timeout
 	where   whereabouts
 	log     *slog.Logger
 	network *transport
 	pings   *repeater                             // wraps network
-	list    atomic.Pointer[memberlist.Memberlist] // nil until the node knows its address
+	list    atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address
 	changed chan struct{}
 	twins   chan Member
-	lost    chan struct{} // has a token after a member went offline
+	lost    chan struct{} // signals watchAbsences that a member went offline
 
-	ending sync.Mutex  // serialises begin and end of list: Leave after Shutdown panics
-	ended  atomic.Bool // Leave or Close was called; set with ending held
+	ending sync.Mutex  // serializes creating, leaving and shutting down list; memberlist panics on Leave after Shutdown
+	ended  atomic.Bool // true once Leave or Close has been called; set while lifecycle is held
 
-	updating sync.Mutex // concurrent calls of UpdateNode race, and the older announcement can win
+	updating sync.Mutex // serializes calls of memberlist's UpdateNode; otherwise an older announcement could win
 
 	mu      sync.Mutex
 	self    Member
-	members map[layout.NodeID]Member // alive, self included
+	members map[layout.NodeID]Member // the members that appear to be alive, including this node
 	gone    map[layout.NodeID]goneMember
-	addrs   map[layout.NodeID]string // their gossip addresses
-	hostIPs map[string]string        // the IP address in those, by Member.Host; of gone members too
+	addrs   map[layout.NodeID]string // the gossip address of each entry of members
+	hostIPs map[string]string        // the gossip IP address for each Member.Host, including offline members
 
 	absent      map[layout.NodeID]absence
-	stopNotices map[layout.NodeID]time.Time     // when each arrived
-	exchanges   map[layout.NodeID]chan struct{} // of Refresh; each is closed at its end
+	stopNotices map[layout.NodeID]time.Time     // when each member announced its shutdown
+	exchanges   map[layout.NodeID]chan struct{} // the running state exchanges of Refresh; each channel is closed when its exchange ends
 
-	spread []byte // the announcement that memberlist has
+	spread []byte // the encoded announcement of this node that memberlist currently gossips
 }
 
-// A node that crashed and came back at another address is accepted by the
-// others only through a Join after they gave up the old address. So the first
-// rounds join every seed again; later ones only seeds no member answers for.
+// A node rejoins its seeds every rejoinInterval. If a node crashes and returns at another address, the other
+// members accept it only if it joins after they have declared its old address dead. The first eagerRounds rounds
+// therefore join every seed, even a seed that is already a member. Later rounds join only the seeds that are not
+// live members.
 const (
 	rejoinInterval = 2 * time.Second
 	eagerRounds    = 8
 )
 
-// Open starts to listen. The caller must Run the node, which announces it.
+// Open starts listening for gossip. The node is not announced until the caller calls Run.
 func Open(cfg Config) (*Cluster, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -182,24 +184,24 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 	mc.AdvertiseAddr, mc.AdvertisePort, mc.BindPort = advertise.String(), c.port, c.port
 	mc.Logger = c.libraryLog()
 	mc.Delegate, mc.Events, mc.Conflict = announcer{c}, listener{c}, listener{c}
-	// By default a crash is seen in about 1.5 s, at 0.3 % of a core; much tighter timings
-	// flap on a busy machine.
+	// With the default timeout, a crash is detected in about 1.5 s, at a cost of 0.3% of a CPU core. Much shorter
+	// timeouts cause false suspicions on a busy machine.
 	mc.ProbeInterval, mc.ProbeTimeout = c.timeout*5/2, c.timeout
-	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2) // by default one wake-up for both
+	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2) // by default, probes and gossip share one wake-up
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
-	mc.EnableCompression = false // of packets that are small: it costs more than all else about them
-	// Without this a node that crashed and returns at another address is never
-	// accepted again, while its Join reports success.
+	mc.EnableCompression = false // the packets are small, and compression would dominate their cost
+	// Without this setting, a node that crashes and returns at another address is never accepted again, although
+	// its Join reports success.
 	mc.DeadNodeReclaimTime = 500 * time.Millisecond
 	return mc
 }
 
-// Port is the port gossip is bound to.
+// Port returns the port on which gossip listens.
 func (c *Cluster) Port() int { return c.port }
 
-// Run announces the node, as soon as it knows where others reach it, and keeps it
-// joined to its seeds until ctx ends. Then it says goodbye.
+// Run determines the address at which other nodes can reach this node, announces the node, and keeps it joined to
+// its seeds. When ctx ends, Run calls Leave and returns.
 func (c *Cluster) Run(ctx context.Context) error {
 	host, address, ok := c.findAddress(ctx)
 	if !ok {
@@ -208,16 +210,17 @@ func (c *Cluster) Run(ctx context.Context) error {
 	if err := c.announce(host, address); err != nil {
 		return fmt.Errorf("start gossip: %w", err)
 	}
-	var joining sync.WaitGroup // apart, so that a hanging name server delays no known address
+	var joining sync.WaitGroup // two separate loops, so that a hanging DNS server does not delay joining the known addresses
 	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds, c.rejoin) })
-	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // a round is free while no member is missing
+	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // these rounds send nothing while all known members are alive
 	c.watchAbsences(ctx)
 	joining.Wait()
 	c.Leave()
 	return nil
 }
 
-// findAddress tries until the node knows where others reach it, or ctx ends.
+// findAddress determines the node's advertised host and gossip address, and retries on failure. ok is false if ctx
+// ends or the Cluster is stopped first.
 func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP, ok bool) {
 	for {
 		host, address, err := c.where.find(ctx)
@@ -234,7 +237,7 @@ func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP,
 	}
 }
 
-// announce starts gossip.
+// announce starts memberlist, which announces the node with the given host and gossip address.
 func (c *Cluster) announce(host string, address net.IP) error {
 	c.ending.Lock()
 	defer c.ending.Unlock()
@@ -255,11 +258,11 @@ func (c *Cluster) announce(host string, address net.IP) error {
 		return err
 	}
 	c.list.Store(list)
-	return c.Update(func(*Member) {}) // what changed while the list was being made
+	return c.Update(func(*Member) {}) // publish any updates that were made while memberlist was starting
 }
 
-// Leave says goodbye, so that the others need not find out that the node is
-// gone. It may be called twice and after Close.
+// Leave tells the other members that this node is leaving, so that they do not have to detect its absence. It may
+// be called more than once, and after Close.
 func (c *Cluster) Leave() {
 	c.ending.Lock()
 	defer c.ending.Unlock()
@@ -275,8 +278,8 @@ func (c *Cluster) Leave() {
 	}
 }
 
-// Close stops gossip at once, without a goodbye. It may be called twice, and
-// during Run.
+// Close stops gossip immediately, without notifying the other members. It may be called more than once, and while
+// Run is running.
 func (c *Cluster) Close() error {
 	c.ending.Lock()
 	defer c.ending.Unlock()
@@ -287,7 +290,7 @@ func (c *Cluster) Close() error {
 	return c.network.Shutdown()
 }
 
-// Members returns the members that seem alive, self included, by ID.
+// Members returns the members that appear to be alive, including this node, sorted by ID.
 func (c *Cluster) Members() []Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -296,7 +299,7 @@ func (c *Cluster) Members() []Member {
 	})
 }
 
-// Member returns the member with the given ID if it seems alive.
+// Member returns the member with the given ID if it appears to be alive.
 func (c *Cluster) Member(id layout.NodeID) (Member, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -304,15 +307,15 @@ func (c *Cluster) Member(id layout.NodeID) (Member, bool) {
 	return m, ok
 }
 
-// Addr returns the gossip address of a member that seems alive.
+// Addr returns the gossip address of a member that appears to be alive, or "" for any other member.
 func (c *Cluster) Addr(id layout.NodeID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.addrs[id]
 }
 
-// Numeric replaces the host name in host:port with the IP address from which the member that
-// announces this name gossips. It returns "" if the host is no such name.
+// Numeric replaces the host name in addr, a host:port, with the gossip IP address of the member that announces
+// this name. It returns "" if the host is already an IP address, or if no member has announced it.
 func (c *Cluster) Numeric(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	c.mu.Lock()
@@ -323,19 +326,20 @@ func (c *Cluster) Numeric(addr string) string {
 	return ""
 }
 
-// lateNews is for how long a member that does not seem alive may be so all the
-// same: gossip was wrong about it, or has not told yet that it is back.
+// lastSeenWindow is how long LastSeen still returns a member that appears to be offline. The member may in fact be
+// alive: gossip may be wrong, or may not yet have reported that the member is back.
 const lateNews = 30 * time.Second
 
-// goneMember is a member as it was before it seemed to be gone.
+// goneMember is the last announcement of a member that appears to be offline, and the time when the member went
+// offline.
 type goneMember struct {
 	Member
 	since time.Time
 }
 
-// LastSeen returns the member with the given ID if it seems alive, or did until
-// a while ago. Whoever can do without a node asks Member; whoever needs that very
-// one asks it where it was last, for that it is gone is only a hint.
+// LastSeen returns the member with the given ID if it appears to be alive, or did so within the last 30 seconds. A
+// caller that can choose another node should use Member. A caller that needs this particular node should use
+// LastSeen and try the last known address, because gossip is only a hint.
 func (c *Cluster) LastSeen(id layout.NodeID) (Member, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -346,16 +350,17 @@ func (c *Cluster) LastSeen(id layout.NodeID) (Member, bool) {
 	return m.Member, ok && time.Since(m.since) < lateNews
 }
 
-// Changed yields a value after Members changed; changes in quick succession
-// share one.
+// Changed returns a channel that receives a value after the result of Members has changed. Changes in quick
+// succession may be coalesced into one value.
 func (c *Cluster) Changed() <-chan struct{} { return c.changed }
 
-// Twins yields somebody else who says to be this node, again and again while that
-// lasts. It may be this node itself, at an address it had.
+// Twins returns a channel that receives announcements with this node's ID from another address, repeatedly while
+// the conflict lasts. Such an announcement comes either from a duplicate of this node, for example a copy of its
+// data directory, or from this node's own earlier run at a previous address.
 func (c *Cluster) Twins() <-chan Member { return c.twins }
 
-// Update changes what this node announces and spreads it. It fails only if the
-// announcement would be too long.
+// Update applies change to this node's announcement and gossips the result. It fails only if the announcement
+// cannot be encoded, for example because it is too long.
 func (c *Cluster) Update(change func(self *Member)) error {
 	c.mu.Lock()
 	next := c.self
@@ -373,22 +378,22 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	c.signal()
 	list := c.list.Load()
 	if list == nil {
-		return nil // announce will see to it
+		return nil // announce publishes the change when it starts memberlist
 	}
 	c.updating.Lock()
 	defer c.updating.Unlock()
-	// memberlist silently keeps the old announcement if UpdateNode races with the refutation
-	// of a rumour, and a node refutes several after a restart.
+	// Repeat until memberlist has the new announcement. It silently keeps the old announcement if UpdateNode races
+	// with refuting a stale message about this node, and a restarted node refutes several such messages.
 	for again := true; again; again = c.spreadsOld() {
 		if err := list.UpdateNode(time.Second); err != nil {
-			// It has taken effect here and spreads with the next exchange.
+			// The update has taken effect locally, and spreads with the next state exchange.
 			c.log.Info("gossip update is delayed", "err", err)
 		}
 	}
 	return nil
 }
 
-// spreadsOld reports whether memberlist is running with an outdated announcement.
+// announcementIsStale reports whether memberlist is running with an outdated announcement of this node.
 func (c *Cluster) spreadsOld() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -403,7 +408,7 @@ func (c *Cluster) signal() {
 	}
 }
 
-// announcer gives memberlist this node's announcement.
+// announcer implements memberlist.Delegate. It supplies this node's announcement.
 type announcer struct{ c *Cluster }
 
 func (a announcer) NodeMeta(limit int) []byte {
@@ -411,7 +416,7 @@ func (a announcer) NodeMeta(limit int) []byte {
 	defer a.c.mu.Unlock()
 	b, err := a.c.self.encode()
 	if err != nil || len(b) > limit {
-		return nil // cannot be: Open and Update check, and the limits keep it short
+		return nil // unreachable: Open and Update validate the announcement, and its field limits keep it short enough
 	}
 	return b
 }
@@ -419,8 +424,9 @@ func (announcer) GetBroadcasts(int, int) [][]byte { return nil }
 func (announcer) LocalState(bool) []byte          { return nil }
 func (announcer) MergeRemoteState([]byte, bool)   {}
 
-// listener hears of others. memberlist calls it under its node lock, so it only
-// notes and signals; and only here may a memberlist.Node be looked at.
+// listener receives memberlist's events about members. memberlist calls it while holding its node lock, so the
+// methods only record the event and signal it, without blocking. That lock also guards each memberlist.Node, so a
+// Node must not be accessed after the method returns.
 type listener struct{ c *Cluster }
 
 func (l listener) NotifyJoin(n *memberlist.Node)   { l.note(n) }

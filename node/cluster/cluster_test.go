@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// join starts a member on a port of its own that knows the given seeds.
+// join starts a member that listens on listen and joins the given seeds.
 func join(t *testing.T, secret string, id layout.NodeID, listen string, seeds ...*Cluster) *Cluster {
 	t.Helper()
 	return run(t, Config{Self: Member{ID: id, Name: "n", Zone: "z", Host: "127.0.0.1"}, Listen: listen, Secret: secret}, seeds...)
@@ -67,7 +67,8 @@ func TestMembersSeeEachOtherAndTheirChanges(t *testing.T) {
 	})
 }
 
-// Whoever picks ports wants to know that somebody else was faster.
+// A caller that picks ports must be able to recognize that another process took the port first, so the error must
+// match EADDRINUSE.
 func TestATakenPortIsToldApart(t *testing.T) {
 	for _, network := range []string{"tcp", "udp"} {
 		port := 0
@@ -102,8 +103,7 @@ func TestAWrongSecretStaysOutside(t *testing.T) {
 	}
 }
 
-// TestANodeThatDiffersInTLSIsNoMember: nobody asks it what it could not
-// understand, and both logs say why.
+// Nodes with different TLS settings cannot communicate, so they ignore each other and log the reason.
 func TestANodeThatDiffersInTLSIsNoMember(t *testing.T) {
 	var log lockedBuffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
@@ -151,7 +151,7 @@ func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 	a := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	b := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0", a)
 	testwait.Until(t, "b is in", func() bool { return sees(a, b.id) })
-	if err := b.Close(); err != nil { // no goodbye
+	if err := b.Close(); err != nil { // simulate a crash by not calling Leave
 		t.Fatal(err)
 	}
 	back := join(t, "secret", b.id, "127.0.0.1:0", a)
@@ -167,7 +167,8 @@ func TestACrashedNodeReturnsAtAnotherAddress(t *testing.T) {
 	})
 }
 
-// At start, several goroutines update the announcement while memberlist refutes old rumours.
+// When a node starts, several goroutines update its announcement concurrently. memberlist must end up with the
+// latest announcement.
 func TestConcurrentUpdatesAllReachMemberlist(t *testing.T) {
 	c := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	testwait.Until(t, "gossip starts", func() bool { return c.list.Load() != nil })

@@ -9,20 +9,23 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// More than MaxStores drive IDs do not fit into an announcement. The compact form has three bytes
-// for each drive: a 22-bit tag, which is a hash of its ID, and its state. The receiver knows the
-// IDs from the registry. The announcer picks the seed of the hash so that no two of its drives
-// share a tag, including the missing ones, which are not listed. The form does not depend on the
-// registry's contents, so it also works while the sender or the receiver is behind.
+// A node's gossip announcement (see Member) has space for at most MaxStores full drive IDs. A node with more
+// drives uses the compact form, which has three bytes for each drive: a 22-bit tag, which is a hash of the drive's
+// ID, and two bits of state. The receiver gets the full IDs from the registry (the replicated metadata store), and
+// hashes them to find their entries.
+//
+// Missing drives are not listed. The sender picks the seed of the hash so that no two of its drives share a tag,
+// including its missing drives. The encoding does not depend on the registry's contents, so it also works while
+// the sender's or the receiver's copy of the registry is out of date.
 
-// MaxCompactStores is the most drives that a member can announce. It must announce no more than
-// MaxStores before cluster version 7: earlier releases ignore a node that uses the compact form.
+// MaxCompactStores is the maximum number of drives that a member can announce. Before cluster version 7, a member
+// must announce at most MaxStores drives, because earlier releases ignore a node that uses the compact form.
 const MaxCompactStores = 64
 
 const (
-	compactHead      = 2 // seed and count
+	compactHead      = 2 // one byte each for the seed and the number of entries
 	compactEntrySize = 3
-	stateMask        = 0b11 // of an entry's last byte
+	stateMask        = 0b11 // the bits of an entry's last byte that hold the state
 )
 
 type compactEntry [compactEntrySize]byte
@@ -33,7 +36,8 @@ func tagOf(seed byte, id layout.StoreID) compactEntry {
 	return compactEntry{sum[0], sum[1], sum[2] &^ stateMask}
 }
 
-// encodeCompact returns the seed, the count and the entries of the drives that are not missing.
+// encodeCompact returns the compact form of stores: the seed, the number of entries, and an entry for each drive
+// that is not missing.
 func encodeCompact(stores []StoreInfo) ([]byte, error) {
 	seed, found := distinctSeed(stores)
 	if !found {
@@ -71,7 +75,7 @@ func validCompact(b []byte) bool {
 	return len(b) >= compactHead && b[1] <= MaxCompactStores && len(b) == compactHead+int(b[1])*compactEntrySize
 }
 
-// StoreCount returns how many drives the member announces, in either form.
+// StoreCount returns the number of drives that the member announces, with full IDs or in the compact form.
 func (m Member) StoreCount() int {
 	if m.compact == nil {
 		return len(m.Stores)
@@ -79,8 +83,8 @@ func (m Member) StoreCount() int {
 	return int(m.compact[1])
 }
 
-// StoreState returns the state that the member announces for one of its drives, or StoreMissing
-// if it announces none.
+// StoreState returns the state that the member announces for the drive id, or StoreMissing if it does not announce
+// that drive.
 func (m Member) StoreState(id layout.StoreID) StoreState {
 	if m.compact == nil {
 		if i := slices.IndexFunc(m.Stores, func(s StoreInfo) bool { return s.ID == id }); i >= 0 {

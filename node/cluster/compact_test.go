@@ -23,7 +23,8 @@ func memberWithDrives(n int) Member {
 	return m
 }
 
-// checkHeard checks that a receiver sees the states that m announces.
+// checkReceived encodes and decodes m, and checks that the receiver sees the drive states that m announces. It
+// returns the encoding.
 func checkHeard(t *testing.T, m Member) []byte {
 	t.Helper()
 	b, err := m.encode()

@@ -11,11 +11,13 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 )
 
-// knownPerRound is how many of the known addresses a round tries: there is one for each node.
+// knownPerRound is the maximum number of addresses from Config.Known that one round of keepJoined tries. The full
+// list has an address for every node, and can be long.
 const knownPerRound = 8
 
-// known returns the addresses that earlier runs saw. If there are any, the node's own is
-// among them: containers that start in another order get each other's addresses.
+// known returns the gossip addresses of the other members, as stored by earlier runs. If there are any, it adds
+// this node's own previous address. Another member may have that address now, because containers that start in a
+// different order get each other's addresses.
 func (cfg Config) known() []string {
 	if cfg.Known == nil {
 		return nil
@@ -27,7 +29,7 @@ func (cfg Config) known() []string {
 	return addrs
 }
 
-// missingFunc returns addresses to join, none of them among skip. It may return some with an error.
+// missingFunc returns addresses to join, excluding those in skip. It may return both addresses and an error.
 type missingFunc func(ctx context.Context, skip map[string]bool) ([]string, error)
 
 func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missing []string, _ error) {
@@ -48,8 +50,8 @@ func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]strin
 	return missing[:min(len(missing), knownPerRound)], nil
 }
 
-// keepJoined joins what is missing, round after round, until ctx ends. After the eager rounds,
-// one begins at each interval.
+// keepJoined repeatedly joins the addresses that missing returns, until ctx ends. The first eagerRounds rounds run
+// every c.rejoin and join all addresses. Later rounds run every interval and skip the addresses of live members.
 func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval time.Duration) {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
@@ -69,8 +71,8 @@ func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval 
 	}
 }
 
-// join contacts all addresses, or those that no live member answers for. The error
-// is that none of them let it in.
+// join joins the addresses that missing returns. Unless all is true, it skips the addresses of live members. It
+// returns nil if any join succeeds.
 func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error {
 	if c.ended.Load() {
 		return nil
@@ -84,7 +86,7 @@ func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error
 		c.mu.Unlock()
 	}
 	addrs, unknown := missing(ctx, skip)
-	errs := fanout.Map(addrs, func(addr string) error { // at the same time: a machine that is off takes seconds to fail
+	errs := fanout.Map(addrs, func(addr string) error { // join concurrently, because a join takes seconds to fail if the machine is powered off
 		_, err := c.list.Load().Join([]string{addr})
 		return err
 	})

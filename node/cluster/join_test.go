@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// hangingDNS never answers.
+// hangingDNS is a resolver that blocks until the context ends.
 type hangingDNS struct{}
 
 func (hangingDNS) LookupNetIP(ctx context.Context, _, _ string) ([]netip.Addr, error) {

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// levelByPrefix gives memberlist's lines, such as "[WARN] memberlist: …", the
-// level their prefix names. memberlist reports every failed probe and dial as
-// an error; to us they are news about the other side.
+// levelByPrefix is a slog.Handler for memberlist's log lines, which look like "[WARN] memberlist: message". It
+// strips the prefixes, and logs warnings at the info level and all other lines at the debug level. That includes
+// errors: memberlist reports every failed probe and dial as an error, but these only show that another node is
+// offline.
 type levelByPrefix struct{ slog.Handler }
 
 func (h levelByPrefix) Enabled(context.Context, slog.Level) bool { return true }

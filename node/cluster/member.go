@@ -11,24 +11,24 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Limits of what a member may say of itself; together they keep the encoding
-// under memberlist's 512 bytes, beyond which memberlist panics.
+// Limits on the fields of a Member. Together they keep the encoded announcement within 512 bytes. memberlist
+// panics if an announcement is longer.
 const (
 	MaxNameLength = 63
 	MaxZoneLength = 63
 	MaxHostLength = 127
-	MaxStores     = 12 // with their IDs; see MaxCompactStores
+	MaxStores     = 12 // drives that are announced with their full IDs; see MaxCompactStores
 )
 
-// StoreState is what a node says of one of its stores.
+// StoreState is the state that a node announces for one of its drives ("stores" in the code).
 type StoreState uint8
 
-// States of a store. Only a writable store gets new chunks.
+// The states of a drive. New chunks of data are written only to writable drives.
 const (
-	StoreMissing  StoreState = iota // not there; the same as not announced
-	StoreWritable                   // takes all
-	StoreFull                       // no room for new chunks
-	StoreFenced                     // takes no writes after a failed sync
+	StoreMissing  StoreState = iota // the drive is absent; equivalent to not announcing it
+	StoreWritable                   // the drive accepts new chunks
+	StoreFull                       // the drive has no free space for new chunks
+	StoreFenced                     // the drive refuses all writes, because a sync failed
 )
 
 func (s StoreState) String() string {
@@ -46,41 +46,43 @@ func (s StoreState) String() string {
 	}
 }
 
-// StoreInfo is a store as its node announces it.
+// StoreInfo is the announced ID and state of a drive.
 type StoreInfo struct {
 	ID    layout.StoreID
 	State StoreState
 }
 
-// Member is a node as it announces itself. All of it is a hint.
+// Member is the announcement that a node gossips about itself. It may be out of date, so all fields are only
+// hints.
 type Member struct {
 	ID      layout.NodeID
 	Name    string
 	Zone    string
-	Cluster layout.ClusterID // zero while the node belongs to none
-	// Formed reports that the cluster exists: others may join it through this
-	// node. A node that only promised to be part of it is not Formed.
+	Cluster layout.ClusterID // zero while the node belongs to no cluster
+	// Formed is true if Cluster has been bootstrapped, so that other nodes may join it through this node. It is
+	// false if the node has only promised to join a proposed cluster.
 	Formed bool
-	// TLS reports that the node speaks TLS with its peers, and nothing else.
+	// TLS is true if the node requires TLS on its connections with other nodes.
 	TLS bool
-	// Predecessor is the cluster that Cluster succeeded; zero if it is the first.
+	// Predecessor is the cluster that Cluster was restored from, or zero if Cluster is not a restored cluster.
 	Predecessor layout.ClusterID
-	// Host is where the node is reached: a name or an address, without port.
+	// Host is the name or IP address at which the node is reached, without a port.
 	Host                            string
 	ClientPort, PeerPort, AdminPort uint16
-	// Stores is empty for another node that uses the compact form. Read it with StoreState.
+	// Stores lists the node's drives. It is empty in an announcement that was received in the compact form (see
+	// compact.go), so use the method StoreState to read it.
 	Stores []StoreInfo
 
 	compact []byte // the drives as received in the compact form, or nil
 }
 
-// PeerAddr is the host:port of the member's peer listener.
+// PeerAddr returns the host:port of the member's node-to-node listener.
 func (m Member) PeerAddr() string { return hostport(m.Host, m.PeerPort) }
 
-// ClientAddr is the host:port of the member's client listener.
+// ClientAddr returns the host:port of the member's client listener.
 func (m Member) ClientAddr() string { return hostport(m.Host, m.ClientPort) }
 
-// AdminAddr is the host:port of the member's admin listener.
+// AdminAddr returns the host:port of the member's admin listener.
 func (m Member) AdminAddr() string { return hostport(m.Host, m.AdminPort) }
 
 func hostport(host string, port uint16) string {
@@ -98,10 +100,9 @@ const (
 	flagCompact
 )
 
-// encode writes the announcement of m: version, flags, cluster ID, three ports,
-// its predecessor if it has one, then name, zone and host each with a length
-// byte, then the stores. The node ID is memberlist's node name and not part of
-// it.
+// encode returns the wire format of m. It consists of the format version, flags, the cluster ID, three ports, the
+// predecessor if there is one, the name, zone and host with one length byte each, and the drives. The node ID is
+// not included, because it serves as the node's name in memberlist.
 func (m Member) encode() ([]byte, error) {
 	if len(m.Name) > MaxNameLength || len(m.Zone) > MaxZoneLength || len(m.Host) > MaxHostLength {
 		return nil, fmt.Errorf("%w: name, zone or host too long", errMeta)
@@ -132,7 +133,8 @@ func (m Member) encode() ([]byte, error) {
 	return append(b, stores...), nil
 }
 
-// encodeStores returns the list of drives, and the flag of its form.
+// encodeStores returns the encoded list of drives. flag is flagCompact if the list is in the compact form, and 0
+// otherwise.
 func (m Member) encodeStores() (b []byte, flag byte, err error) {
 	switch {
 	case m.compact != nil:
@@ -148,7 +150,8 @@ func (m Member) encodeStores() (b []byte, flag byte, err error) {
 	return b, 0, nil
 }
 
-// decodeMember reads what encode wrote. It rejects every other input.
+// decodeMember parses the output of encode, and rejects malformed input. It does not enforce the length limits of
+// the name, zone and host.
 func decodeMember(id layout.NodeID, b []byte) (Member, error) {
 	m := Member{ID: id}
 	const fixed = 2 + 16 + 3*2

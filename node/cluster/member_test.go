@@ -43,7 +43,7 @@ func TestMemberFitsIntoGossip(t *testing.T) {
 	}
 }
 
-// An earlier release reads what today's program announces.
+// An earlier release can decode the announcements that the current code encodes.
 func TestReleaseReadsAnnouncements(t *testing.T) {
 	released.Beside(t, func(t *testing.T, old *released.Reader) {
 		for _, m := range []Member{{}, sampleMember()} {
@@ -67,7 +67,7 @@ func FuzzDecodeMember(f *testing.F) {
 	}
 	f.Add(b)
 	f.Add([]byte{metaVersion})
-	f.Add(append(append([]byte{metaVersion}, make([]byte, 23)...), bytes.Repeat([]byte{255}, 512)...)) // a name as long as its length can say
+	f.Add(append(append([]byte{metaVersion}, make([]byte, 23)...), bytes.Repeat([]byte{255}, 512)...)) // a name with the largest length that the length byte can express
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := decodeMember(layout.NodeID{}, b)
 		if err != nil {
@@ -76,7 +76,7 @@ func FuzzDecodeMember(f *testing.F) {
 		again, err := m.encode()
 		if err != nil || !bytes.Equal(again, b) && len(m.Name) <= MaxNameLength {
 			if len(m.Name) > MaxNameLength || len(m.Zone) > MaxZoneLength || len(m.Host) > MaxHostLength {
-				return // longer than this version writes; readers are lenient
+				return // decodeMember accepts longer strings than encode writes
 			}
 			t.Errorf("decodeMember accepts %x, which encodes as %x (%v)", b, again, err)
 		}

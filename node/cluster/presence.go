@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Log messages about the presence of other nodes. Each is logged once per change, so none is a
-// repetition that a log handler should drop.
+// Log messages that report other nodes going offline and returning. Each is logged once per change, so a log
+// handler that suppresses repeated messages should not drop them.
 const (
 	MessageUnreachable = "node is unreachable"
 	MessageStopped     = "node has shut down"
@@ -18,30 +18,31 @@ const (
 )
 
 const (
-	// stopNotice is the first byte of the message by which a node announces a graceful shutdown;
-	// its ID follows. memberlist does not tell its listeners whether a node left or failed.
+	// stopNotice is the first byte of the message with which a node announces a graceful shutdown. The node's ID
+	// follows. The message is needed because memberlist does not tell its listeners whether a node left or failed.
 	// Earlier releases ignore the message.
 	stopNotice = 1
 
-	// stopNoticeLifetime is how long a notice explains that its sender goes offline.
+	// stopNoticeLifetime is how long a stop notice is valid. If the sender goes offline within this time, its
+	// absence counts as a graceful shutdown.
 	stopNoticeLifetime = 10 * time.Second
 
-	// absenceGrace is how long a node is offline before that is logged. It leaves time for a
-	// late notice to arrive, and for a node to refute a false suspicion.
+	// absenceGrace is how long a node must be offline before its absence is logged. It leaves time for a late stop
+	// notice to arrive, and for a node to refute a false suspicion.
 	absenceGrace = time.Second
 )
 
-// absence is a member that went offline and has not returned.
+// absence describes a member that went offline and has not returned.
 type absence struct {
 	name, addr string
 	gossipAddr string
 	since      time.Time
 	logged     bool
-	stopped    bool // gracefully; set when it is logged
+	stopped    bool // the member shut down gracefully; set when the absence is logged
 }
 
-// AnnounceStop tells the other members that this node is shutting down on purpose, so that they do
-// not log a failure. It does not wait for them. Call it before Leave.
+// AnnounceStop tells the other members that this node is shutting down on purpose, so that they do not log a
+// failure. It does not wait for acknowledgements. Call it before Leave.
 func (c *Cluster) AnnounceStop() {
 	list := c.list.Load()
 	if list == nil {
@@ -62,7 +63,7 @@ func (c *Cluster) AnnounceStop() {
 	}
 }
 
-// NotifyMsg implements memberlist.Delegate.
+// NotifyMsg implements memberlist.Delegate. It records the stop notices of other members.
 func (a announcer) NotifyMsg(b []byte) {
 	if len(b) != 1+len(layout.NodeID{}) || b[0] != stopNotice {
 		return
@@ -80,13 +81,14 @@ func (c *Cluster) Stopped(id layout.NodeID) bool {
 	return absent && (a.stopped || c.announcedStop(id, a))
 }
 
-// announcedStop needs c.mu.
+// announcedStop reports whether the member id sent a stop notice that explains its absence a. The caller must hold
+// c.mu.
 func (c *Cluster) announcedStop(id layout.NodeID, a absence) bool {
 	at, ok := c.stopNotices[id]
 	return ok && a.since.Sub(at) < stopNoticeLifetime
 }
 
-// noteAbsent needs c.mu.
+// noteAbsent records that m went offline, and wakes watchAbsences. The caller must hold c.mu.
 func (c *Cluster) noteAbsent(m Member) {
 	c.absent[m.ID] = absence{name: m.Name, addr: m.PeerAddr(), gossipAddr: c.addrs[m.ID], since: time.Now()}
 	select {
@@ -95,7 +97,7 @@ func (c *Cluster) noteAbsent(m Member) {
 	}
 }
 
-// notePresent logs the return of a member whose absence was logged.
+// notePresent records that m is online. If the absence of m was logged, notePresent logs its return.
 func (c *Cluster) notePresent(m Member) {
 	c.mu.Lock()
 	a, absent := c.absent[m.ID]
@@ -125,7 +127,8 @@ func (c *Cluster) watchAbsences(ctx context.Context) {
 	}
 }
 
-// logAbsences logs the absences that have outlasted the grace, and reports whether others wait.
+// logAbsences logs each new absence that has lasted at least absenceGrace. It reports whether any shorter absences
+// remain to be logged later.
 func (c *Cluster) logAbsences() (waiting bool) {
 	var news []absence
 	c.mu.Lock()

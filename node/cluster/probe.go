@@ -17,23 +17,24 @@ const (
 	MaxProbeTimeout     = time.Second
 )
 
-// maxRepeats is how often a ping is repeated, at intervals of 10% of the probe timeout.
+// maxRepeats is the maximum number of times that a ping is resent. The interval between the copies is 10% of the
+// probe timeout.
 const maxRepeats = 20
 
-// repeater is a transport that repeats pings until they are acknowledged. memberlist sends each
-// only once, so it would suspect healthy nodes whenever a full link drops packets. A probe's
-// deadline does not change, and every release acknowledges each copy.
+// repeater is a memberlist.Transport that resends pings until they are acknowledged. memberlist sends each ping
+// only once, so it would suspect healthy nodes whenever a congested link drops packets. Resending does not extend
+// a probe's deadline. It also needs no support from the receiver, which acknowledges a copy like any other ping.
 type repeater struct {
 	memberlist.Transport
 	cipher   cipher.AEAD
 	interval time.Duration
 
 	mu    sync.Mutex
-	peers map[string]*pinged // by address
+	peers map[string]*pinged // keyed by gossip address
 }
 
 type pinged struct {
-	fastest time.Duration // shortest round trip
+	fastest time.Duration // the shortest round-trip time measured so far
 	pending map[*time.Timer]struct{}
 }
 
@@ -57,7 +58,8 @@ func (r *repeater) WriteTo(b []byte, addr string) (time.Time, error) {
 	return r.Transport.WriteTo(b, addr)
 }
 
-// repeat schedules the copies of a ping. The first waits for the round trip of an idle link.
+// repeat schedules the copies of a ping. The first copy is delayed by the shortest known round-trip time to addr
+// plus one interval, so that no copies are sent on an idle link.
 func (r *repeater) repeat(ping []byte, addr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +71,7 @@ func (r *repeater) repeat(ping []byte, addr string) {
 	var timer *time.Timer
 	left := maxRepeats
 	timer = time.AfterFunc(p.fastest+r.interval, func() {
-		_, err := r.Transport.WriteTo(ping, addr) // fails after Shutdown
+		_, err := r.Transport.WriteTo(ping, addr) // fails after Shutdown, which ends the repetition
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		left--
@@ -82,8 +84,9 @@ func (r *repeater) repeat(ping []byte, addr string) {
 	p.pending[timer] = struct{}{}
 }
 
-// NotifyPingComplete implements memberlist.PingDelegate. It is not called after the probe timeout,
-// or for a ping on behalf of another node, so those pings may get all their copies.
+// NotifyPingComplete implements memberlist.PingDelegate. It cancels the pending copies of all pings to n.
+// memberlist does not call it for an acknowledgement that arrives after the probe timeout, or for a ping sent on
+// behalf of another node. Such pings may be resent the full maxRepeats times.
 func (r *repeater) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -117,7 +120,8 @@ const (
 	checksumMessage = 12 // followed by a CRC-32 and a message
 )
 
-// isPing reports whether an outgoing packet begins with a ping. After its label, a packet has a
+// isPing reports whether the first message in an outgoing packet is a ping. memberlist passes only encrypted
+// packets to the transport, so isPing must decrypt the packet. A packet consists of memberlist's label header, a
 // version byte, a nonce and the encrypted message.
 func (r *repeater) isPing(packet []byte) bool {
 	b, label, err := memberlist.RemoveLabelHeaderFromPacket(packet)

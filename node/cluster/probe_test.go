@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// lossyLoop drops some packets, then returns the rest to their sender.
+// lossyLoop is a transport that drops the first packets, as many as the field drop says, and delivers all later
+// packets back to the sender.
 type lossyLoop struct {
 	memberlist.Transport
 	packets    chan *memberlist.Packet
@@ -30,7 +31,8 @@ func (l *lossyLoop) WriteTo(b []byte, _ string) (time.Time, error) {
 	return time.Now(), nil
 }
 
-// The packets are memberlist's own, so this also fails if their layout changes.
+// The test uses packets that memberlist itself produces, so it also fails if a new version of memberlist changes
+// their format.
 func TestPingsAreRepeatedUntilAcknowledged(t *testing.T) {
 	c, err := Open(Config{Self: Member{ID: layout.NewNodeID(), Name: "n"}, Listen: "127.0.0.1:0"})
 	if err != nil {
@@ -54,7 +56,7 @@ func TestPingsAreRepeatedUntilAcknowledged(t *testing.T) {
 			loop.drop.Store(want.drop)
 			rtt, err := list.Ping(mc.Name, addr)
 			if err == nil {
-				mc.Ping.NotifyPingComplete(list.LocalNode(), rtt, nil) // as after a probe
+				mc.Ping.NotifyPingComplete(list.LocalNode(), rtt, nil) // memberlist calls this after a probe, but not after Ping
 			}
 			time.Sleep(time.Minute)
 			if sent := loop.sent.Swap(0); sent != want.sent || (err == nil) != want.ok {

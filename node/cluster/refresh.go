@@ -6,9 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Refresh asks members for their current announcements, including members that seem offline.
-// Gossip takes up to a second to report that a node is back. Refresh returns when all have
-// answered or failed, or when ctx ends. Concurrent calls share one exchange with each member.
+// Refresh asks the given members directly for their current announcements, even if they appear to be offline. This
+// is useful because gossip takes up to a second to report that a node is back. Refresh returns when all members
+// have responded or failed, or when ctx ends. Concurrent calls share one state exchange with each member.
 func (c *Cluster) Refresh(ctx context.Context, ids []layout.NodeID) {
 	var exchanges []<-chan struct{}
 	for _, id := range ids {
@@ -25,8 +25,9 @@ func (c *Cluster) Refresh(ctx context.Context, ids []layout.NodeID) {
 	}
 }
 
-// exchangeWith starts a state exchange with a member unless one is running, and returns a
-// channel that is closed at its end. It returns nil if the member cannot be asked.
+// exchangeWith starts a memberlist state exchange with the member id, unless an exchange is already running. It
+// returns a channel that is closed when the exchange ends. It returns nil if id is this node, if the member's
+// address is unknown, or if gossip is not running.
 func (c *Cluster) exchangeWith(id layout.NodeID) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +44,7 @@ func (c *Cluster) exchangeWith(id layout.NodeID) <-chan struct{} {
 	}
 	done := make(chan struct{})
 	c.exchanges[id] = done
-	go func() { // memberlist's TCP timeout ends it
+	go func() { // memberlist's TCP timeout limits how long this goroutine runs
 		if _, err := list.Join([]string{addr}); err != nil {
 			c.log.Debug("cannot ask a node for its state", "addr", addr, "err", err)
 		}

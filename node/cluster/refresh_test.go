@@ -18,7 +18,7 @@ func TestRefreshFindsANodeThatSeemsOffline(t *testing.T) {
 		t.Fatal(err)
 	}
 	testwait.Until(t, "a misses b", func() bool { return !sees(a, b.id) })
-	join(t, "secret", b.id, net.JoinHostPort("127.0.0.1", strconv.Itoa(b.Port()))) // without seeds
+	join(t, "secret", b.id, net.JoinHostPort("127.0.0.1", strconv.Itoa(b.Port()))) // restart b without seeds, so that it does not contact a
 	testwait.Until(t, "a finds b", func() bool {
 		a.Refresh(t.Context(), []layout.NodeID{a.id, b.id, layout.NewNodeID()})
 		return sees(a, b.id)

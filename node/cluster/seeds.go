@@ -8,11 +8,13 @@ import (
 	"slices"
 )
 
-// joinsPerSeed is how many addresses of one seed a round tries: its name may lead to all nodes.
+// joinsPerSeed is the maximum number of addresses of one seed that a round of joins tries. A seed is a configured
+// host:port through which a node joins the gossip, and its name may resolve to every node of the cluster.
 const joinsPerSeed = 3
 
-// resolveSeed returns the addresses of a seed that are not known yet, or some of them at random.
-// One address would not do: the resolver may put the same one first each time, the node's own.
+// resolveSeed resolves seed, and returns up to joinsPerSeed of its addresses that are not in known, chosen at
+// random. Using only the first address would not work, because the resolver may always list this node's own
+// address first.
 func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]bool) (missing []string, err error) {
 	host, port, err := net.SplitHostPort(seed)
 	if err != nil {
@@ -22,7 +24,7 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	if err != nil {
 		return nil, err
 	}
-	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() }) // then nodes announce those
+	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() }) // nodes announce IPv4 addresses if they have any, so IPv6 addresses are then skipped
 	for _, i := range rand.Perm(len(ips)) {
 		ip := ips[i].Unmap()
 		if addr := net.JoinHostPort(ip.String(), port); ip.Is4() == hasIPv4 && !known[addr] && len(missing) < joinsPerSeed {
@@ -32,7 +34,7 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	return missing, nil
 }
 
-// resolver is a *net.Resolver.
+// resolver is the method of *net.Resolver that resolveSeed needs. Tests replace it.
 type resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }

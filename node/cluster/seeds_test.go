@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// leadsTo gives every name these addresses.
+// fixedResolver resolves every name to the addresses in the string, which are separated by spaces.
 type leadsTo string
 
 func (l leadsTo) LookupNetIP(context.Context, string, string) (ips []netip.Addr, _ error) {

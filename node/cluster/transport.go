@@ -14,8 +14,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// transport implements memberlist.Transport, with a network that tests can cut. The library's
-// own allocates 64 KiB for each packet, which is more than all else that an idle node does.
+// transport implements memberlist.Transport over UDP and TCP. It replaces memberlist's own transport for two
+// reasons. Tests can use it to simulate network partitions. And memberlist's transport allocates 64 KiB for each
+// packet, which would be the largest cost of an idle node.
 type transport struct {
 	tcp       *net.TCPListener
 	udp       *net.UDPConn
@@ -30,11 +31,11 @@ type transport struct {
 
 const (
 	maxPacket     = 1 << 16
-	packetBacklog = 2 << 20                // bytes that the system keeps while the node is busy
-	errorPause    = 250 * time.Millisecond // as when the process has no descriptor left
+	packetBacklog = 2 << 20                // the size of the kernel's UDP receive buffer, in bytes
+	errorPause    = 250 * time.Millisecond // the pause after a receive error, such as running out of file descriptors
 )
 
-// newTransport listens for streams and packets on one port. Port 0 is any.
+// newTransport listens for TCP streams and UDP packets on the same port. Port 0 picks a free port.
 func newTransport(host string, port int, log *slog.Logger, reachable func(string) bool) (*transport, error) {
 	if reachable == nil {
 		reachable = func(string) bool { return true }
@@ -47,7 +48,7 @@ func newTransport(host string, port int, log *slog.Logger, reachable func(string
 	if t.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host), Port: t.port()}); err != nil {
 		return nil, errors.Join(err, t.tcp.Close())
 	}
-	_ = t.udp.SetReadBuffer(packetBacklog) // else the default does
+	_ = t.udp.SetReadBuffer(packetBacklog) // on failure, the default size is good enough
 	buffer := make([]byte, maxPacket)
 	t.receiving.Go(func() { t.repeat(func() error { return t.receivePacket(buffer) }) })
 	t.receiving.Go(func() { t.repeat(t.acceptStream) })
@@ -56,7 +57,7 @@ func newTransport(host string, port int, log *slog.Logger, reachable func(string
 
 func (t *transport) port() int { return t.tcp.Addr().(*net.TCPAddr).Port }
 
-// repeat receives until Shutdown.
+// receiveLoop calls receive repeatedly until Shutdown closes the sockets.
 func (t *transport) repeat(receive func() error) {
 	for err := receive(); !errors.Is(err, net.ErrClosed); err = receive() {
 		if err != nil {
@@ -91,8 +92,8 @@ func (t *transport) acceptStream() error {
 	}
 }
 
-// refuse turns others away for a while, as long as nothing listens for them yet.
-// It returns false if ctx ended.
+// rejectTraffic closes incoming connections and drops incoming packets for the duration pause. It is used while
+// memberlist has not started, and so nothing else reads them. It returns false if ctx ends first.
 func (t *transport) refuse(ctx context.Context, pause time.Duration) bool {
 	for over := time.After(pause); ; {
 		select {
@@ -101,7 +102,7 @@ func (t *transport) refuse(ctx context.Context, pause time.Duration) bool {
 		case <-over:
 			return true
 		case conn := <-t.streams:
-			_ = conn.Close() // who asked will ask again
+			_ = conn.Close() // the other node will retry
 		case <-t.packets:
 		}
 	}
@@ -110,13 +111,15 @@ func (t *transport) refuse(ctx context.Context, pause time.Duration) bool {
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 func (t *transport) StreamCh() <-chan net.Conn           { return t.streams }
 
-// FinalAdvertiseAddr keeps an IPv4 address in four bytes: members compare addresses byte by byte.
+// FinalAdvertiseAddr implements memberlist.Transport. It returns an IPv4 address in its 4-byte form, because
+// memberlist compares addresses byte by byte.
 func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	addr, err := netip.ParseAddr(ip)
 	return addr.Unmap().AsSlice(), port, err
 }
 
-// WriteTo loses packets to addresses that cannot be reached, as a network does.
+// WriteTo implements memberlist.Transport. Like a real network, it silently drops packets to addresses for which
+// t.reachable is false.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := net.ResolveUDPAddr("udp", addr)
 	if err == nil && t.reachable(addr) {
@@ -125,7 +128,7 @@ func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), err
 }
 
-// DialTimeout refuses addresses that cannot be reached.
+// DialTimeout implements memberlist.Transport. It fails for addresses for which t.reachable is false.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	if !t.reachable(addr) {
 		return nil, fmt.Errorf("gossip to %s: network cut", addr)
@@ -133,7 +136,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return (&net.Dialer{Timeout: timeout}).Dial("tcp", addr)
 }
 
-// Shutdown may be called again.
+// Shutdown implements memberlist.Transport. It may be called more than once.
 func (t *transport) Shutdown() error {
 	if err := t.tcp.Close(); errors.Is(err, net.ErrClosed) {
 		return nil
