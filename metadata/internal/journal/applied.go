@@ -7,17 +7,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrOtherHistory reports that the others go on without something that this server
-// has applied. It is no damage: who is right is not for a server to say.
+// ErrOtherHistory reports diverged metadata: the other servers lack an entry that this server has applied, or have
+// a different entry in its place. This is not treated as damage to the local copy, because a server cannot decide
+// which side is right. An operator must do that.
 var ErrOtherHistory = errors.New("the copies of the registry have diverged")
 
-// OtherHistoryf is ErrOtherHistory with how that shows.
+// OtherHistoryf returns an error that wraps ErrOtherHistory and describes the evidence.
 func OtherHistoryf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrOtherHistory, fmt.Sprintf(format, args...))
 }
 
-// NoteApplied remembers the last entry whose effect somebody may have seen. The
-// rows alone do not tell after a crash, for they may be behind.
+// NoteApplied records in the witness file (see witness.go) that the entry with this index and term has been
+// applied, so that clients may have seen its effect. The state machine's own applied index is not enough, because
+// it is not synced and may go backwards in a crash.
 func (c *Log) NoteApplied(index, term uint64) error {
 	if c.witness.saw().applied >= index {
 		return nil
@@ -25,9 +27,9 @@ func (c *Log) NoteApplied(index, term uint64) error {
 	return c.witness.change(false, func(s *sighting) { s.applied, s.appliedTerm = index, term })
 }
 
-// Applied is the last entry that was applied, if the log has it, or 0. Rows of a
-// snapshot may be ahead of the log, and another entry may be in its place, that
-// nobody acknowledged.
+// Applied returns the index that NoteApplied last recorded, or 0 if the log does not hold that entry with the
+// recorded term. That can happen after a snapshot is restored. The snapshot's state may be ahead of the log, and
+// the log may still hold a different, uncommitted entry at that index.
 func (c *Log) Applied() (index uint64, err error) {
 	seen := c.witness.saw()
 	if !c.has(seen.applied) {
@@ -40,8 +42,8 @@ func (c *Log) Applied() (index uint64, err error) {
 	return l.Index, nil
 }
 
-// keepsApplied refuses to remove entries from the end of the log if one of them
-// was applied.
+// checkNotApplied returns ErrOtherHistory if an entry with the index from, or a later entry, has been applied.
+// Raft must not truncate such entries.
 func (c *Log) keepsApplied(from uint64) error {
 	applied, err := c.Applied()
 	if err != nil || applied < from {
@@ -50,9 +52,9 @@ func (c *Log) keepsApplied(from uint64) error {
 	return OtherHistoryf("the other members lack the entries from %d on, but this node has applied entry %d", from, applied)
 }
 
-// CheckTwins compares entries of a leader with those of the same index and term
-// that this node has. Raft takes them for equal, as a term has one leader: unless
-// a voter forgot that it had voted.
+// CheckTwins compares the checksums of entries from a leader with those of the local entries that have the same
+// index and term, and returns ErrOtherHistory if any differ. Raft assumes that such entries are equal, because a
+// term has only one leader. That assumption fails if a voter has forgotten its vote and voted twice.
 func (c *Log) CheckTwins(entries []*raft.Log) error {
 	for _, e := range entries {
 		var own raft.Log
@@ -60,11 +62,11 @@ func (c *Log) CheckTwins(entries []*raft.Log) error {
 			continue
 		}
 		if own.Term != e.Term {
-			return nil // from here on they take the place of ours
+			return nil // an ordinary conflict: Raft replaces the local entries from here on
 		}
 		theirs, err := unseal(e)
 		if err != nil {
-			return nil // broken on its way; who stores it says so
+			return nil // corrupted in transit; StoreLogs reports that error
 		}
 		if ours, err := unseal(&own); err == nil && ours.sum != theirs.sum {
 			return OtherHistoryf("term %d has two entries %d", e.Term, e.Index)

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// benchLog is a log of n entries of 300 bytes, and its directory.
+// benchLog creates a journal with n entries of about 300 bytes each. It returns the directory, the owner and the
+// open journal.
 func benchLog(b *testing.B, n int) (string, codec.Owner, *opened) {
 	b.Helper()
 	dir, who := newDir(b)
@@ -34,8 +35,8 @@ func benchEntry(index uint64) *raft.Log {
 	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: make([]byte, 297)}
 }
 
-// What an append costs with bbolt alone, and with envelope, witness and a look
-// at the pages.
+// BenchmarkAppend compares an append to plain bbolt with an append to Log, which also computes a checksum,
+// validates bbolt's pages and updates the witness file.
 func BenchmarkAppend(b *testing.B) {
 	b.Run("bbolt", func(b *testing.B) {
 		store, err := openBolt(filepath.Join(b.TempDir(), LogName))
@@ -60,7 +61,7 @@ func BenchmarkAppend(b *testing.B) {
 	})
 }
 
-// What a look at the path of an append costs alone, in a log of 20,000 entries.
+// BenchmarkCheckPath measures the page validation that precedes an append, in a log of 20,000 entries.
 func BenchmarkLook(b *testing.B) {
 	_, _, o := benchLog(b, 20000)
 	defer o.Close()
@@ -76,7 +77,7 @@ func BenchmarkLook(b *testing.B) {
 	}
 }
 
-// What opening a log of 20,000 entries costs, all of it read.
+// BenchmarkOpenLog measures opening a log of 20,000 entries, which reads and verifies all of them.
 func BenchmarkOpenLog(b *testing.B) {
 	dir, who, o := benchLog(b, 20000)
 	if err := o.Close(); err != nil {

@@ -14,30 +14,29 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// boltFile looks at a bbolt file from outside and says whether it is a sound
-// tree. bbolt believes what it reads: a page number that points back to its own
-// page ends the process in an endless recursion, and if its newest meta page is
-// damaged it goes on silently from the one before, without the last
-// transaction. So the pages it is about to follow are looked at first.
+// boltFile reads a bbolt file directly, without using bbolt, and validates its B+tree. bbolt trusts whatever it
+// reads. A page that points back to itself crashes the process with an endless recursion. If the newest meta page
+// is damaged, bbolt silently falls back to the previous meta page and loses the last transaction. boltLog
+// therefore uses boltFile to validate pages before bbolt follows them.
 //
-// The format is bbolt's, version 2: pages of logPageSize, of which the first
-// two are metas, written in turn; each transaction writes the tree it changes
-// to free pages and then the older meta. Numbers are of native byte order.
+// The format is version 2 of bbolt's file format. The file consists of pages of logPageSize bytes. The first two
+// are meta pages, which are written alternately: a transaction writes the changed parts of the tree to free pages,
+// and then overwrites the older meta page. Numbers are in native byte order. Sizes in bytes are given in
+// parentheses.
 //
-//	page          0   8   its own number
-//	              8   2   kind
-//	              10  2   number of elements
-//	              12  4   number of pages it goes on in
-//	              16  ... elements (16 bytes each), then their keys and values
-//	meta          magic (4), version (4), page size (4), flags (4), root bucket (16),
-//	              freelist (8), pages in use (8), transaction (8), FNV-64a of these (8)
-//	branch        key offset from the element (4), key size (4), page (8)
-//	leaf          flags (4), key offset from the element (4), key size (4), value size (4)
-//	bucket        the value of a leaf element with flag 1: root page (8), sequence (8);
-//	              root page 0: the bucket's only page follows
+//	page      page number (8), kind (2), number of elements (2), number of overflow pages (4),
+//	          the elements (16 each), and then their keys and values
+//	meta      magic (4), version (4), page size (4), flags (4), root bucket (16), freelist (8),
+//	          pages in use (8), transaction ID (8), FNV-64a checksum of these fields (8)
+//	branch    an element of a branch page: offset of the key from the element (4),
+//	          key size (4), child page (8)
+//	leaf      an element of a leaf page: flags (4), offset of the key from the element (4),
+//	          key size (4), value size (4)
+//	bucket    the value of a leaf element with flag 1: root page (8), sequence (8).
+//	          If the root page is 0, the bucket's only page follows inline.
 type boltFile struct {
 	f    io.ReaderAt
-	room []byte // for the next pages; once it is full, each gets its own
+	room []byte // preallocated memory for pages; when it is used up, allocPage allocates
 }
 
 const (
@@ -51,13 +50,13 @@ const (
 	boltBranch     = 0x01
 	boltLeaf       = 0x02
 	boltBucketFlag = 0x01
-	boltMaxDepth   = 16 // of a tree with more pages than any disk has
+	boltMaxDepth   = 16 // a deeper tree would have more pages than any disk can hold
 )
 
-// boltMeta is what a meta page says.
+// boltMeta holds the relevant fields of a meta page.
 type boltMeta struct {
-	root uint64 // page of the root bucket
-	used uint64 // pages at and above it do not exist
+	root uint64 // the root page of the root bucket
+	used uint64 // the number of pages in use; valid page numbers are lower
 	txid uint64
 }
 
@@ -69,7 +68,8 @@ func openBoltFile(path string) (*boltFile, *os.File, error) {
 	return &boltFile{f: f}, f, nil
 }
 
-// read fills b; an end of file in it is damage, an I/O error is not.
+// read fills b from the given file offset. It reports an early end of the file as damage (disk.ErrDamaged), and
+// other I/O errors as ordinary errors.
 func (f *boltFile) read(b []byte, at int64) error {
 	n, err := f.f.ReadAt(b, at)
 	if n == len(b) {
@@ -81,8 +81,7 @@ func (f *boltFile) read(b []byte, at int64) error {
 	return fmt.Errorf("read log: %w", err)
 }
 
-// meta returns the newest meta. Both must be sound, and of successive
-// transactions.
+// meta returns the newer of the two meta pages. Both must be valid, and their transaction IDs must be consecutive.
 func (f *boltFile) meta() (boltMeta, error) {
 	one, err := f.metaAt(0)
 	if err != nil {
@@ -122,11 +121,11 @@ func parseBoltMeta(b []byte) (m boltMeta, err error) {
 
 func fnvOf(b []byte) uint64 {
 	sum := fnv.New64a()
-	_, _ = sum.Write(b) // it never fails
+	_, _ = sum.Write(b) // a hash never returns an error
 	return sum.Sum64()
 }
 
-// boltPage is a page whose elements lie inside it, with ascending keys.
+// boltPage is a validated page: all its elements lie within the page, and their keys are in ascending order.
 type boltPage struct {
 	b      []byte
 	number uint64
@@ -134,7 +133,7 @@ type boltPage struct {
 	count  int
 }
 
-// page reads and checks one page.
+// page reads and validates one page, together with its overflow pages.
 func (f *boltFile) page(m boltMeta, number uint64) (boltPage, error) {
 	if number < 2 || number >= m.used {
 		return boltPage{}, disk.Damagef("log", "page %d of %d", number, m.used)
@@ -156,7 +155,7 @@ func (f *boltFile) page(m boltMeta, number uint64) (boltPage, error) {
 	return parseBoltPage(b, number)
 }
 
-// take returns memory for a page.
+// allocPage returns a buffer for one page.
 func (f *boltFile) take() []byte {
 	if len(f.room) < logPageSize {
 		return make([]byte, logPageSize)
@@ -197,7 +196,7 @@ func parseBoltPage(b []byte, number uint64) (boltPage, error) {
 	return p, nil
 }
 
-// element returns the page from its element i on.
+// element returns the bytes of the page from the start of element i to the end of the page.
 func (p boltPage) element(i int) []byte { return p.b[boltHeader+i*boltElement:] }
 
 func (p boltPage) key(i int) []byte {
@@ -218,7 +217,8 @@ func (p boltPage) value(i int) []byte {
 func (p boltPage) child(i int) uint64 { return binary.NativeEndian.Uint64(p.element(i)[8:]) }
 func (p boltPage) flags(i int) uint32 { return binary.NativeEndian.Uint32(p.element(i)) }
 
-// bounds are the keys a page may have: from low on, below high (nil: any).
+// bounds is the range of keys that a page may hold. low is inclusive. high is exclusive, and nil if there is no
+// upper limit.
 type bounds struct{ low, high []byte }
 
 func (p boltPage) within(b bounds) error {
@@ -228,7 +228,7 @@ func (p boltPage) within(b bounds) error {
 	return nil
 }
 
-// below returns the bounds of child i.
+// childBounds returns the bounds of child i of the branch page p, whose own bounds are b.
 func (p boltPage) below(i int, b bounds) bounds {
 	if i+1 < p.count {
 		return bounds{p.key(i), p.key(i + 1)}
@@ -236,8 +236,8 @@ func (p boltPage) below(i int, b bounds) bounds {
 	return bounds{p.key(i), b.high}
 }
 
-// find returns the leaf where key is or would be, after looking at every page
-// on the way to it.
+// find returns the leaf page that holds key, or that would hold it. It validates every page on the path from root
+// to that leaf.
 func (f *boltFile) find(m boltMeta, root uint64, key []byte) (boltPage, error) {
 	var b bounds
 	for range boltMaxDepth {
@@ -254,7 +254,7 @@ func (f *boltFile) find(m boltMeta, root uint64, key []byte) (boltPage, error) {
 	return boltPage{}, disk.Damagef("log", "tree is more than %d pages deep", boltMaxDepth)
 }
 
-// search returns the last element that is not above key, or the first.
+// search returns the index of the last element whose key is at most key, or 0 if there is no such element.
 func (p boltPage) search(key []byte) int {
 	at := 0
 	for i := range p.count {
@@ -265,10 +265,10 @@ func (p boltPage) search(key []byte) int {
 	return at
 }
 
-// paths are memory for the pages of a path, as long as it usually is.
+// pathBuffers is a pool of buffers, each large enough for the pages of a typical path through the tree.
 var paths = sync.Pool{New: func() any { return new([8 * logPageSize]byte) }}
 
-// checkPath looks at every page bbolt follows to find key in a bucket.
+// checkPath validates every page that bbolt follows to find key in bucket.
 func (f *boltFile) checkPath(m boltMeta, bucket string, key []byte) error {
 	room := paths.Get().(*[8 * logPageSize]byte)
 	defer paths.Put(room)
@@ -291,8 +291,8 @@ func (f *boltFile) path(m boltMeta, bucket string, key []byte) error {
 	return err
 }
 
-// bucket returns the root page of a bucket, or passes the one it carries to
-// inline.
+// bucket parses the value of a bucket element and returns the bucket's root page number. If the bucket is stored
+// inline, bucket passes its page to the function inline and returns 0.
 func (f *boltFile) bucket(value []byte, inline func(boltPage) error) (root uint64, err error) {
 	if len(value) < 16 {
 		return 0, disk.Damagef("log", "bucket of %d bytes", len(value))
@@ -307,17 +307,17 @@ func (f *boltFile) bucket(value []byte, inline func(boltPage) error) (root uint6
 	return 0, inline(p)
 }
 
-// boltCheck is one look at a whole tree.
+// boltCheck holds the state of one validation of a whole tree.
 type boltCheck struct {
 	*boltFile
 	meta  boltMeta
-	seen  []uint64       // pages, one bit each
-	visit func(boltPage) // called for each leaf of a bucket; may be nil
+	seen  []uint64       // a bitmap of the pages visited so far
+	visit func(boltPage) // if not nil, called for each leaf page, except those of the root bucket
 }
 
-// checkTree looks at every page that can be reached: each is there once, says
-// who it is, and has keys where they belong. Buckets lie in the root bucket
-// only.
+// checkTree validates every reachable page. Each page must be referenced only once, must contain its own page
+// number, and must hold only keys within the bounds that its parent sets. Buckets may occur only in the root
+// bucket.
 func (f *boltFile) checkTree(m boltMeta) error {
 	c := &boltCheck{boltFile: f, meta: m}
 	return c.tree(m.root, bounds{}, true, 0)
@@ -345,7 +345,7 @@ func (c *boltCheck) tree(number uint64, b bounds, buckets bool, depth int) error
 	return nil
 }
 
-// once marks the pages of p as seen.
+// markSeen marks p and its overflow pages as visited. It reports damage if any of them was visited before.
 func (c *boltCheck) once(p boltPage) error {
 	for n := p.number; n < p.number+uint64(len(p.b)/logPageSize); n++ {
 		if at := int(n / 64); at >= len(c.seen) {

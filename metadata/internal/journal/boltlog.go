@@ -19,40 +19,40 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// boltLog is the file with the log's entries. Every append is synced by bbolt.
-// Before bbolt follows a page we look at it (boltFile), and after an append we
-// look whether it is there; what bbolt cannot cope with, be it a panic or a
-// page fault, is ErrDamaged.
+// boltLog stores the entries of the Raft log in a bbolt file. bbolt syncs every change.
+//
+// bbolt does not detect corruption, so boltLog validates pages with boltFile before bbolt follows them, and checks
+// after each change that the transaction has reached the file. A panic or a memory fault inside bbolt is reported
+// as disk.ErrDamaged.
 type boltLog struct {
 	store *raftboltdb.BoltStore
 	file  *boltFile
 	close func() error
 
-	mu     sync.RWMutex // held for writing by whoever changes the file
-	txid   uint64       // of the newest transaction; guarded by mu
+	mu     sync.RWMutex // write-locked while the file is being changed
+	txid   uint64       // the ID of the newest transaction; guarded by mu
 	closed bool         // guarded by mu
 }
 
 var _ raft.LogStore = (*boltLog)(nil)
 
-// logsBucket is where raft-boltdb has the entries, by index, big-endian.
+// logsBucket is the bucket in which raft-boltdb stores the entries. The keys are big-endian log indexes.
 const logsBucket = "logs"
 
-// errInDoubt reports a change of the log that may or may not have happened.
+// errInDoubt reports a failed change of the log that may or may not have taken effect.
 var errInDoubt = errors.New("outcome unknown")
 
-// OpenFile opens the log at path. With create, it makes one, durably, if there is
-// none; without, its absence is ErrDamaged.
+// OpenFile validates and opens the bbolt log at path. If the file does not exist, OpenFile creates it durably if
+// create is true, and returns disk.ErrDamaged otherwise.
 func OpenFile(path string, create bool) (File, error) {
 	l, err := openBoltLog(path, create)
 	if err != nil {
-		return nil, err // and not a File that is no log
+		return nil, err // do not return a nil *boltLog in a non-nil interface
 	}
 	return l, nil
 }
 
-// openBoltLog opens the log at path, after a look at all of it. With create, it
-// makes one first if there is none.
+// openBoltLog is like OpenFile, but returns the concrete type.
 func openBoltLog(path string, create bool) (*boltLog, error) {
 	_, err := os.Stat(path)
 	switch {
@@ -84,8 +84,8 @@ func openBoltLog(path string, create bool) (*boltLog, error) {
 	return l, nil
 }
 
-// createBoltLog makes an empty log, durably: under another name first, so that
-// it is there as a whole or not at all.
+// createBoltLog durably creates an empty log. It creates the file under a temporary name and then renames it, so
+// that a crash cannot leave a partial file at path.
 func createBoltLog(path string) error {
 	if err := os.RemoveAll(path + disk.NewSuffix); err != nil {
 		return err
@@ -108,12 +108,11 @@ func openBolt(path string) (store *raftboltdb.BoltStore, err error) {
 		store, err = raftboltdb.New(raftboltdb.Options{
 			Path: path,
 			BoltOptions: &bbolt.Options{
-				// Without these two, shortening a long log stalls appends for
-				// most of a second.
+				// Without these two freelist options, truncating a long log stalls appends for almost a second.
 				NoFreelistSync: true,
 				FreelistType:   bbolt.FreelistMapType,
 				PageSize:       logPageSize,
-				Timeout:        time.Second, // another process has the directory open
+				Timeout:        time.Second, // limits the wait for the file lock if another process holds it
 			},
 		})
 		return err
@@ -136,7 +135,7 @@ func checkBoltFile(path string) error {
 	return errors.Join(err, f.Close())
 }
 
-// current returns the newest meta, which must be that of our last transaction.
+// current returns the newest meta page, which must belong to the last transaction that l has written.
 func (l *boltLog) current() (boltMeta, error) {
 	m, err := l.file.meta()
 	if err == nil && m.txid != l.txid {
@@ -145,7 +144,8 @@ func (l *boltLog) current() (boltMeta, error) {
 	return m, err
 }
 
-// change makes one transaction, after look has found that bbolt can.
+// change runs one bbolt transaction. It first calls check to validate the pages that the transaction will use, and
+// then calls commit to run the transaction. Finally it reads the meta pages again to confirm the outcome.
 func (l *boltLog) change(look func(boltMeta) error, make func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -175,8 +175,8 @@ func (l *boltLog) change(look func(boltMeta) error, make func() error) error {
 // StoreLog implements raft.LogStore.
 func (l *boltLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore. Unless the error is errInDoubt or
-// ErrDamaged, nothing was stored.
+// StoreLogs implements raft.LogStore. If it returns an error other than errInDoubt or disk.ErrDamaged, nothing was
+// stored.
 func (l *boltLog) StoreLogs(entries []*raft.Log) error {
 	return l.change(func(m boltMeta) error {
 		return l.file.checkPath(m, logsBucket, indexKey(math.MaxUint64))
@@ -188,7 +188,7 @@ func (l *boltLog) DeleteRange(first, last uint64) error {
 	return l.change(l.file.checkTree, func() error { return l.store.DeleteRange(first, last) })
 }
 
-// GetLog implements raft.LogStore. The entry is as it lies in the file.
+// GetLog implements raft.LogStore. It does not verify the entry's checksum; Log does that.
 func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 	look := func() error {
 		m, err := l.file.meta()
@@ -197,8 +197,8 @@ func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 		}
 		return l.file.checkPath(m, logsBucket, indexKey(index))
 	}
-	// An append of the same moment may have reused a page we looked at; only
-	// what is wrong while nobody writes is damage.
+	// The first check runs without the lock, so it can fail because a concurrent change has reused a page. A
+	// failure counts as damage only if it recurs while changes are locked out.
 	if err := look(); err != nil {
 		l.mu.RLock()
 		err = look()
@@ -210,9 +210,9 @@ func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 	return l.get(index, entry)
 }
 
-// get is GetLog without a look at the pages on the way: for who has just looked at all.
+// get is like GetLog, but does not validate any pages. The caller must just have validated them.
 func (l *boltLog) get(index uint64, entry *raft.Log) error {
-	var fresh raft.Log // the decoder leaves alone what the bytes do not name
+	var fresh raft.Log // decode into a zero value, because the decoder does not reset absent fields
 	err := disk.Guarded("log", func() error { return l.store.GetLog(index, &fresh) })
 	switch {
 	case err == nil:

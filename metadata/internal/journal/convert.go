@@ -11,11 +11,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// SegmentsName is the directory that replaces the file LogName in a mirror.
+// SegmentsName is the directory that holds the log in the segment format (see segmentLog), in place of the bbolt
+// file LogName. Only a mirror, which is a second copy of the journal on another drive, uses this format.
 const SegmentsName = "mirror-log"
 
-// openFile opens the log in the format that it has. Segments take precedence, because an
-// interrupted conversion can leave both.
+// openFile opens the log in whichever format exists on disk. An interrupted conversion can leave both formats. In
+// that case, openFile uses the segments and deletes the bbolt file.
 func (cfg Config) openFile(create bool) (File, error) {
 	dir, bolt := filepath.Join(cfg.Dir, SegmentsName), filepath.Join(cfg.Dir, LogName)
 	if create && cfg.Segments {
@@ -28,7 +29,7 @@ func (cfg Config) openFile(create bool) (File, error) {
 		return cfg.OpenLog(bolt, create)
 	}
 	if err == nil {
-		err = disk.SyncDir(cfg.FS, cfg.Dir) // the new name must be durable before the old file goes
+		err = disk.SyncDir(cfg.FS, cfg.Dir) // the segment directory must be durable before the bbolt file is deleted
 	}
 	if err == nil {
 		err = errors.Join(cfg.FS.RemoveAll(bolt), cfg.FS.RemoveAll(bolt+disk.NewSuffix))
@@ -39,8 +40,8 @@ func (cfg Config) openFile(create bool) (File, error) {
 	return openSegmentLog(cfg.FS, dir)
 }
 
-// ConvertToSegments moves the log of a mirror from bbolt to segments, unless it is already there.
-// Appends wait meanwhile, so the mirror is complete at all times. The caller must not read or
+// ConvertToSegments converts the log of a mirror from bbolt to segments. It does nothing if the log already uses
+// segments. Appends block during the conversion, so the mirror never misses an entry. The caller must not read or
 // close the journal concurrently.
 func (j *Journal) ConvertToSegments(ctx context.Context) error {
 	if _, done := j.log.(*segmentLog); done {
@@ -68,7 +69,7 @@ func (j *Journal) ConvertToSegments(ctx context.Context) error {
 	return old.Close()
 }
 
-// copyBytes is how much of a log is copied with one sync.
+// copyBytes is the approximate number of bytes that the conversion copies per sync.
 const copyBytes = 8 << 20
 
 func (c *Log) copyToSegments(ctx context.Context, dir string) (err error) {

@@ -10,19 +10,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Every log entry, of whatever type, carries an envelope of ours in
-// raft.Log.Extensions, on disk and between nodes:
+// An envelope holds the checksums of a log entry. Every entry, of any type, carries an envelope in
+// raft.Log.Extensions, both on disk and on the network:
 //
 //	offset  size  field
 //	0       1     envelope version, 1
-//	1       4     sum of the entry before; 0: not known
-//	5       4     sum of this entry
+//	1       4     checksum of the previous entry, or 0 if unknown
+//	5       4     checksum of this entry
 //
-// The sum is the CRC-32C of bytes 0-4, index, term (8 bytes each), type (1 byte)
-// and data, with 0 replaced by 1; all little-endian. It is made once, by the
-// leader that makes the entry, so equal entries have equal sums on all nodes,
-// and a sum stands for the whole log up to its entry. The sum before is not
-// known only where a leader's log begins behind a snapshot.
+// The checksum is the CRC-32C of bytes 0-4 of the envelope, followed by the entry's index (8 bytes), term (8
+// bytes), type (1 byte) and data. A result of 0 is replaced by 1. All numbers are little-endian.
+//
+// The leader that creates an entry computes the checksum once, so the entry has the same checksum on all nodes.
+// Because the checksums are chained, each checksum also covers the preceding entries. The previous checksum is
+// unknown only if the leader's log was empty, for example just after it installed a snapshot.
 type envelope struct{ before, sum uint32 }
 
 const (
@@ -30,7 +31,8 @@ const (
 	envelopeSize    = 9
 )
 
-// seal puts an entry into its envelope.
+// seal computes the envelope of l and stores it in l.Extensions. prev is the checksum of the previous entry, or 0
+// if that is unknown.
 func seal(l *raft.Log, before uint32) envelope {
 	head := binary.LittleEndian.AppendUint32([]byte{envelopeVersion}, before)
 	e := envelope{before: before, sum: sumEntry(head, l)}
@@ -38,7 +40,7 @@ func seal(l *raft.Log, before uint32) envelope {
 	return e
 }
 
-// unseal checks an entry against its envelope.
+// unseal parses the envelope of l and verifies the entry's checksum. It does not modify l.
 func unseal(l *raft.Log) (envelope, error) {
 	b := l.Extensions
 	if len(b) != envelopeSize {
@@ -63,6 +65,6 @@ func sumEntry(head []byte, l *raft.Log) uint32 {
 	return max(1, crc32.Update(crc32.Checksum(b, codec.Castagnoli), codec.Castagnoli, l.Data))
 }
 
-// follows reports whether an entry in envelope e may come right after one with
-// the given sum.
+// follows reports whether an entry with envelope e may directly follow an entry whose checksum is sum. An unknown
+// checksum, 0, matches any checksum.
 func (e envelope) follows(sum uint32) bool { return sum == 0 || e.before == 0 || e.before == sum }

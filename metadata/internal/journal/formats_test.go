@@ -26,7 +26,7 @@ func sampleVote() vote {
 	}
 }
 
-// Property: the bytes of what Raft relies on do not change by accident.
+// The encodings of an entry's envelope, the vote file and the witness file must not change by accident.
 func TestGoldenFilesOfRaft(t *testing.T) {
 	entry := &raft.Log{Index: 300, Term: 7, Type: raft.LogConfiguration, Data: []byte("configuration")}
 	seal(entry, 0x01020304)
@@ -51,7 +51,7 @@ func TestGoldenFilesOfRaft(t *testing.T) {
 	}
 }
 
-// sectorFile is the file that a sector with this payload has.
+// sectorFile returns the contents of a disk.Sector file that holds payload.
 func sectorFile(t *testing.T, payload []byte) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "sector")
@@ -108,9 +108,8 @@ func FuzzEnvelope(f *testing.F) {
 	})
 }
 
-// Property: whatever the pages of a log file hold, the look at them ends, and
-// neither panics nor reads outside them. The fuzzer writes one page of a sound
-// file of four.
+// FuzzBoltPage checks that the validation of a bbolt file terminates and does not panic, whatever the pages
+// contain. The fuzzer overwrites one page of a four-page file that has valid meta pages.
 func FuzzBoltPage(f *testing.F) {
 	f.Add(uint8(3), []byte{3, 0, 0, 0, 0, 0, 0, 0, boltLeaf, 0, 1, 0})
 	f.Add(uint8(2), []byte{2, 0, 0, 0, 0, 0, 0, 0, boltBranch, 0, 1, 0, 0, 0, 0, 0, 16, 0, 0, 0, 0, 0, 0, 0, 2})

@@ -1,8 +1,8 @@
-// Package journal stores the Raft log, term and vote of one server.
+// Package journal stores the Raft log, term and vote of one server of the registry, the replicated metadata store.
 //
-// Stored data survives any crash and is verified when it is read. If the journal cannot guarantee
-// that, it reports the reason once and refuses all further changes. It never loses data silently,
-// because other servers rely on what this one has acknowledged.
+// Stored data survives any crash and is verified when it is read. If the journal can no longer guarantee that, it
+// reports the reason to Config.Fail and refuses further changes. It never loses data silently, because other
+// servers rely on what this server has acknowledged.
 package journal
 
 import (
@@ -19,50 +19,55 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The files of a journal, in the registry's directory: the log's entries, what log and
-// vote must at least have, and term and vote, with whose directory it is. They are made in
-// this order, so a directory without a vote was never used, unless it lost it.
+// The names of a journal's files in the registry's directory. The log file holds the entries. The witness file
+// records how far the log and the vote have advanced, so that a loss of recent writes is detected (see
+// witness.go). The vote file holds the term, the vote and the journal's owner.
+//
+// Format creates the files in this order. A directory without a vote file has therefore either never been used, or
+// has lost that file.
 const (
 	LogName     = "raft.db"
 	WitnessName = "witness"
 	VoteName    = "vote"
 )
 
-// Config says where a journal is, and whose. Every field is required.
+// Config configures a journal. All fields except Existing and Segments are required.
 type Config struct {
 	Dir string
 
-	// Owner is the server that the journal is of; that of another is not opened.
+	// Owner identifies the server and its cluster. Open rejects a journal with a different owner.
 	Owner codec.Owner
 
-	// Existing says that there is one: if it is gone, that is ErrLost.
+	// Existing is true if the journal is known to have been created before. Format then reports a missing journal
+	// as disk.ErrLost instead of creating it.
 	Existing bool
 
-	// FS has the files, but for that of the log: bbolt maps it into memory and needs a
-	// real one. OpenLog opens that.
+	// FS is the file system for all files except the bbolt log, which must be a real file because bbolt maps it
+	// into memory. OpenLog opens the bbolt log.
 	FS      vfs.FS
 	OpenLog func(path string, create bool) (File, error)
 
-	// Segments makes Format create the log as segments, not with OpenLog. It is for mirrors.
+	// Segments makes Format create the log as a segmentLog instead of calling OpenLog. It is set for a mirror,
+	// which is a second copy of the journal on another drive.
 	Segments bool
 
-	// Accept returns an error for an entry that must not be stored.
+	// Accept is called for each entry before the entry is stored. It returns an error to reject the entry.
 	Accept func(*raft.Log) error
 
-	// Covered is the last entry that a snapshot stands for.
+	// Covered returns the index of the last entry that a snapshot covers.
 	Covered func() uint64
 
-	// Fail hears, once or more often, why nothing is stored any more.
+	// Fail is called with the reason when the journal becomes unusable. It may be called more than once.
 	Fail func(error)
 }
 
-// File is what keeps the log's entries.
+// File is the underlying storage of the log's entries.
 type File interface {
 	raft.LogStore
 	io.Closer
 }
 
-// Journal is what one server must never forget.
+// Journal is the persistent Raft state of one server: its log, term and vote.
 type Journal struct {
 	Log   *Log
 	Votes *Votes
@@ -70,18 +75,19 @@ type Journal struct {
 	log           File
 	witness, vote *disk.Sector
 
-	abandon chan struct{} // see Abandon
+	abandon chan struct{} // signaled by Abandon
 }
 
-// Format makes sure that there is a journal: an empty one, durably, if there was
-// none. It uses no function of the configuration but OpenLog.
+// Format durably creates an empty journal, unless the directory already has a journal. It calls none of the
+// functions in cfg except OpenLog.
 func Format(cfg Config) error {
 	_, err := cfg.FS.Stat(filepath.Join(cfg.Dir, VoteName))
 	if err == nil || !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	if _, err := cfg.FS.Stat(filepath.Join(cfg.Dir, LogName)); cfg.Existing && errors.Is(err, os.ErrNotExist) {
-		// Of all files, and so no drive's doing.
+		// Both the log and the vote are gone. A failing drive is unlikely to remove all files, so this is not
+		// reported as damage.
 		return fmt.Errorf("%w from %s", disk.ErrLost, cfg.Dir)
 	}
 	if err := cfg.FS.MkdirAll(cfg.Dir, 0o700); err != nil {
@@ -99,15 +105,15 @@ func Format(cfg Config) error {
 	return disk.SyncDir(cfg.FS, filepath.Dir(cfg.Dir))
 }
 
-// checkUnused makes an empty log if there is none, and makes sure that one
-// that is there was never used.
+// checkUnused is called if the vote file is missing. It creates an empty log if there is no log, and returns an
+// error if the journal has been used before.
 func checkUnused(cfg Config) error {
 	l, err := cfg.openFile(true)
 	if err != nil {
 		return err
 	}
 	if b, ok := l.(*boltLog); ok {
-		// Earlier programs kept the vote in the log's file.
+		// An earlier format stored the term and vote in the bbolt file.
 		if term, _ := b.store.GetUint64([]byte(keyTerm)); term > 0 {
 			return errors.Join(fmt.Errorf("directory %s holds a registry of an earlier format", cfg.Dir), l.Close())
 		}
@@ -119,8 +125,8 @@ func checkUnused(cfg Config) error {
 	return errors.Join(err, l.Close())
 }
 
-// Open opens what Format made, reads all of it and compares log and vote
-// with each other. Whether log and snapshots fit is for others to see.
+// Open opens a journal that Format has created. It verifies all entries, and checks that the log, the witness and
+// the vote are consistent with each other. The caller must check that the log is consistent with the snapshots.
 func Open(cfg Config) (_ *Journal, err error) {
 	j := &Journal{abandon: make(chan struct{}, 1)}
 	defer func() {
@@ -161,9 +167,9 @@ func Open(cfg Config) (_ *Journal, err error) {
 	return j, err
 }
 
-// bootstrapTerm is that of the first entry, which Raft stores right before it. Without the
-// entry, a crash cut the beginning of a registry short, and Raft would refuse another.
-// Nobody is elected in that term, so it can be forgotten.
+// bootstrapTerm is the term that Raft stores when it bootstraps a cluster, just before it stores the first entry.
+// A crash between the two writes leaves this term and an empty log, and Raft would then refuse to bootstrap again.
+// Open resets the term to 0 in that case. This is safe because no election takes place in the bootstrap term.
 const bootstrapTerm = 1
 
 // Close releases the files.

@@ -24,14 +24,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// opened is an open journal and why it went out of service.
+// opened is an open journal, together with the first error that it reported to Config.Fail.
 type opened struct {
 	*Journal
 	mu     sync.Mutex
 	failed error
 }
 
-// errNoEntry is why the journals of these tests refuse an entry.
+// errNoEntry is the error with which the Accept function of testConfig rejects a command of exactly one byte.
 var errNoEntry = errors.New("no entry")
 
 func testConfig(dir string, who codec.Owner) Config {
@@ -66,7 +66,7 @@ func (o *opened) failure() error {
 	return o.failed
 }
 
-// newDir formats a directory.
+// newDir creates an empty journal, and returns its directory and owner.
 func newDir(t testing.TB) (string, codec.Owner) {
 	t.Helper()
 	who := codec.Owner{Cluster: layout.ClusterID{7}, Server: codec.Server{Node: layout.NodeID{1}, Generation: 1}}
@@ -77,8 +77,8 @@ func newDir(t testing.TB) (string, codec.Owner) {
 	return dir, who
 }
 
-// fillDir writes a log as Raft would: appends of all types and sizes, a suffix
-// that another leader replaced, a prefix that went into a snapshot.
+// fillDir writes a log as Raft would. It appends entries of various types and sizes, sometimes truncates a suffix
+// as a new leader would, and finally removes a prefix as after a snapshot. It returns the entries that remain.
 func fillDir(t testing.TB, rnd *rand.Rand, dir string, who codec.Owner) []raft.Log {
 	t.Helper()
 	o, err := openDir(dir, who)
@@ -139,7 +139,7 @@ func fillDir(t testing.TB, rnd *rand.Rand, dir string, who codec.Owner) []raft.L
 	return want[50:]
 }
 
-// compare reads everything and returns how it differs from what was written.
+// compare reads the whole log, and returns an error if it differs from want.
 func (o *opened) compare(want []raft.Log) error {
 	first, _ := o.Log.FirstIndex()
 	last, _ := o.Log.LastIndex()
@@ -152,7 +152,8 @@ func (o *opened) compare(want []raft.Log) error {
 			return err
 		}
 		if o.failure() != nil {
-			// What goes out now must be refused by everybody.
+			// The journal has reported damage. Any wrong entry that it returns now must have an invalid envelope,
+			// so that other servers reject it.
 			if _, err := unseal(&l); err == nil && !sameEntry(l, w) {
 				return fmt.Errorf("entry %d goes out as %v", w.Index, l)
 			}
@@ -169,7 +170,8 @@ func sameEntry(a, b raft.Log) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Type == b.Type && bytes.Equal(a.Data, b.Data)
 }
 
-// use does what Raft would do next.
+// use appends an entry, stores a vote and truncates both ends of the log, as Raft would. Unless the journal
+// reports a failure, use then checks the remaining entries.
 func (o *opened) use(want []raft.Log) error {
 	last := want[len(want)-1]
 	next := &raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogNoop}
@@ -185,7 +187,7 @@ func (o *opened) use(want []raft.Log) error {
 	return errors.Join(err, o.compare(want[10:]))
 }
 
-// memoryDir is a directory where a sync costs nothing, if there is one.
+// memoryDir returns a temporary directory in /dev/shm, where syncs are fast. It falls back to t.TempDir.
 func memoryDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "metadata-test-") //nolint:usetesting // t.TempDir is on a disk
@@ -227,8 +229,8 @@ func flipBit(t testing.TB, path string, at int64, bit uint) {
 	}
 }
 
-// livePlaces returns places in the pages of raft.db that can be reached, and
-// in its metas.
+// liveOffsets returns the offsets of all bytes in the meta pages and the reachable pages of the bbolt file at
+// path.
 func livePlaces(t testing.TB, path string) (at []int64) {
 	t.Helper()
 	file, f, err := openBoltFile(path)
@@ -254,9 +256,9 @@ func livePlaces(t testing.TB, path string) (at []int64) {
 	return at
 }
 
-// Property: whatever bit of log, vote and witness flips, at rest or under an
-// open registry, either everything still reads as it was written or the damage
-// is found, before a wrong entry is seen, without a panic.
+// The test flips a random bit in the log, vote or witness file, while the journal is closed or open. Either
+// everything must still read back as it was written, or the journal must report damage before it returns a wrong
+// entry. It must never panic.
 func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -279,7 +281,7 @@ func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 		name, file string
 		flips      int
 		place      func() int64
-		open       bool // while the files are open
+		open       bool // flip the bit while the journal is open
 	}{
 		{"anywhere in the log", LogName, 200, anywhere, false},
 		{"in pages of the log in use", LogName, 150, inUse, false},
@@ -334,9 +336,9 @@ func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 	}
 }
 
-// Property: a log that is sound in itself but older than what was acknowledged
-// is damage: bbolt's fall-back to its older meta page, an old copy of the file,
-// and files that are gone.
+// A journal that has lost acknowledged writes must be reported as damaged, even if its files are consistent in
+// themselves. The cases are a damaged newest meta page, from which bbolt would silently fall back to the older
+// meta page, an old copy of a file, and missing or truncated files.
 func TestALostTailIsFound(t *testing.T) {
 	rnd := testrand.New(t)
 	dir, who := newDir(t)
@@ -400,8 +402,9 @@ func TestALostTailIsFound(t *testing.T) {
 	}
 }
 
-// Property: whatever a crash takes of what was not synced, the files open; and
-// what was synced first cannot be missing without being missed.
+// Each case changes the log, and then reverts either the log file or the witness file. If the reverted file is the
+// one that is written second, a crash could cause this state, so the journal must open. If it is the file that is
+// synced first, Open must report damage.
 func TestWitnessIsNeverAheadOfTheLog(t *testing.T) {
 	dir, who := newDir(t)
 	want := fillDir(t, testrand.New(t), dir, who)
@@ -452,7 +455,8 @@ func TestWitnessIsNeverAheadOfTheLog(t *testing.T) {
 	}
 }
 
-// slowRemoval is a log that has removed entries before it says so.
+// slowRemoval is a log store whose DeleteRange removes the entries, closes removed, and then blocks until goOn is
+// closed.
 type slowRemoval struct {
 	raft.LogStore
 	removed, goOn chan struct{}
@@ -465,7 +469,7 @@ func (s *slowRemoval) DeleteRange(first, last uint64) error {
 	return err
 }
 
-// An entry that is read while it is being removed is gone, not damaged.
+// An entry that is read while it is being removed is reported as not found, not as damaged.
 func TestAnEntryBeingRemovedIsNotDamaged(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		dir, who := newDir(t)
@@ -491,14 +495,14 @@ func TestAnEntryBeingRemovedIsNotDamaged(t *testing.T) {
 	})
 }
 
-// fullLog is a log on a disk that takes no more entries.
+// fullLog is a log store on a full disk: every append fails.
 type fullLog struct{ raft.LogStore }
 
 func (fullLog) StoreLogs([]*raft.Log) error { return syscall.ENOSPC }
 
-// Raft counts on entries it had removed until it has stored those that take
-// their place, and ends the process when it misses them. So if it cannot store
-// them, the registry is opened anew.
+// After Raft has truncated conflicting entries, it assumes that they exist until it has stored their replacements,
+// and panics if it cannot read them. If that append fails, the log must therefore report disk.ErrFault, which
+// causes the registry to be reopened.
 func TestALogThatLostItsEndIsOpenedAnew(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		dir, who := newDir(t)
@@ -514,7 +518,7 @@ func TestALogThatLostItsEndIsOpenedAnew(t *testing.T) {
 			if err := o.Log.DeleteRange(last.Index, last.Index); err != nil {
 				t.Fatal(err)
 			}
-			// A snapshot may shorten the log between the two.
+			// A snapshot may cause a prefix to be removed between the truncation and the append.
 			if err := o.Log.DeleteRange(want[0].Index, want[0].Index); err != nil {
 				t.Fatal(err)
 			}
@@ -536,8 +540,7 @@ func TestALogThatLostItsEndIsOpenedAnew(t *testing.T) {
 	}
 }
 
-// Property: an entry that changed on its way, or that does not continue the
-// log, is not stored.
+// An entry that was corrupted in transit, or that does not continue the log, is not stored.
 func TestForeignEntriesAreRefused(t *testing.T) {
 	dir, who := newDir(t)
 	want := fillDir(t, testrand.New(t), dir, who)

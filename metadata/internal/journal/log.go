@@ -12,34 +12,36 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Log is Raft's log store. What lies below it is not trusted: every
-// entry is sealed before it goes down and checked when it comes up, must be the
-// one that was asked for, and the log as a whole must have what the witness
-// saw. The first thing that is wrong takes the registry out of service; from
-// then on nothing is stored or removed.
+// Log implements raft.LogStore on top of an underlying store that it does not trust. It writes every entry with an
+// envelope, which holds chained checksums (see envelope.go). It verifies the checksum and the index of every entry
+// that it reads. At open, it checks that the log contains everything that the witness file has recorded (see
+// witness.go).
 //
-// It has no gaps, although Raft leaves one where a snapshot takes the place of
-// entries that never came: what lies before it is removed with the next append.
+// Log reports the first sign of damage to Config.Fail, which takes this server's copy of the registry out of
+// service. After a change has failed with damage or with an unknown outcome, Log refuses all further changes.
+//
+// The log has no gaps. Raft would leave a gap when it installs a snapshot that is ahead of the log, so the next
+// append removes the entries before that gap.
 type Log struct {
 	inner   raft.LogStore
 	witness *witness
 	cfg     Config
 
-	first, last atomic.Uint64 // 0, 0: empty. Changed in turn only
+	first, last atomic.Uint64 // the index range, or 0 and 0 if the log is empty; written only under writeMu
 
-	turn   turn   // one change at a time
-	term   uint64 // of the last entry
-	sum    uint32 // of the last entry; 0: not known
+	turn   turn   // serializes changes, and guards the fields below it except down
+	term   uint64 // the term of the last entry
+	sum    uint32 // the checksum of the last entry, or 0 if unknown
 	broken error
-	mirror *mirror // nil: none
-	cut    bool    // entries were removed from the end, and none stored since
+	mirror *mirror // the copy on another drive, or nil; see mirror.go
+	cut    bool    // entries were removed from the end, and no append has succeeded since
 
-	down atomic.Bool // broken is set
+	down atomic.Bool // true once broken is set; can be read without writeMu
 }
 
 var _ raft.LogStore = (*Log)(nil)
 
-// openLog reads the whole log and compares it with what the witness saw.
+// openLog verifies every entry of inner, and checks the log against the witness.
 func openLog(inner raft.LogStore, w *witness, cfg Config) (*Log, error) {
 	c := &Log{inner: inner, witness: w, cfg: cfg, turn: newTurn()}
 	first, err := inner.FirstIndex()
@@ -52,7 +54,7 @@ func openLog(inner raft.LogStore, w *witness, cfg Config) (*Log, error) {
 	}
 	get := inner.GetLog
 	if b, ok := inner.(*boltLog); ok {
-		get = b.get // it was opened a moment ago, after a look at all of it
+		get = b.get // skip the validation of pages, because opening the file has just validated all of them
 	}
 	seen := w.saw()
 	for index := first; index <= last && last > 0; index++ {
@@ -77,7 +79,7 @@ func openLog(inner raft.LogStore, w *witness, cfg Config) (*Log, error) {
 	return c, nil
 }
 
-// load reads entry index from below and checks it.
+// load reads the entry at index from the underlying store and verifies it.
 func (c *Log) load(index uint64, l *raft.Log) (envelope, error) {
 	return load(c.inner.GetLog, index, l)
 }
@@ -97,10 +99,10 @@ func load(get func(uint64, *raft.Log) error, index uint64, l *raft.Log) (envelop
 	return e, err
 }
 
-// GetLog implements raft.LogStore. Raft ends the process if it gets an error
-// where it does not expect one. So a damaged entry, or one that a failed change
-// took away, goes out as one that nobody takes: by now this node applies
-// nothing, and the others check the envelope.
+// GetLog implements raft.LogStore. Raft panics if it cannot read an entry that it expects to exist. GetLog
+// therefore returns no error for a damaged entry, or for an entry that is missing after a failed change. It
+// returns a placeholder with an invalid envelope instead. The placeholder is harmless: this server is out of
+// service by then and applies nothing, and other servers reject the envelope.
 func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	if !c.has(index) {
 		return c.missing(index, l)
@@ -108,8 +110,8 @@ func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	var found raft.Log
 	_, err := c.load(index, &found)
 	if err != nil {
-		// It may be about to be removed, and gone below already. Only what is
-		// wrong while nothing changes is damage.
+		// A concurrent DeleteRange may have removed the entry from the underlying store without having updated
+		// first and last yet. The error counts as damage only if it recurs while changes are locked out.
 		c.turn.take()
 		defer c.turn.giveUp()
 		if !c.has(index) {
@@ -142,14 +144,14 @@ func (c *Log) has(index uint64) bool {
 	return first != 0 && index >= first && index <= c.last.Load()
 }
 
-// First returns the index of the first entry, or 0.
+// First returns the index of the first entry, or 0 if the log is empty.
 func (c *Log) First() uint64 { return c.first.Load() }
 
-// Last returns the index of the last entry, or 0.
+// Last returns the index of the last entry, or 0 if the log is empty.
 func (c *Log) Last() uint64 { return c.last.Load() }
 
-// Removed returns the highest index that was ever removed from the front: a snapshot
-// must reach it.
+// Removed returns the highest index that has ever been removed from the front of the log. The server needs a
+// snapshot that covers this index.
 func (c *Log) Removed() uint64 { return c.witness.saw().removed }
 
 // FirstIndex implements raft.LogStore.
@@ -158,7 +160,7 @@ func (c *Log) FirstIndex() (uint64, error) { return c.First(), nil }
 // LastIndex implements raft.LogStore.
 func (c *Log) LastIndex() (uint64, error) { return c.Last(), nil }
 
-// Read reads an entry. Unlike GetLog it says what is wrong with it.
+// Read reads and verifies an entry. Unlike GetLog, it returns an error if the entry is damaged.
 func (c *Log) Read(index uint64, l *raft.Log) (err error) {
 	_, err = c.load(index, l)
 	return err
@@ -167,16 +169,17 @@ func (c *Log) Read(index uint64, l *raft.Log) (err error) {
 // StoreLog implements raft.LogStore.
 func (c *Log) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore. On the leader, which makes the entries,
-// they come without envelopes; from the leader they come in them.
+// StoreLogs implements raft.LogStore. Entries that this server creates as the leader have no envelope yet, and
+// StoreLogs adds it. Entries received from a leader already have their envelopes.
 //
-// Two failures have Raft count on entries that are not there; after them the log
-// is opened anew, with what it has:
+// In two cases, a failed append leaves Raft relying on entries that the log does not have. StoreLogs then reports
+// disk.ErrFault to Config.Fail, so that the registry is reopened from what the log really contains:
 //
-//   - it goes on counting on entries it had removed for the leader's until it has
-//     stored those, and ends the process when it misses them
-//   - a leader adopts a configuration whether or not it was stored, and only another
-//     leader's entry in its place could take it back; votes that nobody gave would count
+//   - Raft has truncated conflicting entries, and the append of the leader's entries fails. Raft still believes
+//     that the truncated entries exist, and panics when it cannot read them.
+//   - The entries contain this leader's own configuration change. Raft adopts the configuration even if the append
+//     fails, and reverts it only if a later leader overwrites that index. Until then, Raft would compute quorums
+//     from a configuration that is in no log.
 func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -186,7 +189,7 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if c.broken != nil {
 		return c.broken
 	}
-	changes := ChangesServers(logs) // store puts them into envelopes
+	changes := ChangesServers(logs) // must be called before store adds the envelopes
 	err := c.store(logs)
 	if err != nil && c.broken == nil {
 		switch {
@@ -200,8 +203,9 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// ChangesServers reports whether the entries are a leader's own and have a configuration.
-// That of a bootstrap, the first entry of all, is adopted only once it is stored.
+// ChangesServers reports whether logs contains a configuration change that this server has created as the leader,
+// which it recognizes by the missing envelope. The bootstrap configuration at index 1 does not count, because Raft
+// adopts it only after it has been stored.
 func ChangesServers(logs []*raft.Log) bool {
 	return slices.ContainsFunc(logs, func(l *raft.Log) bool {
 		return l.Type == raft.LogConfiguration && len(l.Extensions) == 0 && l.Index > 1
@@ -222,8 +226,8 @@ func (c *Log) store(logs []*raft.Log) error {
 			return err
 		}
 		last, term, sum = l.Index, l.Term, e.sum
-		// Without the wall clock Raft adds: nobody reads it, and it would be
-		// the one thing no checksum covers.
+		// Drop the timestamp AppendedAt. Nothing needs it, and it would be the only field that the checksum does
+		// not cover.
 		stored[i] = &raft.Log{Index: l.Index, Term: l.Term, Type: l.Type, Data: l.Data, Extensions: l.Extensions}
 	}
 	err := c.mirror.along(func(to *Journal) error { return to.Log.StoreLogs(stored) }, func() error { return c.inner.StoreLogs(stored) })
@@ -241,8 +245,8 @@ func (c *Log) store(logs []*raft.Log) error {
 	return nil
 }
 
-// accept checks that l may come after the entry with the given index, term and
-// sum.
+// accept checks that l may follow the entry with the index last and the given term and checksum, and that
+// Config.Accept allows it. If l has no envelope, accept adds it.
 func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, error) {
 	var e envelope
 	if len(l.Extensions) == 0 {
@@ -259,8 +263,9 @@ func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, erro
 	return e, c.cfg.Accept(l)
 }
 
-// DeleteRange implements raft.LogStore: a snapshot has taken the place of the
-// first entries, or the leader has others than our last ones.
+// DeleteRange implements raft.LogStore. Raft removes either a prefix that a snapshot covers, or a suffix that
+// conflicts with the leader's log. DeleteRange refuses to remove a suffix that contains an applied entry, unless
+// it is the whole log and a snapshot covers it.
 func (c *Log) DeleteRange(first, last uint64) error {
 	c.turn.take()
 	defer c.turn.giveUp()
@@ -277,9 +282,11 @@ func (c *Log) DeleteRange(first, last uint64) error {
 	return c.remove(from, to, front)
 }
 
-// remove removes entries from one end of the log, from its front if a snapshot
-// has taken their place. The witness forgets them first: were it the other way
-// round, a crash between the two would look like damage.
+// remove removes the entries from index from to index to, which must include one end of the log. front is true if
+// they are removed because a snapshot covers them.
+//
+// remove updates and syncs the witness first. In the opposite order, a crash between the two steps would leave the
+// witness ahead of the log, which would look like damage.
 func (c *Log) remove(from, to uint64, front bool) error {
 	first, last := c.first.Load(), c.last.Load()
 	if first == 0 || from > to {
@@ -323,8 +330,8 @@ func (c *Log) remove(from, to uint64, front bool) error {
 	return nil
 }
 
-// failed passes on why a change below failed. If it is not known whether it
-// was made, or the log is damaged, there will be no other.
+// checkWriteError returns err, an error from the underlying store. If err means that the log is damaged, or that
+// the outcome of a change is unknown, checkWriteError also blocks all further changes.
 func (c *Log) failed(err error) error {
 	if errors.Is(err, errInDoubt) || errors.Is(err, disk.ErrDamaged) {
 		return c.breakDown(err)

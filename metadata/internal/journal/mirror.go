@@ -18,36 +18,40 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A mirror is a journal on another disk. From Mirror on, all that a journal stores is
-// stored there at the same time, and nobody hears of it before both have it. If the
-// mirror cannot keep up, the journal goes on without it: what it has is true still, and
-// it may be brought up again.
+// A mirror is a second journal on another drive of the same node. After Journal.Mirror has attached it, every
+// append and every change of the term or vote is written to both journals in parallel, and returns only when both
+// writes have finished.
+//
+// If the mirror fails or is too slow, the primary journal detaches it and continues alone. The mirror is then out
+// of date but still valid, and Journal.Mirror can bring it up to date later.
 type mirror struct {
 	*Journal
-	timeout func(idle time.Duration) time.Duration // how long the journal waits for the mirror once it is done itself
+	// how long to wait for the mirror after the primary write, given the time since the mirror's last write
+	timeout func(idle time.Duration) time.Duration
 	lost    func(error)
 
 	abandoned <-chan struct{}
-	written   atomic.Pointer[time.Time] // nil before the first write
+	written   atomic.Pointer[time.Time] // the time of the mirror's last write, or nil before the first
 	gone      atomic.Bool
-	starting  sync.Mutex // keeps a write from starting after end
+	starting  sync.Mutex // prevents a write from starting after end has been called
 	writes    sync.WaitGroup
 }
 
 var (
-	// ErrGap reports a mirror that lacks entries which the log does not have any more:
-	// it needs a snapshot first.
+	// ErrGap reports that the mirror lacks entries which the primary log has already removed. The mirror needs a
+	// snapshot before it can catch up.
 	ErrGap = errors.New("a snapshot is missing between the mirror and the log")
 
-	// ErrOlder reports a journal that is older than its mirror, and cannot go on from there.
+	// ErrOlder reports that the primary journal is older than its mirror, and cannot be reconciled with it
+	// automatically.
 	ErrOlder = errors.New("the registry is older than its mirror")
 
-	// ErrMirrorLate reports a mirror that the journal has stopped waiting for.
+	// ErrMirrorLate reports that the primary journal has stopped waiting for a write to the mirror.
 	ErrMirrorLate = errors.New("the mirror's drive did not respond")
 	errLogCut     = errors.New("the end of the log was removed")
 )
 
-// start runs write in the background, unless the mirror is gone.
+// start runs write in a new goroutine. If the mirror has been detached, it returns false instead.
 func (m *mirror) start(write func()) bool {
 	m.starting.Lock()
 	defer m.starting.Unlock()
@@ -58,7 +62,7 @@ func (m *mirror) start(write func()) bool {
 	return true
 }
 
-// end refuses new writes and waits for the running ones.
+// end prevents new writes to the mirror, and waits for the running writes to finish.
 func (m *mirror) end() {
 	m.starting.Lock()
 	m.gone.Store(true)
@@ -66,7 +70,9 @@ func (m *mirror) end() {
 	m.writes.Wait()
 }
 
-// along runs do while the mirror, if there is one, stores the same.
+// writeBoth runs do, which writes to the primary journal, and concurrently runs store on the mirror. If m is nil
+// or detached, it runs only do. It returns the error of do. If either write fails, or the mirror's write takes too
+// long, writeBoth detaches the mirror.
 func (m *mirror) along(store func(*Journal) error, do func() error) error {
 	if m == nil {
 		return do()
@@ -98,19 +104,23 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 	return err
 }
 
-// Abandon makes the journal that is mirrored to j continue without it, even during a write.
+// Abandon is called on the journal of a mirror. It makes the primary journal stop waiting for a current or future
+// write to j, and detach j.
 func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
-// leave has the journal go on without its mirror because of err; nil: it stays.
+// detach stops mirroring and reports err as the reason. It does nothing if err is nil.
 func (m *mirror) leave(err error) {
 	if m != nil && err != nil && !m.gone.Swap(true) {
 		m.lost(err)
 	}
 }
 
-// Mirror brings to up to what j has, whose word counts, and makes it the mirror. Lost
-// hears, once, why it is none any more; it must not wait for the journal. End, which is
-// never nil, ends it, and returns when nothing is written there.
+// Mirror brings the journal to up to date with j, and then attaches it as the mirror of j. Where the two logs
+// conflict, j wins.
+//
+// If the mirror is detached later, lost is called once with the reason. It is called while j is locked, so it must
+// not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
+// progress. end is never nil, even if Mirror fails.
 func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
 	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
@@ -121,7 +131,7 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	if err := to.Log.yield(j.Log); err != nil {
 		return end, err
 	}
-	if err := to.Log.follow(ctx, j.Log); err != nil { // while others write
+	if err := to.Log.follow(ctx, j.Log); err != nil { // copy most entries without blocking appends to j
 		return end, err
 	}
 	j.Log.turn.take()
@@ -145,9 +155,11 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	return end, nil
 }
 
-// Learn takes over what a mirror of j has and j lacks: a crash came between the two
-// writes, or j is an earlier copy of itself. By Raft's rule the log with the later term is
-// the newer one, and of those of one term the longer. It is used before Raft is there.
+// Learn copies to j the entries and the term that mirror has and j lacks. The mirror can be ahead if a crash came
+// between the two parallel writes, or if j is a stale copy, for example from a VM snapshot. The logs are compared
+// as in a Raft election: the log with the higher last term is newer, and for equal terms the longer log is newer.
+// Learn returns ErrOlder if the mirror is newer but does not continue the log of j. It must be called before Raft
+// starts.
 func (j *Journal) Learn(mirror *Journal) error {
 	ours, theirs := j.Log, mirror.Log
 	term, last := ours.term, ours.Last()
@@ -172,7 +184,7 @@ func (j *Journal) Learn(mirror *Journal) error {
 	return nil
 }
 
-// adopt takes over what another vote of the same server says.
+// adopt stores the term and vote of v, which comes from another journal of the same server.
 func (s *Votes) adopt(v vote) error {
 	if now := s.now(); now.term == v.term && now.votedTerm == v.votedTerm && now.candidate == v.candidate {
 		return nil
@@ -180,7 +192,8 @@ func (s *Votes) adopt(v vote) error {
 	return s.change(func(now *vote) { now.term, now.votedTerm, now.candidate = v.term, v.votedTerm, v.candidate })
 }
 
-// meets returns the last entry that both logs have; 0: none.
+// lastCommonIndex returns the index of the last entry that is identical in both logs, or 0 if there is no such
+// entry.
 func (c *Log) meets(other *Log) (uint64, error) {
 	for i := min(c.Last(), other.Last()); i > 0 && i >= max(c.First(), other.First()); i-- {
 		var a, b raft.Log
@@ -199,11 +212,12 @@ func (c *Log) meets(other *Log) (uint64, error) {
 	return 0, nil
 }
 
-// yield removes what the other log does not have from the end of c, if that may be of a write
-// that failed there. More is of a time that the other log knows nothing of.
+// truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. Up to one
+// batch of such entries can result from an append that failed on the primary. If there are more, the primary must
+// have lost entries, and truncateToMatch returns ErrOlder instead.
 func (c *Log) yield(to *Log) error {
 	if c.Last() < to.First() {
-		return nil // nobody can tell any more
+		return nil // the logs do not overlap, so they cannot be compared
 	}
 	met, err := c.meets(to)
 	if err != nil || met == c.Last() {
@@ -215,11 +229,12 @@ func (c *Log) yield(to *Log) error {
 	return c.DeleteRange(met+1, c.Last())
 }
 
-// followBatch is how many entries a log takes over together, and Raft stores at most.
+// maxBatchEntries is the number of entries that copyFrom copies per append. It is also the maximum number of
+// entries that Raft appends at once.
 const followBatch = 64
 
-// follow copies the entries that from has and c lacks, one batch at a time. It returns after
-// the batch that reaches the end of from, which may keep growing.
+// copyFrom appends to c the entries of from that c lacks, one batch at a time. from may keep growing meanwhile.
+// copyFrom returns after the first batch that reaches the end of from.
 func (c *Log) follow(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()
@@ -244,11 +259,12 @@ func (c *Log) follow(ctx context.Context, from *Log) error {
 	return ctx.Err()
 }
 
-// restoredTerms is how far the term of a restored journal is ahead of what its mirror knew.
-// The lost one may have gone on without its mirror for a while.
+// restoredTerms is added to the term when a journal is restored from a mirror or rebuilt from a damaged journal.
+// The original journal may have reached later terms than the surviving data shows, and the new term must exceed
+// all of them.
 const restoredTerms = 1 << 20
 
-// Restore fills an empty journal with what a mirror has.
+// Restore fills the empty journal j with the entries and the vote of mirror, and raises the term by restoredTerms.
 func (j *Journal) Restore(mirror *Journal) error {
 	if err := j.Log.follow(context.Background(), mirror.Log); err != nil {
 		return err
@@ -258,14 +274,14 @@ func (j *Journal) Restore(mirror *Journal) error {
 	return j.Votes.adopt(v)
 }
 
-// Seen is what Look found.
+// Seen summarizes a journal: its owner, its current term, and a lower bound for its last log index.
 type Seen struct {
 	Owner codec.Owner
 	Term  uint64
 	Last  uint64
 }
 
-// Look reads whose journal is in dir, and how far it goes at least.
+// Look returns a summary of the journal in dir. It reads only the vote and witness files.
 func Look(fs vfs.FS, dir string) (s Seen, err error) {
 	b, err := readSector(fs, dir, VoteName)
 	if err != nil {

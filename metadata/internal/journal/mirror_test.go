@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// A mirror whose disk does not answer holds a write up once, and then no more.
+// A mirror whose drive hangs delays one write by the timeout. It is then detached, and does not delay later
+// writes.
 func TestAMirrorThatDoesNotAnswerIsLeft(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var lost []error

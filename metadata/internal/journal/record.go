@@ -9,18 +9,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A record is one change of a segmentLog: an append, or a removal, which has no entries.
+// A record is the on-disk form of one change to a segmentLog. It is either an append, which contains entries, or a
+// removal, which contains none.
 //
 //	offset  size  field
 //	0       4     magic "PSRM"
-//	4       4     CRC-32C of the rest, starting from the segment's salt
+//	4       4     CRC-32C of the following bytes, seeded with the segment's random salt
 //	8       4     size of the record, without padding
-//	12      8     first index of the log after the change; 0: the log is empty
-//	20      8     its last index
+//	12      8     first index of the log after the change, or 0 if the log is empty
+//	20      8     last index of the log after the change
 //	28      ...   entries: size of the data (4), index (8), term (8), type (1), envelope (9), data
 //
-// Numbers are little-endian. Zeros pad the record to a multiple of blockSize, so that an
-// interrupted write cannot damage the record before it.
+// The envelope holds the entry's checksums; see envelope.go. Numbers are little-endian. The record is padded with
+// zeros to a multiple of blockSize, so that an interrupted write cannot damage the previous record.
 type record struct {
 	first, last uint64
 	entries     []*raft.Log
@@ -35,7 +36,7 @@ const (
 
 func entrySize(l *raft.Log) int { return entryHeaderSize + len(l.Data) }
 
-// size includes the padding.
+// size returns the encoded size of r, including the padding.
 func (r record) size() int {
 	size := recordHeaderSize
 	for _, l := range r.entries {
@@ -44,7 +45,7 @@ func (r record) size() int {
 	return (size + blockSize - 1) / blockSize * blockSize
 }
 
-// encode requires entries that have their envelopes.
+// encode returns the padded encoding of r. Each entry must already have its envelope.
 func (r record) encode(salt uint32) []byte {
 	b := make([]byte, 12, r.size())
 	copy(b, recordMagic)
@@ -62,7 +63,8 @@ func (r record) encode(salt uint32) []byte {
 	return b[:cap(b)]
 }
 
-// decodeRecord returns the record at the start of b, if there is an intact one. It aliases b.
+// decodeRecord decodes the record at the start of b. ok is false if there is no intact record. The result shares
+// memory with b.
 func decodeRecord(b []byte, salt uint32) (r record, ok bool) {
 	if len(b) < recordHeaderSize || string(b[:4]) != recordMagic {
 		return r, false
@@ -82,7 +84,8 @@ func decodeRecord(b []byte, salt uint32) (r record, ok bool) {
 	return r, true
 }
 
-// decodeEntry returns the entry at the start of b, without checking its envelope. It aliases b.
+// decodeEntry decodes the entry at the start of b, without verifying its envelope. The result shares memory with
+// b.
 func decodeEntry(b []byte) (l raft.Log, ok bool) {
 	if len(b) < entryHeaderSize {
 		return l, false

@@ -10,16 +10,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Renew makes a directory fit to be used again after a fault of its disk.
+// Renew makes the registry directory dir safe to use again after a disk error.
 //
-// After a failed sync nobody knows what is on the disk: the page cache may show
-// an entry, or a vote, that the disk never got, and the next sync would say that
-// all is well. Whoever trusted what it reads would acknowledge what a power loss
-// takes. So the files that promise something are written anew from what can be read of
-// them; what was acknowledged was synced without an error before, and if anything of that
-// is missing, Open says that it is damaged. The others, rows and snapshots, promise
-// nothing, and Pebble writes its manifest anew at each open; they are read, to see whether
-// that is possible.
+// After a failed sync, the contents of the disk are unknown. The page cache may show an entry or a vote that never
+// reached the disk, and later syncs may still report success. A server that trusted such data could acknowledge it
+// and then lose it in a power failure.
+//
+// Renew therefore copies the log, witness and vote to new files, syncs them, and renames them over the originals.
+// Everything that the server has acknowledged was synced successfully before the error. If any of that is missing,
+// Open reports damage.
+//
+// The other files, which hold the state machine's database and its snapshots, are not rewritten. No
+// acknowledgement depends on them, and Pebble writes a new manifest whenever it opens the database. Renew only
+// checks that they can be read.
 func Renew(fs vfs.FS, dir string) error {
 	if err := tryWrite(fs, filepath.Join(dir, "probe"+disk.NewSuffix)); err != nil {
 		return err
@@ -82,8 +85,8 @@ func tryRead(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// readWhole copies a file. If it cannot be read, that is damage; what w says is
-// not.
+// readWhole copies the file at path to w. It reports a read error as damage (disk.ErrDamaged), and returns a write
+// error unchanged.
 func readWhole(fs vfs.FS, path string, w io.Writer) error {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {

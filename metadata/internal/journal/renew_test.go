@@ -14,8 +14,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// unsyncedRegistry is a directory as a failed sync leaves it: all of it can be
-// read, and a power loss would take the newest bytes.
+// unsyncedRegistry returns a file system in the state that a failed sync leaves: the files in the directory r can
+// be read in full, but a power loss would revert their newest bytes. want holds the readable contents by file
+// name.
 func unsyncedRegistry(t *testing.T) (fs *vfs.MemFS, want map[string]string) {
 	t.Helper()
 	fs, want = vfs.NewCrashableMem(), map[string]string{}
@@ -34,7 +35,7 @@ func unsyncedRegistry(t *testing.T) (fs *vfs.MemFS, want map[string]string) {
 			t.Fatal(err)
 		}
 		old, fresh := strings.Repeat("old ", 1<<19), "fresh of "+name
-		_, errOld := f.Write([]byte(old)) // which is not ours any more, with the race detector
+		_, errOld := f.Write([]byte(old)) // pass a copy, because Write may overwrite its argument in race builds
 		err = errors.Join(errOld, f.Sync(), disk.SyncDir(fs, filepath.Dir(path)))
 		_, errFresh := f.WriteAt([]byte(fresh), 0)
 		if err := errors.Join(err, errFresh, f.Close()); err != nil {
@@ -58,8 +59,8 @@ func contents(t *testing.T, fs vfs.FS, name string) string {
 	return string(b)
 }
 
-// What can be read of log, witness and vote before is what a power loss leaves
-// afterwards, although no sync of theirs ever succeeded.
+// After Renew, a power loss preserves everything that could be read from the log, witness and vote files,
+// including bytes that had never been synced.
 func TestRenewMakesDurableWhatCanBeRead(t *testing.T) {
 	fs, want := unsyncedRegistry(t)
 	if err := Renew(fs, "r"); err != nil {
@@ -77,8 +78,8 @@ func TestRenewMakesDurableWhatCanBeRead(t *testing.T) {
 	}
 }
 
-// A disk that still fails is no damage, wherever it fails; a file that cannot
-// be read on a disk that takes writes is. Neither changes what can be read.
+// If any write fails, Renew returns an error that does not count as damage. If a file cannot be read although
+// writes succeed, Renew reports damage. In both cases, the contents of the files stay the same.
 func TestRenewOnADiskThatStillFails(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")

@@ -17,26 +17,26 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Remains is what can be read of a journal that may be damaged, or whose files were copied
-// at different times.
+// Remains holds whatever could be read from a journal that may be damaged, or whose files were copied at different
+// times.
 type Remains struct {
-	// Last is the last entry known to have been stored, readable or not.
+	// Last is the highest index that is known to have been stored, even if that entry is unreadable.
 	Last uint64
-	// End is the last entry of the log file. It is valid only if EndKnown is true: the file
-	// shows where it ends, and nothing shows that it once had more.
+	// End is the index of the last entry in the log file. It is valid only if EndKnown is true, which means that
+	// the path to the last entry in the bbolt tree is intact, and that there is no evidence of later entries.
 	End      uint64
 	EndKnown bool
 	// Term is the highest term found.
 	Term uint64
-	// Damage lists what could not be read.
+	// Damage lists the errors for the parts that could not be read.
 	Damage []error
 
 	entries    map[uint64]raft.Log
-	unreadable []uint64 // keys of entries that fail their checksum
+	unreadable []uint64 // the bbolt keys (log indexes) of entries that could not be decoded or verified
 }
 
-// Salvage reads the journal in dir and changes nothing. Damage is not an error. It fails
-// only if a file cannot be opened for another reason, such as its permissions.
+// Salvage reads what it can of the journal in dir, without modifying it. Damage is recorded in Remains.Damage and
+// is not an error. Salvage fails only if a file cannot be opened for another reason, such as missing permissions.
 func Salvage(fs vfs.FS, dir string) (*Remains, error) {
 	r := &Remains{entries: map[uint64]raft.Log{}}
 	errs := []error{r.readEntries(fs, dir), r.readWitness(fs, dir), r.readVote(fs, dir)}
@@ -78,7 +78,8 @@ func (r *Remains) readVote(fs vfs.FS, dir string) error {
 	return err
 }
 
-// readEntries reads the log in either format. Segments do not prove where the log ends.
+// readEntries reads the log, which is either a bbolt file or a directory of segments (see segmentLog). For
+// segments, EndKnown stays false, because a damaged last record looks the same as an interrupted write.
 func (r *Remains) readEntries(fs vfs.FS, dir string) error {
 	path := filepath.Join(dir, SegmentsName)
 	segments, err := listSegments(fs, path)
@@ -99,13 +100,14 @@ func (r *Remains) readRecord(change record, _ int) {
 	r.Last = change.last
 	for _, l := range change.entries {
 		if _, err := unseal(l); err == nil {
-			l.Data, l.Extensions = slices.Clone(l.Data), slices.Clone(l.Extensions) // releases the segment's buffer
+			l.Data, l.Extensions = slices.Clone(l.Data), slices.Clone(l.Extensions) // copy, so that the segment's buffer can be garbage-collected
 			r.keep(*l)
 		}
 	}
 }
 
-// readLog follows the tree of the log file. If that is damaged, it also searches all pages.
+// readLog reads the entries of the bbolt file at path by walking its tree. If the tree is damaged, readLog also
+// scans all pages of the file.
 func (r *Remains) readLog(path string) error {
 	file, f, err := openBoltFile(path)
 	if err != nil {
@@ -143,7 +145,8 @@ func (r *Remains) readLog(path string) error {
 	return err
 }
 
-// checkGaps notices entries that a page has lost without breaking the tree. A log has no gaps.
+// checkGaps reports damage if there is a gap in the indexes that were found. A log never has gaps, but a damaged
+// page can lose entries and still leave a valid tree.
 func (r *Remains) checkGaps() error {
 	found := slices.AppendSeq(slices.Clone(r.unreadable), maps.Keys(r.entries))
 	slices.Sort(found)
@@ -158,8 +161,8 @@ func (r *Remains) checkGaps() error {
 	return nil
 }
 
-// searchPages reads every page that looks like a leaf. Free pages hold old copies of entries,
-// and entries that a later leader replaced.
+// searchPages reads the entries of every page that looks like a leaf. This includes free pages, which may hold old
+// copies of entries, and entries that a later leader has overwritten.
 func (r *Remains) searchPages(file *boltFile, pages uint64) {
 	var head [8]byte
 	for number := uint64(2); number < pages; number++ {
@@ -172,8 +175,8 @@ func (r *Remains) searchPages(file *boltFile, pages uint64) {
 	}
 }
 
-// readLeaf keeps the entries of a page that pass their checksum. raft-boltdb encodes them
-// with MessagePack.
+// readLeaf adds the entries of p that have a valid checksum to r, and records the other entries as unreadable.
+// raft-boltdb encodes entries with MessagePack.
 func (r *Remains) readLeaf(p boltPage) {
 	for i := range p.count {
 		if len(p.key(i)) != len(indexKey(0)) {
@@ -192,7 +195,8 @@ func (r *Remains) readLeaf(p boltPage) {
 	}
 }
 
-// keep adds an entry. Of two with the same index, the one of the later term replaced the other.
+// keep adds l to r. If two entries have the same index, it keeps the entry with the higher term, because that
+// entry overwrote the other.
 func (r *Remains) keep(l raft.Log) {
 	if other, found := r.entries[l.Index]; !found || other.Term < l.Term {
 		r.entries[l.Index] = l
@@ -200,7 +204,7 @@ func (r *Remains) keep(l raft.Log) {
 	r.Last, r.Term = max(r.Last, l.Index), max(r.Term, l.Term)
 }
 
-// Merge adds what a mirror of the journal has.
+// Merge adds the entries that were salvaged from the journal's mirror, which is its copy on another drive.
 func (r *Remains) Merge(mirror *Remains) {
 	for _, l := range mirror.entries {
 		r.keep(l)
@@ -208,14 +212,15 @@ func (r *Remains) Merge(mirror *Remains) {
 	r.Last, r.Term = max(r.Last, mirror.Last), max(r.Term, mirror.Term)
 }
 
-// After returns the entries that follow the one of the given index and term without a gap.
+// After returns the longest run of consecutive entries that starts at index+1. The run ends where an entry is
+// missing, the term decreases, or the chain of checksums breaks. term is the term of the entry at index.
 func (r *Remains) After(index, term uint64) (entries []raft.Log) {
 	for sum := uint32(0); ; index++ {
 		l, found := r.entries[index+1]
 		if !found {
 			return entries
 		}
-		e, _ := unseal(&l) // it was checked when it was read
+		e, _ := unseal(&l) // the envelope was verified when the entry was read
 		if l.Term < term || !e.follows(sum) {
 			return entries
 		}
@@ -223,13 +228,13 @@ func (r *Remains) After(index, term uint64) (entries []raft.Log) {
 	}
 }
 
-// Replace makes a new journal with the given entries for a server that is the only voter.
-// The old one may have forgotten terms, so the new one starts far beyond all that is known.
+// Replace creates a new journal that holds entries. It is only for a server that is the sole voter. The damaged
+// journal may have lost its latest term, so the new term is far higher than any term that was found.
 func (r *Remains) Replace(cfg Config, entries []raft.Log) (err error) {
 	if err := Format(cfg); err != nil {
 		return err
 	}
-	cfg.Covered, cfg.Fail = func() uint64 { return 0 }, func(error) {} // each call returns its error
+	cfg.Covered, cfg.Fail = func() uint64 { return 0 }, func(error) {} // there is no snapshot, and errors are handled through return values
 	j, err := Open(cfg)
 	if err != nil {
 		return err

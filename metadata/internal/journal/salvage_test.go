@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// FuzzSalvage overwrites bytes of a log file, and may cut it short. Salvage must return only entries
-// that were stored, and must report a gap or a missing end as damage.
+// FuzzSalvage overwrites bytes of a bbolt log file, and may truncate the file. Salvage must return only entries
+// that were really stored, and must report missing entries as damage.
 func FuzzSalvage(f *testing.F) {
 	dir, who := newDir(f)
 	stored := fillDir(f, rand.New(rand.NewPCG(1, 2)), dir, who)
@@ -26,9 +26,9 @@ func FuzzSalvage(f *testing.F) {
 	}
 	pages := uint16(len(intact) / logPageSize)
 	for page := range min(pages, 48) {
-		f.Add(page, uint16(10), []byte{1}, uint16(0))     // the number of elements
-		f.Add(page, uint16(16), []byte{1}, uint16(0))     // the flags of the first one
-		f.Add(page, uint16(20), []byte{0xff}, pages-page) // its position
+		f.Add(page, uint16(10), []byte{1}, uint16(0))     // corrupt the page's number of elements
+		f.Add(page, uint16(16), []byte{1}, uint16(0))     // corrupt the flags of the first element
+		f.Add(page, uint16(20), []byte{0xff}, pages-page) // corrupt the key offset of the first element, and truncate the file
 	}
 	f.Fuzz(func(t *testing.T, page, offset uint16, patch []byte, cut uint16) {
 		damaged := bytes.Clone(intact)

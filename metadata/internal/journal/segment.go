@@ -13,15 +13,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A segment is a file of records. It is filled with zeros before it is used, so that syncing a
-// record does not have to wait for the file system's journal.
+// A segment is one file of a segmentLog, and holds a sequence of records (see record.go). The file is filled with
+// zeros before it is used. Writing a record then allocates no blocks, so syncing the record does not have to wait
+// for the file system's journal.
 type segment struct {
-	number uint64 // orders the segments
-	salt   uint32 // random, so that client data inside a torn record cannot pass for a record
+	number uint64 // increases with each new segment
+	// a random seed for the checksums, so that client data inside a torn record cannot be mistaken for a record
+	salt uint32
 }
 
 const (
-	segmentSize       = 1 << 20 // unless one record needs more
+	segmentSize       = 1 << 20 // a segment is larger only if a single record does not fit
 	segmentNameFormat = "%016x-%08x"
 )
 
@@ -42,7 +44,7 @@ func listSegments(fs vfs.FS, dir string) (segments []segment, err error) {
 	return segments, err
 }
 
-// create makes the segment's file durable and returns it.
+// create durably creates the segment's file, filled with size zero bytes, and returns it open for writing.
 func (s segment) create(fs vfs.FS, dir string, size int) (vfs.File, error) {
 	path := filepath.Join(dir, s.name())
 	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
@@ -58,7 +60,8 @@ func (s segment) create(fs vfs.FS, dir string, size int) (vfs.File, error) {
 	return f, nil
 }
 
-// read returns the content of the file, or as much as it got before an error.
+// read returns the contents of the segment's file. On a read error, it also returns the bytes that it read before
+// the error.
 func (s segment) read(fs vfs.FS, dir string) ([]byte, error) {
 	f, err := fs.Open(filepath.Join(dir, s.name()))
 	if err != nil {
@@ -69,9 +72,11 @@ func (s segment) read(fs vfs.FS, dir string) ([]byte, error) {
 	return content.Bytes(), errors.Join(err, f.Close())
 }
 
-// scan visits every intact record, including those that follow a damaged one, and returns the
-// size up to which records may be added. That is 0 after a torn record: a later write that is torn
-// too could complete it, if their data is similar.
+// scan calls visit for every intact record, including records that follow a damaged record.
+//
+// size is the file offset up to which new records may be written, which is normally the file size. It is 0 if a
+// torn (partly written) record follows the last intact record. A torn record must not be overwritten: if the new
+// write has similar data and is also torn, the two parts could combine into a valid record.
 func (s segment) scan(fs vfs.FS, dir string, visit func(r record, offset int)) (size int, err error) {
 	b, err := s.read(fs, dir)
 	end := 0

@@ -14,41 +14,45 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// segmentLog holds the entries of a mirror in a directory of segments. Each change is one record,
-// which costs one write and one sync, and the newest intact record says which entries the log has.
+// segmentLog is a log store for a mirror, which is a second copy of the journal on another drive. It keeps the
+// entries in a directory of preallocated files, called segments. Each change is one record (see record.go), and
+// costs one write and one sync. The newest intact record gives the log's first and last index.
 //
-// A torn or damaged record is skipped. Log tells the two apart: if a later record or the witness
-// shows that the write had completed, its entries are reported missing.
+// When the log is opened, segmentLog skips unreadable records, whether they are damaged or were only torn by a
+// crash. The type Log, which wraps it, tells the two cases apart. If a later record or the witness file (see
+// witness.go) shows that the write had completed, Log reports the missing entries as damage.
 type segmentLog struct {
 	fs   vfs.FS
 	dir  string
 	lock vfs.File
 
-	turn        turn // guards the rest
+	turn        turn // guards all following fields
 	first, last uint64
-	locations   map[uint64]location // by index
-	newest      segment             // the highest number in use
+	locations   map[uint64]location // keyed by log index
+	newest      segment             // the segment with the highest number
 	tail        tail
 
-	// The segment that was read last. Entries are read in order, and small reads are slow on FUSE.
+	// The contents of the most recently read segment. Whole segments are cached because entries are read in order,
+	// and small reads are slow on FUSE file systems.
 	cached        []byte
 	cachedSegment segment
 }
 
-// location is where an entry is stored.
+// location is the position of an entry in a segment.
 type location struct {
 	segment segment
 	offset  int
 }
 
-// tail is where the next record goes, if it fits. It is zero before the first record.
+// tail is the position at which the next record is written, if it fits below size. It is the zero value until the
+// log has a record.
 type tail struct {
 	segment      segment
 	file         vfs.File
 	offset, size int
 }
 
-// ErrInUse reports a mirror that is still open, for example because a write to it is blocked.
+// ErrInUse reports that a mirror is still open, for example because a write to it is blocked.
 var ErrInUse = errors.New("the mirror is in use")
 
 // openSegmentLog opens the log in dir. An empty directory is an empty log.
@@ -67,9 +71,10 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 	return l, nil
 }
 
-// flock is used instead of vfs.FS.Lock, which holds a process-wide mutex while it waits for the drive.
+// flock locks or unlocks the directory by calling change with its file descriptor. vfs.FS.Lock is not used because
+// it holds a process-wide mutex while it waits for the drive.
 func (l *segmentLog) flock(change func(fd uintptr) error) error {
-	if l.lock.Fd() == vfs.InvalidFd { // a file system in memory
+	if l.lock.Fd() == vfs.InvalidFd { // an in-memory file system has no file descriptors
 		return nil
 	}
 	err := change(l.lock.Fd())
@@ -103,11 +108,12 @@ func (l *segmentLog) replay() error {
 	if l.tail.file, err = l.fs.OpenReadWrite(filepath.Join(l.dir, l.tail.segment.name()), vfs.WriteCategoryUnspecified); err != nil {
 		return err
 	}
-	// After a failed sync or a killed process, the latest record may exist only in the page cache.
+	// Rewrite and sync the latest record. After a failed sync or a killed process, it may exist only in the page
+	// cache.
 	return l.write(*latest)
 }
 
-// apply updates the index for a record that is stored at the tail.
+// apply updates first, last and locations for the record r, which is stored at l.tail.
 func (l *segmentLog) apply(r record) {
 	l.first, l.last = r.first, r.last
 	if len(r.entries) == 0 {
@@ -120,7 +126,7 @@ func (l *segmentLog) apply(r record) {
 	}
 }
 
-// write stores a record at the tail, durably.
+// write writes and syncs r at l.tail, and advances the tail.
 func (l *segmentLog) write(r record) error {
 	l.cached = nil
 	_, err := l.tail.file.WriteAt(r.encode(l.tail.segment.salt), int64(l.tail.offset))
@@ -135,7 +141,7 @@ func (l *segmentLog) write(r record) error {
 	return nil
 }
 
-// add writes a record, to a new segment if necessary.
+// add appends r. If r does not fit into the current segment, add starts a new segment.
 func (l *segmentLog) add(r record) error {
 	if l.tail.offset+r.size() > l.tail.size {
 		l.newest = l.newest.next()
@@ -193,8 +199,8 @@ func (l *segmentLog) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// removeUnused deletes the segments before the first entry. That needs no sync, because later
-// records override a segment that reappears.
+// removeUnused deletes the segments that precede the segment of the log's first entry. The directory needs no
+// sync: if a deleted segment reappears after a crash, later records override its records.
 func (l *segmentLog) removeUnused() error {
 	oldest := l.tail.segment
 	if l.first > 0 {

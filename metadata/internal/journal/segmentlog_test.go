@@ -47,10 +47,11 @@ func appendEntry(j *Journal, size int) error {
 	return j.Log.StoreLog(&raft.Log{Index: j.Log.Last() + 1, Term: 2, Data: bytes.Repeat([]byte{0xa5}, size)})
 }
 
-// extent identifies the content of a log, because its checksums are chained.
+// extent returns the first index, last index and last checksum of the log. They identify its contents, because the
+// checksums of the entries are chained.
 func extent(j *Journal) [3]uint64 { return [3]uint64{j.Log.First(), j.Log.Last(), uint64(j.Log.sum)} }
 
-// watched calls before ahead of each change of fs.
+// watched wraps fs so that the function before is called ahead of each write operation, and can make it fail.
 func watched(fs vfs.FS, before func(errorfs.Op) error) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
@@ -87,7 +88,8 @@ func TestSegmentsAreOverwrittenAndFreed(t *testing.T) {
 	}
 }
 
-// After a power loss at any step of a change, the log is as it was before or after that change.
+// After a power loss at any step of a change, the log is in its state from either before or after that change. If
+// the change had returned, it must have survived.
 func TestSegmentsSurvivePowerLoss(t *testing.T) {
 	rng, mem := testrand.New(t), vfs.NewCrashableMem()
 	for range 10 {
@@ -171,7 +173,8 @@ func TestDamagedSegmentsAreDetectedAndSalvaged(t *testing.T) {
 	}
 }
 
-// Client data that looks like a record is exposed when the start of its own record is not written.
+// If the first block of a record is lost, the client data in its later blocks is scanned for records. Data that is
+// formatted like a record must not be accepted, because it lacks the segment's random salt.
 func TestATornRecordCannotSmuggleAnother(t *testing.T) {
 	cfg := segmentsConfig(vfs.NewMem(), "/mirror")
 	j := mustOpen(t, cfg)
@@ -183,13 +186,14 @@ func TestATornRecordCannotSmuggleAnother(t *testing.T) {
 	}
 }
 
-// The first power loss keeps only the start of a record, and the second only the end of a similar one.
+// One power loss keeps only the first block of a record, and a second keeps only the last block of a similar
+// record. The two blocks must not combine into a valid record.
 func TestTwoTornRecordsDoNotMakeAWholeOne(t *testing.T) {
 	cfg := segmentsConfig(vfs.NewMem(), "/mirror")
 	j := mustOpen(t, cfg)
 	mustSucceed(t, appendEntry(j, 10))
 	want := extent(j)
-	// tear appends a record of two blocks, and puts back what one of them held before.
+	// tear appends a record of two blocks, and then reverts the given block to its previous contents.
 	tear := func(size, block int) {
 		log := j.log.(*segmentLog)
 		old := log.tail.segment

@@ -1,8 +1,8 @@
 package journal
 
-// turn is a lock for whoever waits for a disk while holding it. It is a channel
-// because time goes on for those who wait for one, in tests whose time is
-// virtual.
+// chanMutex is a mutex for locks that are held during disk I/O. It is a channel because of tests that use
+// testing/synctest. Their virtual clock advances while a goroutine is blocked on a channel, but not while it is
+// blocked on a sync.Mutex.
 type turn chan struct{}
 
 func newTurn() turn    { return make(turn, 1) }

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Present returns an error if a file that the journal writes to was deleted. It needs only
-// metadata that the kernel caches.
+// Present returns an error if one of the files that the journal writes to has been deleted. It only calls Stat,
+// which the kernel normally serves from its cache without accessing the drive.
 func (j *Journal) Present() (err error) {
 	cfg, log := j.Log.cfg, ""
 	switch l := j.log.(type) {
@@ -28,7 +28,7 @@ func (j *Journal) Present() (err error) {
 	return err
 }
 
-// tailName is empty before the first record.
+// tailName returns the file name of the segment that is being written, or "" if the log has no record yet.
 func (l *segmentLog) tailName() string {
 	l.turn.take()
 	defer l.turn.giveUp()
@@ -38,7 +38,8 @@ func (l *segmentLog) tailName() string {
 	return l.tail.segment.name()
 }
 
-// Verify reads the whole journal. Entries may be appended meanwhile, but not removed.
+// Verify reads the whole journal from disk and verifies its checksums. Entries may be appended concurrently, but
+// must not be removed.
 func (j *Journal) Verify(ctx context.Context) error {
 	if err := j.verifySectors(); err != nil {
 		return err
@@ -66,7 +67,8 @@ func (j *Journal) verifySectors() error {
 	return err
 }
 
-// verify checks that a replay would find every entry. It does not delay appends.
+// verify checks that every entry is in an intact record at its expected location, so that reopening the log would
+// find it. It does not block appends while it reads.
 func (l *segmentLog) verify(ctx context.Context) error {
 	l.turn.take()
 	missing := maps.Clone(l.locations)

@@ -13,24 +13,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The file "vote" holds what this generation of the node must never forget: its
-// term and its vote. It is a sector, so a full disk does not keep a node from
-// voting:
+// vote is the content of the file "vote": the server's current Raft term and its last vote. The file is a
+// disk.Sector, a single checksummed sector that is overwritten in place, so a server can vote even if its disk is
+// full. The generation is part of the server's identity, and increases whenever the node discards its Raft state.
 //
 //	offset  size  field
 //	0       4     magic "PSRV"
 //	4       1     version, 1
-//	5       16    cluster
-//	21      16    node
+//	5       16    cluster ID
+//	21      16    node ID
 //	37      4     generation
-//	41      8     sequence number of this writing
+//	41      8     sequence number, incremented by each write
 //	49      8     current term
 //	57      8     term of the last vote
 //	65      1     size of the candidate's server ID
 //	66      ...   the candidate's server ID, then zeros
 //
-// Numbers are little-endian. A missing or damaged file is ErrDamaged, never
-// taken for a term of 0: a node that forgot its vote could vote twice.
+// Numbers are little-endian. A missing or corrupt file is reported as disk.ErrDamaged. It is never treated as term
+// 0, because a server that has forgotten its vote could vote twice in one term.
 type vote struct {
 	owner     codec.Owner
 	sequence  uint64
@@ -43,7 +43,7 @@ const (
 	voteMagic     = "PSRV"
 	voteVersion   = 1
 	candidateAt   = 66
-	candidateSize = 128 // at most
+	candidateSize = 128 // the maximum size of a candidate's server ID
 )
 
 func (v vote) encode() []byte {
@@ -74,32 +74,32 @@ func decodeVote(b []byte) (v vote, err error) {
 	return v, nil
 }
 
-// Votes is Raft's stable store. Each change is on stable storage, in the
-// vote's own file, before it returns; then the witness hears of it.
+// Votes implements raft.StableStore. Each change is synced to the vote file before the call returns. Its sequence
+// number is then recorded in the witness file (see witness.go), so that an outdated vote file can be detected.
 type Votes struct {
 	file    *disk.Sector
 	witness *witness
 	fail    func(error)
 
-	stays  turn // taken while the term changes, or must not
-	turn   turn // one change at a time
+	stays  turn // held while the term changes, and by InTerm to prevent such a change
+	turn   turn // serializes changes
 	mu     sync.Mutex
-	vote   vote  // guarded by mu; changed in turn only
-	broken error // in turn only
+	vote   vote  // guarded by mu; writers also hold writeMu
+	broken error // the error that blocks further changes; guarded by writeMu
 	mirror *mirror
 }
 
 var _ raft.StableStore = (*Votes)(nil)
 
-// The keys Raft uses. It has no others; one it does not know must not be
-// forgotten silently.
+// The keys that Raft uses. Any other key causes an error, so that a value which a future version of the library
+// stores is not silently dropped.
 const (
 	keyTerm      = "CurrentTerm"
 	keyVotedTerm = "LastVoteTerm"
 	keyCandidate = "LastVoteCand"
 )
 
-// openVote reads the vote and compares it with what the witness saw.
+// openVote reads the vote file, and checks that it is not older than the witness has recorded.
 func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 	b, err := file.Read()
 	if err != nil {
@@ -127,19 +127,20 @@ func (s *Votes) Set(key, value []byte) error {
 	return s.change(func(v *vote) { v.candidate = string(value) })
 }
 
-// SetUint64 implements raft.StableStore. Raft ends the process if its term
-// cannot be saved; then only Raft ends, and this node's registry with it.
+// SetUint64 implements raft.StableStore. Raft panics if it cannot save its term. To keep the process alive,
+// SetUint64 ends the calling goroutine in that case instead of returning the error. The failure has already been
+// reported to Config.Fail, which takes this server out of service.
 func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	switch string(key) {
 	case keyTerm:
 		if value == s.now().term {
-			return nil // it stays, and InTerm may see to that
+			return nil // avoid termMu, because InTerm may hold it while Raft stores the unchanged term
 		}
 		s.stays.take()
 		err = s.change(func(v *vote) { v.term = value })
 		s.stays.giveUp()
 		if err != nil {
-			runtime.Goexit() // Raft's goroutine, which runs its deferred calls: Shutdown still ends
+			runtime.Goexit() // runs the deferred calls of Raft's goroutine, so that Raft's Shutdown can still finish
 		}
 	case keyVotedTerm:
 		err = s.change(func(v *vote) { v.votedTerm = value })
@@ -149,7 +150,8 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	return err
 }
 
-// InTerm does what the stored term allows, if that is term; meanwhile it stays.
+// InTerm calls do if the stored term equals term, and reports whether it did. The term cannot change while do
+// runs.
 func (s *Votes) InTerm(term uint64, do func()) bool {
 	s.stays.take()
 	defer s.stays.giveUp()
@@ -177,18 +179,18 @@ func (s *Votes) change(change func(*vote)) error {
 		err = s.witness.voted(next.sequence)
 	}
 	if err != nil {
-		// What is on disk now is not known, and the next node to ask must not
-		// be told something else.
+		// The contents of the file are now unknown. Refuse all further changes, so that no later response can
+		// contradict what may be on disk.
 		s.broken = err
 		s.fail(err)
 	}
 	return err
 }
 
-// Term is the term that is stored.
+// Term returns the stored term.
 func (s *Votes) Term() uint64 { return s.now().term }
 
-// now is the vote as it is on disk.
+// current returns the vote that was last written to disk.
 func (s *Votes) now() vote {
 	s.mu.Lock()
 	defer s.mu.Unlock()

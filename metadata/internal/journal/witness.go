@@ -10,35 +10,36 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The file "witness" is a sector that says what log and vote must at least
-// have. A log file that fell back to an older page is sound in itself; only
-// somebody else's memory shows that it lost what was acknowledged.
+// witness manages the file "witness", which records how far the Raft log and the vote have advanced. A log or vote
+// file that has reverted to an older state is still consistent in itself. Only a record in a separate file can
+// show that it has lost acknowledged writes. The file is a disk.Sector, a single checksummed sector that is
+// overwritten in place:
 //
 //	offset  size  field
 //	0       4     magic "PSRW"
 //	4       1     version, 1
-//	5       8     index of the log's last entry; 0: none
-//	13      8     its term
-//	21      4     its sum
-//	25      8     highest index ever removed from the log's front: a snapshot must reach it
-//	33      8     sequence number of the vote
-//	41      8     index of the last entry that was applied; 0: not known
-//	49      8     its term
+//	5       8     index of the log's last entry, or 0 if the log is empty
+//	13      8     term of that entry
+//	21      4     checksum of that entry
+//	25      8     highest index ever removed from the log's front; a snapshot must cover it
+//	33      8     sequence number of the last write to the vote file
+//	41      8     index of the last applied entry, or 0 if unknown
+//	49      8     term of that entry
 //
-// Numbers are little-endian. It is written after each append is durable, and
-// not synced, so it is never ahead of the log, whatever a power loss takes of
-// it; and it is synced before anything is removed from the log, so it is never
-// ahead of that either. The last two fields may be behind: they are what the copy
-// at least has applied. Earlier programs write zeros there.
+// Numbers are little-endian. Earlier releases write zeros in the last two fields.
+//
+// The witness may lag behind the log, but is never ahead of it, even after a power loss. For an append, the
+// witness is written after the entries are durable, and is not synced. For a removal, it is written and synced
+// before the entries are removed. The applied index is not synced either, so it is only a lower bound.
 type witness struct {
 	file *disk.Sector
 
-	turn turn // one writing at a time
+	turn turn // serializes writes to file
 	mu   sync.Mutex
-	seen sighting // guarded by mu; changed in turn only
+	seen sighting // guarded by mu; writers also hold writeMu
 }
 
-// sighting is what a witness saw.
+// witnessState is the decoded content of the witness file.
 type sighting struct {
 	last    uint64
 	term    uint64
@@ -98,7 +99,8 @@ func openWitness(file *disk.Sector) (*witness, error) {
 	return w, err
 }
 
-// change writes down what the witness sees from now on.
+// change applies the function change to the witness's state and writes the result. It syncs the file only if sync
+// is true.
 func (w *witness) change(sync bool, change func(*sighting)) error {
 	w.turn.take()
 	defer w.turn.giveUp()
@@ -113,17 +115,17 @@ func (w *witness) change(sync bool, change func(*sighting)) error {
 	return nil
 }
 
-// appended notes the last entry of the log, which is durable.
+// appended records the log's new last entry, which must already be durable.
 func (w *witness) appended(last, term uint64, sum uint32) error {
 	return w.change(false, func(s *sighting) { s.last, s.term, s.sum = last, term, sum })
 }
 
-// voted notes the number of the vote, which is durable.
+// voted records the sequence number of a write to the vote file, which must already be durable.
 func (w *witness) voted(sequence uint64) error {
 	return w.change(false, func(s *sighting) { s.vote = sequence })
 }
 
-// saw returns what the log must at least have.
+// current returns the state that was last written.
 func (w *witness) saw() sighting {
 	w.mu.Lock()
 	defer w.mu.Unlock()
