@@ -6,21 +6,24 @@ import (
 )
 
 const (
-	// scanCacheBytes is how much a scan can add to the cache. Memtables count against it.
+	// scanCacheBytes is how much the block cache may grow while HoldCache is in effect. Pebble charges its
+	// memtables to the cache, so they count toward this amount.
 	scanCacheBytes = 16 << 20
-	// maxCacheHold ends the hold during a long scan: requests to so large a registry need the cache.
+	// maxCacheHold limits the duration of a hold. A scan that takes longer implies a large database, and ordinary
+	// requests to a large database need the whole cache.
 	maxCacheHold = time.Minute
 )
 
-// HoldCache keeps the block cache near its current size until release is called. Pebble caches
-// every block that an iterator reads, so a scan of all rows would otherwise load the whole
-// registry into memory. It does nothing while another hold is active.
+// HoldCache keeps Pebble's block cache near its current size until release is called, or for at most maxCacheHold.
+// Pebble caches every block that an iterator reads, so a scan of the whole database would otherwise fill the cache
+// and raise the memory use. HoldCache works by reserving the unused capacity of the cache. It does nothing while
+// another hold is active.
 func (s *State) HoldCache() (release func()) {
 	d, ok := s.Acquire()
 	if !ok {
 		return func() {}
 	}
-	if !d.cacheHold.TryLock() { // a second reservation would evict everything
+	if !d.cacheHold.TryLock() { // a second reservation of the same capacity would evict all cached blocks
 		s.Release(d)
 		return func() {}
 	}

@@ -16,9 +16,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Checkpoint makes the snapshot one of the rows of d: at least those it has
-// now. Rows in memory go to disk first, for Raft shortens its log afterwards.
-// Writes go on meanwhile.
+// Checkpoint fills the snapshot with a Pebble checkpoint of d. Writes to d continue meanwhile, so the checkpoint
+// has everything written before the call, and possibly later writes too.
+//
+// Checkpoint first flushes the memtables. Pebble's write-ahead log is disabled, so unflushed writes would be
+// missing from the checkpoint, and would be lost once Raft truncates its log.
 func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
 	s.hearNoMore()
 	flushed, err := d.DB.AsyncFlush()
@@ -27,7 +29,7 @@ func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
 	}
 	select {
 	case <-flushed:
-	case <-ctx.Done(): // on a full disk that may be never
+	case <-ctx.Done(): // on a full disk, the flush may never finish
 		return context.Cause(ctx)
 	}
 	if err := d.DB.Checkpoint(s.rows()); err != nil {
@@ -41,10 +43,11 @@ func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
 	return nil
 }
 
-// sumFiles returns the files of a checkpoint of d with their checksums. A table
-// that an earlier checkpoint had too is not read again: Pebble never changes
-// one, and uses no number twice. What has become of it since then is for the
-// old sum to tell, so a new one would be worse.
+// sumFiles returns the files in dir, a checkpoint of d, with their checksums.
+//
+// A table (an SSTable) that was also in the previous checkpoint is not read again, because Pebble never modifies a
+// table or reuses its file number. Keeping the old checksum is also safer. It reveals any corruption that has
+// happened since, which a new checksum would hide.
 func (d *Database) sumFiles(dir string) (files []fileSum, err error) {
 	names, err := d.fs.List(dir)
 	if err != nil {
@@ -64,8 +67,8 @@ func (d *Database) sumFiles(dir string) (files []fileSum, err error) {
 	return files, nil
 }
 
-// sumFile reads a file that has no sum yet. A table is checked by what Pebble
-// wrote into it: our sum must not vouch for damage.
+// sumFile computes the checksum of a file. For a table, it first verifies Pebble's own block checksums, so that
+// the new checksum is not computed over corrupt data.
 func sumFile(fs vfs.FS, dir, name string) (sum fileSum, err error) {
 	path := filepath.Join(dir, name)
 	if filepath.Ext(name) == ".sst" {

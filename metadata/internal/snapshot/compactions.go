@@ -7,16 +7,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// compactionGate is a pebble.CompactionScheduler that starts no compaction before open is called,
-// and then as many as the database allows. Pebble's default scheduler starts compactions during
-// pebble.Open, and they panic if Open then fails, as it does on a full disk.
+// compactionGate is a pebble.CompactionScheduler that starts no compaction until its open method is called. After
+// that, it runs as many concurrent compactions as the database allows. Pebble's default scheduler starts
+// compactions during pebble.Open, and they panic if Open then fails, as it does on a full disk.
 type compactionGate struct {
 	db      pebble.DBForCompaction
 	isOpen  atomic.Bool
 	running atomic.Int64
 
-	// granting is held during calls that lock the database. TrySchedule is called with the
-	// database locked, so it must not take it.
+	// granting serializes grant and Unregister. grant holds it while calling methods that take the database's
+	// mutex. Pebble holds that mutex when it calls TrySchedule, so TrySchedule must not take granting, or it could
+	// deadlock.
 	granting sync.Mutex
 }
 
@@ -30,8 +31,8 @@ func (g *compactionGate) allowsMore() bool {
 	return g.isOpen.Load() && g.running.Load() < int64(g.db.GetAllowedWithoutPermission())
 }
 
-// grant starts waiting compactions. An open gate refuses one only while another runs, whose
-// Done calls grant, so no timer is needed.
+// grant starts as many waiting compactions as are allowed. No timer is needed to retry: once the gate is open, a
+// compaction waits only while another compaction runs, and Done calls grant when that one finishes.
 func (g *compactionGate) grant() {
 	g.granting.Lock()
 	defer g.granting.Unlock()
@@ -62,7 +63,8 @@ func (g *compactionGate) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return true, g
 }
 
-// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The database is locked.
+// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. Pebble calls it with the database's
+// mutex held, so grant must run in a separate goroutine.
 func (g *compactionGate) UpdateGetAllowedWithoutPermission() {
 	if g.running.Load() > 0 && g.allowsMore() {
 		go g.grant()

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// waiting is a database with compactions that wait.
+// fakeDB is a pebble.DBForCompaction. allowed is its limit on concurrent compactions, and left is the number of
+// waiting compactions. begun receives each compaction that is scheduled.
 type waiting struct {
 	allowed, left atomic.Int32
 	begun         chan pebble.CompactionGrantHandle
@@ -27,7 +28,7 @@ func (w *waiting) Schedule(h pebble.CompactionGrantHandle) bool {
 	return true
 }
 
-// A compaction that has to wait begins once another ends, or once more are allowed.
+// A waiting compaction starts when another compaction ends, or when the concurrency limit is raised.
 func TestCompactionsThatWaitBegin(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		s, db := &compactionGate{}, &waiting{begun: make(chan pebble.CompactionGrantHandle, 3)}

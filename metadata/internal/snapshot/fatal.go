@@ -17,14 +17,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Pebble gives up for good if it cannot write the list of its tables: it would
-// end the process. Here only the goroutine ends that met the error, and the
-// registry goes out of service; the database is left as it is. Since the process
-// goes on, and opens the same directory again later, what is left of it must
-// not touch that any more.
+// This file keeps a fatal Pebble error from ending the process.
+//
+// Pebble treats some errors as fatal, such as a failure to write its manifest, and normally exits. Here, only the
+// goroutine that hit the error exits. The State is marked as failed, the server goes out of service, and the
+// database is abandoned without being closed. The process may open the same directory again later, so the
+// remaining goroutines of the abandoned database must no longer modify that directory; see guardedFS.
 
-// pebbleLog drops Pebble's chatter. What it logs as an error happened in the
-// background, and it tries again; a fatal one has no caller either.
+// pebbleLog implements pebble.Logger. It drops informational messages. It logs errors as warnings, because they
+// come from background work that Pebble retries. It passes fatal errors to the function fatal, because there is no
+// caller to return them to.
 type pebbleLog struct {
 	fatal func(error)
 	log   *slog.Logger
@@ -37,7 +39,7 @@ func (l pebbleLog) Errorf(format string, args ...any) {
 	l.log.Warn("registry database error", "err", fmt.Sprintf(format, args...))
 }
 
-// Fatalf implements pebble.Logger. It must not return.
+// Fatalf implements pebble.Logger. Pebble requires that it does not return.
 func (l pebbleLog) Fatalf(format string, args ...any) {
 	err := fatalError{text: fmt.Sprintf(format, args...)}
 	for _, arg := range args {
@@ -46,10 +48,11 @@ func (l pebbleLog) Fatalf(format string, args ...any) {
 		}
 	}
 	l.fatal(err)
-	runtime.Goexit() // with the deferred calls of whoever it was: Raft still ends
+	runtime.Goexit() // runs the goroutine's deferred calls, so Raft can still shut down if the goroutine is Raft's
 }
 
-// fatalError keeps the cause that Pebble only prints, so that a full disk can be recognized.
+// fatalError is the message of a fatal error. It wraps the underlying error, which Pebble passes only as a format
+// argument, so that callers can recognize a full disk.
 type fatalError struct {
 	text  string
 	cause error // may be nil
@@ -58,6 +61,7 @@ type fatalError struct {
 func (e fatalError) Error() string { return e.text }
 func (e fatalError) Unwrap() error { return e.cause }
 
+// fatal handles a fatal Pebble error. It marks the State as failed and reports a disk fault.
 func (s *State) fatal(err error) {
 	err = fmt.Errorf("%w: rows: %w", disk.ErrFault, err)
 	s.dead.Store(true)
@@ -70,9 +74,9 @@ func (s *State) giveUpFor(reason error) {
 	s.giveUp(reason)
 }
 
-// unlessGivenUp returns the result of a call to Pebble, or the reason once Pebble gives up.
-// Opening and closing a database wait for a flush, and would wait forever for one whose
-// goroutine has ended. The call is then left behind.
+// callUnlessFailed runs call, which calls Pebble, and returns its result. If the State fails first,
+// callUnlessFailed returns the reason for the failure and leaves call running. This is needed because opening and
+// closing a database wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
 func (s *State) unlessGivenUp(call func() error) error {
 	if s.GaveUp() {
 		return cmp.Or(context.Cause(s.alive), errGaveUp)
@@ -87,8 +91,8 @@ func (s *State) unlessGivenUp(call func() error) error {
 	}
 }
 
-// openPebble starts no compaction before the database is open. If pebble.Open fails, it closes
-// its file cache without waiting for them, and they would panic.
+// openPebble opens a database, and lets compactions start only after pebble.Open has succeeded. If pebble.Open
+// fails, it closes its file cache without waiting for running compactions, and they would panic.
 func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error) {
 	gate := &compactionGate{}
 	opts.Experimental.CompactionScheduler = gate
@@ -105,14 +109,14 @@ func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error
 	return db, nil
 }
 
-// locks are the file locks that the databases of a State have taken. A database that gave
-// up does not release its own.
+// locks records the file locks that the databases of a State have taken. A failed database is never closed, so
+// State.Close must release its locks instead.
 type locks struct {
 	mu    sync.Mutex
 	taken []releaser
 }
 
-// releaser releases a lock the first time that it is closed.
+// releaser is an io.Closer that releases a file lock. Only the first call of Close has an effect.
 type releaser func() error
 
 func (r releaser) Close() error { return r() }
@@ -126,7 +130,7 @@ func (l *locks) release() (err error) {
 	return err
 }
 
-// lockingFS records its locks.
+// lockingFS is a file system that records each file lock that is taken through it.
 type lockingFS struct {
 	vfs.FS
 	locks *locks
@@ -149,9 +153,9 @@ func (f lockingFS) Lock(name string) (io.Closer, error) {
 
 var errGaveUp = errors.New("fatal database error")
 
-// mortalFS is the file system of a database. Once it gave up, it makes, moves
-// and removes nothing: its successor has the directory. Files that it has open
-// are nobody else's.
+// guardedFS is the file system that a database uses. Once dead is set, it refuses to create, link, rename or
+// remove files, or to open them for writing, because a new database may be using the directory by then. Writes to
+// files that are already open are still allowed, because a new database does not use those files.
 type mortalFS struct {
 	vfs.FS
 	dead *atomic.Bool

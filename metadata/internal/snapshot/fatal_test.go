@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What is left of a database that gave up changes nothing in a directory that
-// another may have by now.
+// After a fatal error, the abandoned database must not modify its directory, because a new database may be using
+// it.
 func TestADatabaseThatGaveUpChangesNothing(t *testing.T) {
 	inner := vfs.NewMem()
 	var dead atomic.Bool

@@ -13,36 +13,34 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A manifest says what a snapshot is of, and which files it has:
+// A manifest holds a snapshot's Raft metadata and the list of its files, which form a Pebble database. It is
+// encoded as:
 //
 //	offset  size  field
 //	0       4     magic "PSSM"
 //	4       1     version, 1
 //	5       4     size of the body, little-endian
 //	9       4     CRC-32C of bytes 0-8 and of the body, little-endian
-//	13      ...   body: index, term, index of Raft's configuration, the
-//	              configuration as Raft encodes it, number of the rows' directory
-//	              whose tables are linked (0: of another node's), number of files,
-//	              and for each file in ascending order: name, size, CRC-32C
+//	13      ...   body
 //
-// Integers of the body are varints. The manifest is also how the stream of a
-// snapshot begins; the files follow in its order, in frames:
+// The body has the fields of the struct below, in order. The list of files is encoded as a count, followed by the
+// name, size and CRC-32C of each file, sorted by name. Integers in the body are varints.
 //
-//	frame   up to 256 KiB of one file, as much as is left of it, and
-//	        the CRC-32C of the file up to here, little-endian
+// When a snapshot is sent to another node, the stream begins with the manifest. The files follow in the same
+// order, split into frames. A frame holds the next 256 KiB of one file, or the rest of the file if that is less.
+// It ends with the little-endian CRC-32C of the file up to that point.
 //
-// So the size of a stream is known beforehand, and whoever reads one knows
-// after each frame whether all so far is as it was written.
+// The size of the stream is therefore known in advance, and the receiver can verify the data after each frame.
 type manifest struct {
-	index              uint64 // the rows have this log index, or a later one
+	index              uint64 // the snapshot includes the log up to this index, and possibly later entries
 	term               uint64
 	configurationIndex uint64
 	configuration      []byte
-	rows               uint64 // state-N whose tables these are; 0: none of this node's
+	rows               uint64 // the N of the local database state-N whose tables the snapshot links to, or 0 if there is none
 	files              []fileSum
 }
 
-// fileSum is one file of a snapshot.
+// fileSum is the name, size and checksum of one file of a snapshot.
 type fileSum struct {
 	name string
 	size int64
@@ -53,7 +51,7 @@ const (
 	manifestMagic   = "PSSM"
 	manifestVersion = 1
 	manifestHeader  = 13
-	manifestMax     = 4 << 20 // bytes of a body: some hundred thousand files
+	manifestMax     = 4 << 20 // the maximum size of the body in bytes, enough for over 100,000 files
 	maxFileName     = 255
 	snapshotFrame   = 256 << 10
 	checksumSize    = 4
@@ -101,7 +99,7 @@ func manifestSum(header, body []byte) uint32 {
 	return crc32.Update(crc32.Checksum(header[:9], codec.Castagnoli), codec.Castagnoli, body)
 }
 
-// manifestBody returns the size of the body that follows a header.
+// manifestBody parses the header of a manifest and returns the size of the body.
 func manifestBody(header []byte) (int, error) {
 	if len(header) < manifestHeader || string(header[:4]) != manifestMagic {
 		return 0, fmt.Errorf("%w: invalid snapshot header", disk.ErrDamaged)
@@ -113,7 +111,7 @@ func manifestBody(header []byte) (int, error) {
 	return int(size), nil
 }
 
-// parseManifest reads a manifest and nothing behind it.
+// parseManifest decodes b, which must hold exactly one manifest and no further bytes.
 func parseManifest(b []byte) (m manifest, err error) {
 	size, err := manifestBody(b)
 	if err != nil {
@@ -123,7 +121,7 @@ func parseManifest(b []byte) (m manifest, err error) {
 	if len(body) != size || manifestSum(header, body) != binary.LittleEndian.Uint32(header[9:]) {
 		return m, fmt.Errorf("%w: manifest checksum", disk.ErrDamaged)
 	}
-	if header[4] != manifestVersion { // the rest of the header is the same in every version
+	if header[4] != manifestVersion { // checked after the checksum, which is possible because all versions share the header layout
 		return m, fmt.Errorf("snapshot version %d; this binary reads %d", header[4], manifestVersion)
 	}
 	if err := codec.Decode(body, m.code); err != nil {
@@ -132,7 +130,7 @@ func parseManifest(b []byte) (m manifest, err error) {
 	return m, nil
 }
 
-// tables are the sums of the snapshot's tables.
+// tables returns the entries of m.files that are Pebble tables (see isTable), by file name.
 func (m *manifest) tables() map[string]fileSum {
 	sums := map[string]fileSum{}
 	for _, f := range m.files {
@@ -143,7 +141,7 @@ func (m *manifest) tables() map[string]fileSum {
 	return sums
 }
 
-// streamSize is how many bytes the stream of the snapshot has.
+// streamSize returns the size in bytes of the stream that transfers the snapshot.
 func (m *manifest) streamSize() (int64, error) {
 	b, err := m.encode()
 	size := int64(len(b))

@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Mirror makes the newest snapshot of another store one of this store's too, which is on
-// another disk. Tables that an earlier one brought are linked, so it costs what is new.
+// Mirror copies the newest snapshot of source into s, unless s already has a snapshot that is at least as new. s
+// belongs to a mirror, which is a second copy of the server's Raft state on another drive. Pebble tables that s
+// already has from an earlier snapshot are hard-linked, so only new files are copied.
 func (s *Store) Mirror(ctx context.Context, of *Store) error {
 	list, err := of.List()
 	if err != nil || len(list) == 0 || list[0].Index <= s.Newest() {
@@ -22,7 +23,7 @@ func (s *Store) Mirror(ctx context.Context, of *Store) error {
 	}
 	r := opened.(*Reader)
 	m := r.snapshot.manifest
-	m.rows = 0 // of other rows than those that will be beside it
+	m.rows = 0 // the copied tables are not links to any live database
 	sink, err := s.create(m)
 	if err == nil {
 		if err = s.fetch(ctx, r, sink.rows()); err != nil {
@@ -35,7 +36,7 @@ func (s *Store) Mirror(ctx context.Context, of *Store) error {
 	return errors.Join(err, r.Close())
 }
 
-// fetch makes dir hold the files that r reads, durably.
+// fetch durably creates the files of r's snapshot in dir.
 func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 	if err := s.cfg.FS.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -52,7 +53,8 @@ func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 	return disk.SyncDir(s.cfg.FS, dir)
 }
 
-// fetchFile links the file that is here already, or else copies it.
+// fetchFile creates the file f at the path to. If existing is not empty, it is the path of an identical file in s,
+// which fetchFile links. Otherwise fetchFile copies the file from r.
 func (s *Store) fetchFile(r *Reader, f fileSum, here, to string) error {
 	if here != "" {
 		return s.cfg.FS.Link(here, to)
@@ -64,7 +66,7 @@ func (s *Store) fetchFile(r *Reader, f fileSum, here, to string) error {
 	return errors.Join(r.copyFile(from, s.cfg.FS, to), from.Close())
 }
 
-// tables says where the tables of sound snapshots are.
+// tables returns the path of each Pebble table in the undamaged snapshots of s.
 func (s *Store) tables() map[fileSum]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +81,7 @@ func (s *Store) tables() map[fileSum]string {
 	return here
 }
 
-// Newest is the entry that the newest sound snapshot is of; 0: there is none.
+// Newest returns the log index of the newest undamaged snapshot, or 0 if there is none.
 func (s *Store) Newest() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,11 +93,12 @@ func (s *Store) Newest() uint64 {
 	return 0
 }
 
-// Reaches is the entry up to which the oldest sound snapshot stands for the log; 0: there is none.
+// Reaches returns the log index of the oldest undamaged snapshot, or 0 if there is none. Every undamaged snapshot
+// covers the log up to that index.
 func (s *Store) Reaches() (index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, o := range s.stored { // newest first
+	for _, o := range s.stored { // s.stored is sorted newest first
 		if !o.damaged {
 			index = o.index
 		}
@@ -103,7 +106,7 @@ func (s *Store) Reaches() (index uint64) {
 	return index
 }
 
-// Verify reads the newest snapshot, if there is one, and checks its checksums.
+// Verify reads the newest snapshot from disk, if there is one, and verifies its checksums.
 func (s *Store) Verify(ctx context.Context) error {
 	list, err := s.List()
 	if err != nil || len(list) == 0 {

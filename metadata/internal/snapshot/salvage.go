@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// FindRows lists the databases in the directory of a State. A directory that cannot be
-// listed has none.
+// FindRows returns the paths of the Pebble databases in dir, the directory of a State, without opening them. It is
+// used to salvage the rows (the state machine's key-value pairs) of a damaged server. If dir cannot be listed, the
+// result is empty.
 func FindRows(fs vfs.FS, dir string) (paths []string) {
 	names, _ := fs.List(dir)
 	for _, name := range names {
@@ -23,8 +24,8 @@ func FindRows(fs vfs.FS, dir string) (paths []string) {
 	return paths
 }
 
-// FindSnapshots is FindRows for the directory of a Store. It also returns the highest log
-// index in the name of a snapshot.
+// FindSnapshots is like FindRows, but returns the databases of the snapshots in dir, the directory of a Store. It
+// also returns the highest log index in the names of those snapshots.
 func FindSnapshots(fs vfs.FS, dir string) (paths []string, claim uint64) {
 	names, _ := fs.List(dir)
 	for _, name := range names {
@@ -35,11 +36,11 @@ func FindSnapshots(fs vfs.FS, dir string) (paths []string, claim uint64) {
 	return paths, claim
 }
 
-// ReadRows opens a database that may be damaged, without changing it, and calls read.
+// ReadRows opens the database at path read-only, and passes it to read. The database may be damaged.
 func ReadRows(fs vfs.FS, path string, read func(pebble.Reader) error) error {
 	opts := Options(unlocked{fs})
 	opts.ReadOnly = true
-	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // the read returns it too
+	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // ignore the event, because the failed read returns the error too
 	return disk.Guarded("rows", func() error {
 		db, err := pebble.Open(path, opts)
 		if err != nil {
@@ -49,7 +50,8 @@ func ReadRows(fs vfs.FS, path string, read func(pebble.Reader) error) error {
 	})
 }
 
-// unlocked keeps Pebble from creating a lock file. The node's data directory is locked.
+// unlocked is a file system that keeps Pebble from creating a lock file. No such lock is needed, because the
+// caller has locked the node's whole data directory.
 type unlocked struct{ vfs.FS }
 
 func (unlocked) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }

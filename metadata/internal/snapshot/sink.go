@@ -16,14 +16,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Sink is a snapshot in the making: of this node's rows, by checkpoint,
-// or of the leader's, by Write. Nothing of it counts before Close has returned
-// nil: files, manifest, name, each synced before the next.
+// Sink is a snapshot that is being created. Either Checkpoint fills it from the local database, or Write fills it
+// from the stream that the leader sends. The snapshot is valid only after Close has returned nil. By then its
+// files, its manifest and its final directory name have been synced, in that order.
 type Sink struct {
 	store    *Store
 	snapshot *storedSnapshot
 	in       *receiver   // set by the first Write
-	patience *time.Timer // for the next Write; nil: there is none
+	patience *time.Timer // calls StoreConfig.Stalled if the next Write is late; nil unless Raft created the sink
 	complete bool
 	ended    bool
 }
@@ -36,7 +36,8 @@ func (s *Sink) ID() string { return s.snapshot.id() }
 func (s *Sink) dir() string  { return s.store.partial(s.snapshot.number) }
 func (s *Sink) rows() string { return filepath.Join(s.dir(), rowsDir) }
 
-// Write implements io.Writer: it takes the stream of another node's snapshot.
+// Write implements io.Writer. It accepts the next bytes of a snapshot stream from another node. The type manifest
+// documents the format of the stream.
 func (s *Sink) Write(p []byte) (int, error) {
 	if s.in == nil {
 		if err := s.store.cfg.FS.MkdirAll(s.rows(), 0o700); err != nil {
@@ -53,15 +54,15 @@ func (s *Sink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// hearNoMore ends the patience with a sender.
+// stopStallTimer stops the stall timer, because no more data is expected from a sender.
 func (s *Sink) hearNoMore() {
 	if s.patience != nil {
 		s.patience.Stop()
 	}
 }
 
-// accept checks that the stream is of the snapshot that was announced: Raft's
-// own message about it has no checksum.
+// accept marks a fully received snapshot as complete. It first checks that the manifest in the stream matches the
+// metadata in Raft's InstallSnapshot request, because that request has no checksum.
 func (s *Sink) accept(got manifest) error {
 	want := &s.snapshot.manifest
 	if got.index != want.index || got.term != want.term ||
@@ -112,21 +113,22 @@ func (s *Sink) discard() error {
 	return errors.Join(open, s.store.cfg.FS.RemoveAll(s.dir()))
 }
 
-// A receiver makes files of a snapshot's stream. It collects one piece at a
-// time, manifest or frame, so its memory is bounded by the larger of them.
+// A receiver decodes a snapshot stream and writes its files to dir. It buffers only one piece of the stream at a
+// time: the manifest's header, the manifest's body, or one frame of a file. Its memory use is therefore bounded by
+// the largest piece.
 type receiver struct {
 	fs       vfs.FS
 	dir      string
 	manifest manifest
 
 	piece []byte
-	want  int // size of the next piece; 0 at the end of the stream
+	want  int // the size of the current piece, or 0 at the end of the stream
 	take  func(piece []byte) error
 
-	next int      // the file after the open one
-	file vfs.File // nil: none open
-	left int64    // bytes of the open file that have not come
-	sum  uint32   // CRC-32C of those that have
+	next int      // the index in manifest.files of the next file to create
+	file vfs.File // the file being written, or nil
+	left int64    // the number of bytes of that file still to be received
+	sum  uint32   // the CRC-32C of the bytes of that file received so far
 	err  error
 }
 
@@ -170,7 +172,8 @@ func (r *receiver) takeManifest(b []byte) (err error) {
 	return r.nextFile()
 }
 
-// nextFile opens the next file that has any bytes to come.
+// nextFile creates the next files of the manifest, up to and including the first file that is not empty, which it
+// leaves open.
 func (r *receiver) nextFile() error {
 	for r.next < len(r.manifest.files) {
 		f := r.manifest.files[r.next]

@@ -28,8 +28,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// shelf is the rows and the snapshots of one node, on a disk in memory. The rows have no
-// meaning, but for the last entry that they include.
+// testNode is the database and the snapshot store of one node, on an in-memory file system. The rows of the
+// database are arbitrary, except for indexRow.
 type shelf struct {
 	t         testing.TB
 	fs        vfs.FS
@@ -84,7 +84,7 @@ func (s *shelf) close() {
 	}
 }
 
-// indexRow says which entry is the last that the rows include.
+// indexRow is the key of the row that holds the index of the last applied entry.
 var indexRow = []byte("index")
 
 func indexOf(rows pebble.Reader) (uint64, error) {
@@ -98,7 +98,7 @@ func indexOf(rows pebble.Reader) (uint64, error) {
 	return binary.BigEndian.Uint64(value), closer.Close()
 }
 
-// index is the last entry that the rows include.
+// index returns the index of the last applied entry.
 func (s *shelf) index() uint64 {
 	s.t.Helper()
 	index, err := indexOf(s.state.DB())
@@ -108,7 +108,7 @@ func (s *shelf) index() uint64 {
 	return index
 }
 
-// hash is one over all rows.
+// hash returns a hash of all rows.
 func (s *shelf) hash() (sum [32]byte) {
 	s.t.Helper()
 	it, err := s.state.DB().NewIter(nil)
@@ -125,7 +125,7 @@ func (s *shelf) hash() (sum [32]byte) {
 	return [32]byte(h.Sum(nil))
 }
 
-// fill applies an entry of n more rows, and returns its index.
+// fill simulates applying a log entry that adds n rows, and returns the entry's index.
 func (s *shelf) fill(n int) uint64 {
 	s.t.Helper()
 	index := s.index() + 1
@@ -142,10 +142,10 @@ func (s *shelf) fill(n int) uint64 {
 	return index
 }
 
-// testServers is a configuration for snapshots of rows without a Raft.
+// testServers is the Raft configuration of the snapshots in these tests.
 var testServers = raft.Configuration{Servers: []raft.Server{{ID: codec.Server{Node: layout.NodeID{1}, Generation: 1}.ID(), Address: codec.Server{Node: layout.NodeID{1}, Generation: 1}.Address()}}}
 
-// take makes a snapshot of the rows.
+// take takes a snapshot of the database.
 func (s *shelf) take(index uint64) error {
 	return s.snapshots.Make(s.t.Context(), s.state, index, 1, testServers)
 }
@@ -166,8 +166,8 @@ func (s *shelf) newest() (*raft.SnapshotMeta, *Reader, error) {
 	return list[0], r.(*Reader), nil
 }
 
-// send streams the newest snapshot into another store, as Raft does; damage
-// may change what is on its way.
+// send streams the newest snapshot to another node, as Raft does. If damage is not nil, it is called to modify the
+// stream in transit.
 func (s *shelf) send(to *shelf, damage func([]byte)) error {
 	meta, r, err := s.newest()
 	if err != nil {
@@ -194,7 +194,7 @@ func (s *shelf) send(to *shelf, damage func([]byte)) error {
 	return sink.Close()
 }
 
-// restore makes the newest snapshot the rows.
+// restore replaces the database with the newest snapshot.
 func (s *shelf) restore() error {
 	_, r, err := s.newest()
 	if err != nil {
@@ -203,8 +203,8 @@ func (s *shelf) restore() error {
 	return errors.Join(s.state.Restore(r), r.Close())
 }
 
-// What a snapshot holds is what the rows held, on the node that made it and on
-// one that got it; what is written later is not in it, or is as a whole.
+// Restoring a snapshot reproduces the rows as they were when it was taken, both on the node that took it and on a
+// node that received it. Rows that were written afterwards are not included.
 func TestSnapshotIsTheRows(t *testing.T) {
 	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
 	for round := range 4 {
@@ -235,7 +235,7 @@ func TestSnapshotIsTheRows(t *testing.T) {
 	}
 }
 
-// A snapshot in use outlives those that replace it.
+// A snapshot that newer snapshots have replaced is not deleted until its reader is closed.
 func TestSnapshotIsKeptForItsReaders(t *testing.T) {
 	a := newShelf(t, vfs.NewMem())
 	if err := a.take(a.fill(1)); err != nil {
@@ -265,10 +265,10 @@ func TestSnapshotIsKeptForItsReaders(t *testing.T) {
 	}
 }
 
-// A bit flipped in a snapshot, at rest or on its way, is found before any row
-// of it counts, and a snapshot that was found damaged is not offered again.
+// A flipped bit in a snapshot, on disk or in transit, is detected before the snapshot is used. A snapshot that was
+// found to be damaged is no longer listed.
 func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
-	const flips = 250 // of each kind
+	const flips = 250 // on disk, and as many again in transit
 	fs := vfs.NewMem()
 	a, r := newShelf(t, fs), testrand.New(t)
 	if err := a.take(a.fill(2000)); err != nil {
@@ -336,8 +336,8 @@ func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
 	}
 }
 
-// What Raft says about a snapshot has no checksum. A snapshot that says
-// otherwise of itself is refused, and so is half of one, or more than one.
+// Raft's metadata for a snapshot transfer has no checksum, so the receiver rejects a snapshot whose manifest
+// differs from that metadata. It also rejects a stream that is too short or too long.
 func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
 	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
 	if err := a.take(a.fill(20)); err != nil {
@@ -391,7 +391,8 @@ func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
 	}
 }
 
-// Damage that was there before the snapshot is not certified by it.
+// Taking a snapshot fails if a table is already corrupt. Otherwise the snapshot's checksums would make the corrupt
+// data look valid.
 func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	a := newShelf(t, fs)
@@ -422,9 +423,8 @@ func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 	}
 }
 
-// A table is read for its sum once, not for every snapshot and not after a
-// restart: the rows may be large. So a table that rots is found by the sum it
-// had, wherever the next snapshot is made.
+// The database may be large, so the checksum of a table is computed only once, and is reused for later snapshots,
+// even after a restart. Later corruption of the table is then detected by the original checksum.
 func TestTablesKeepTheirSums(t *testing.T) {
 	fs := vfs.NewMem()
 	a := newShelf(t, fs)
@@ -443,7 +443,7 @@ func TestTablesKeepTheirSums(t *testing.T) {
 	if !maps.Equal(b.state.current.sums, first) {
 		t.Errorf("after a restart: sums %v, want %v", b.state.current.sums, first)
 	}
-	a.state = b.state // closed once
+	a.state = b.state // the old State is already closed, and must not be closed again in the cleanup
 	b.state.current.number++
 	b.state.current.sums = nil
 	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
@@ -475,8 +475,8 @@ func FuzzManifest(f *testing.F) {
 	})
 }
 
-// While a node takes a snapshot over, it cannot vote. A sender that stops in
-// the middle must not keep it so.
+// A node cannot vote while it receives a snapshot, so it must detect a sender that stops in the middle of the
+// transfer.
 func TestStalledSnapshotIsGivenUp(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
@@ -497,7 +497,7 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		piece := make([]byte, 100)
-		for range 5 { // slowly, but it goes on
+		for range 5 { // a slow sender that keeps making progress does not count as stalled
 			time.Sleep(patience - time.Millisecond)
 			if _, err := r.Read(piece); err != nil {
 				t.Fatal(err)
@@ -516,8 +516,9 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 	})
 }
 
-// Whatever a crash takes, the disk holds a whole snapshot no older than the
-// last that was finished, rows no older than it, and nothing in between states.
+// After a crash at any point, all listed snapshots are intact, and the newest is at least as new as the last
+// completed snapshot. The database is consistent, and either is at least as new as that snapshot or can be
+// restored from it.
 func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 	r := testrand.New(t)
 	mem := vfs.NewCrashableMem()
@@ -535,8 +536,8 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && r.IntN(3) == 0 {
-			// All that was not synced, or nothing: Pebble relies on a directory
-			// keeping the order of its changes, as journals of file systems do.
+			// Keep either all unsynced data or none. Pebble relies on changes to a directory becoming durable in
+			// order, as they do on a journaling file system.
 			cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: 100 * r.IntN(2), RNG: r}
 			crashes = append(crashes, crash{mem.CrashClone(cfg), promised})
 		}
@@ -600,7 +601,7 @@ func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint6
 	newest := uint64(0)
 	if len(list) > 0 {
 		newest = list[0].Index
-		if newest > s.index() { // a crash between the two steps of taking one over
+		if newest > s.index() { // the crash came after the snapshot was received, but before it was restored
 			if err := s.restore(); err != nil {
 				t.Fatalf("crash %d: %v", i, err)
 			}
@@ -613,7 +614,7 @@ func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint6
 	}
 }
 
-// A manifest is the same to an earlier release.
+// An earlier release decodes a manifest and encodes it to the same bytes.
 func TestReleaseReadsAManifest(t *testing.T) {
 	m := newManifest(7, 3, raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "b"}}}, 2)
 	m.files = []fileSum{{"000004.sst", 100, 5}, {"CURRENT", 0, 0}}

@@ -14,28 +14,29 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Reader reads one snapshot, as a stream for another node or file by
-// file for this one. Every byte is checked against the manifest; a snapshot
-// that fails is never offered again. The store keeps the files until Close.
+// Reader reads one snapshot, either as a stream to send to another node, or file by file for a local restore. It
+// verifies every file against the size and checksum in the snapshot's manifest. A snapshot that fails this check
+// is marked as damaged, and the Store no longer lists it. The Store does not delete the snapshot's files until the
+// Reader is closed.
 type Reader struct {
 	store    *Store
 	snapshot *storedSnapshot
 
-	pending []byte       // of the stream, ready to be read
-	next    int          // the file after the open one
-	file    *checkedFile // nil: none open
+	pending []byte       // bytes of the stream that Read has not returned yet
+	next    int          // the index in the manifest of the next file to open
+	file    *checkedFile // the file being read, or nil
 	frame   []byte
 	failed  error
 	closed  bool
 }
 
-// Index is the log index that the snapshot is of.
+// Index returns the log index of the snapshot.
 func (r *Reader) Index() uint64 { return r.snapshot.index }
 
-// Forget removes the snapshot, which must not be started from.
+// Forget removes the snapshot from the Store, so that the next start does not restore it.
 func (r *Reader) Forget() { r.store.forget(r.snapshot) }
 
-// Read implements io.Reader: the stream.
+// Read implements io.Reader. It returns the snapshot as a stream, in the format that the type manifest documents.
 func (r *Reader) Read(p []byte) (int, error) {
 	for len(r.pending) == 0 {
 		if r.failed == nil {
@@ -50,7 +51,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// fill makes the next frame pending. It returns io.EOF behind the last one.
+// fill reads the next frame of the stream into r.pending. It returns io.EOF after the last frame.
 func (r *Reader) fill() error {
 	for r.file == nil || r.file.left() == 0 { // an empty file has no frame
 		if err := r.nextFile(); err != nil {
@@ -97,14 +98,14 @@ func (r *Reader) closeFile() error {
 	return r.file.Close()
 }
 
-// damaged takes the snapshot out of use.
+// damaged marks the snapshot as damaged, and returns err with the snapshot's ID added.
 func (r *Reader) damaged(err error) error {
 	err = fmt.Errorf("snapshot %s: %w", r.snapshot.id(), err)
 	r.store.markDamaged(r.snapshot, err)
 	return err
 }
 
-// Close implements io.Closer. It may be called twice.
+// Close implements io.Closer. It may be called more than once.
 func (r *Reader) Close() error {
 	if r.closed {
 		return nil
@@ -114,8 +115,9 @@ func (r *Reader) Close() error {
 	return r.closeFile()
 }
 
-// linkTo makes dir a copy of the snapshot's rows, durable but for its own name.
-// Tables, which Pebble never changes, are linked.
+// linkTo creates a copy of the snapshot's Pebble database in dir. Tables are verified and then hard-linked,
+// because Pebble never modifies them. Other files are copied. linkTo syncs dir and its files, but not the parent
+// of dir.
 func (r *Reader) linkTo(dir string) error {
 	fs := r.store.cfg.FS
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
@@ -159,7 +161,8 @@ func (r *Reader) copyFile(from *checkedFile, fs vfs.FS, to string) (err error) {
 	return out.Sync()
 }
 
-// isTable tells the files that Pebble writes once from those it goes on with.
+// isTable reports whether name is a table or blob file. Pebble never modifies these files after it has written
+// them.
 func isTable(name string) bool {
 	switch filepath.Ext(name) {
 	case ".sst", ".blob":
@@ -168,13 +171,13 @@ func isTable(name string) bool {
 	return false
 }
 
-// checkedFile reads a file that must have a given size and checksum. Reading
-// its last byte fails unless it has; so does opening it if the size is wrong.
+// checkedFile reads a file and verifies its size and checksum. openChecked fails if the size is wrong. The Read
+// that reaches the end of the file fails if the checksum is wrong.
 type checkedFile struct {
 	vfs.File
 	want fileSum
 	read int64
-	sum  uint32 // CRC-32C of what was read
+	sum  uint32 // the CRC-32C of the bytes read so far
 }
 
 func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
@@ -197,7 +200,8 @@ func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 
 func (c *checkedFile) left() int64 { return c.want.size - c.read }
 
-// Read returns no bytes together with an error: io.ReadFull would forget it.
+// Read implements io.Reader. It returns 0 bytes with every error, because io.ReadFull drops an error that comes
+// with enough bytes to fill its buffer.
 func (c *checkedFile) Read(p []byte) (int, error) {
 	if c.left() == 0 {
 		return 0, io.EOF
@@ -216,7 +220,8 @@ func (c *checkedFile) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// onlyReader and onlyWriter hide what io.Copy would rather use.
+// onlyReader and onlyWriter hide the methods WriteTo and ReadFrom, so that io.Copy uses plain Read and Write
+// calls.
 type (
 	onlyReader struct{ io.Reader }
 	onlyWriter struct{ io.Writer }

@@ -21,53 +21,57 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Store keeps Raft's snapshots. When one is taken is the registry's matter: see
-// SnapshotEntries in its Config.
+// Store implements raft.SnapshotStore. It keeps each snapshot in its own directory:
 //
-//	snapshot-00000000000004d2-0000000a/   its log index, its number
-//	  manifest    what the snapshot is of, and the sum of each file
-//	  rows/       a Pebble database; its tables are links to the live ones
-//	partial-0000000b/   one that is being made or removed
+//	snapshot-00000000000004d2-0000000a/   named by log index and sequence number
+//	  manifest          the Raft metadata, and the checksum of each file
+//	  rows/             a Pebble database; its tables are hard links to those of the live database
+//	partial-0000000b/   a snapshot that is being created or removed
 //
-// A snapshot is made in a partial directory, synced, and gets its name by a
-// rename. What a crash leaves of one is swept at the next open. The two newest
-// good ones are kept, and the log from the older of them on, as long as Config
-// leaves more entries behind a snapshot than it takes to make one.
+// A snapshot is built in a partial directory, synced, and then renamed. OpenStore removes any partial directories
+// that a crash has left.
+//
+// The Store keeps the two newest undamaged snapshots. metadata.Config decides when a snapshot is taken
+// (SnapshotEntries), and how many log entries are kept behind it (TrailingEntries). If TrailingEntries is the
+// larger number, the log normally reaches back to the older snapshot, so the server can also start from that
+// snapshot.
 type Store struct {
 	cfg StoreConfig
 
-	// replace says that a damaged snapshot waits for a fresh one.
+	// replace is signaled when a snapshot is found to be damaged and a new snapshot is needed.
 	replace chan struct{}
 
 	mu     sync.Mutex
-	number uint64            // the last one given to a snapshot
-	stored []*storedSnapshot // newest first
+	number uint64            // the most recently assigned sequence number
+	stored []*storedSnapshot // sorted newest first
 }
 
 var _ raft.SnapshotStore = (*Store)(nil)
 
-// StoreConfig says where the snapshots are. Every field is required.
+// StoreConfig configures a Store. Every field is required.
 type StoreConfig struct {
 	FS  vfs.FS
 	Dir string
 	Log *slog.Logger
 
-	// Stalled is called when another node that sends its snapshot says nothing for
-	// Patience. While it does not go on, this node cannot vote.
+	// Patience is how long the Store waits for more data while it receives a snapshot from another node. After
+	// that time, it calls Stalled, which should abort the transfer. A stalled transfer blocks Raft's main loop, so
+	// this node cannot vote until the transfer ends.
 	Patience time.Duration
 	Stalled  func()
 }
 
-// storedSnapshot is one directory. What it is of never changes.
+// storedSnapshot describes the directory of one snapshot. Its index, number and manifest do not change once the
+// snapshot is complete.
 type storedSnapshot struct {
 	index    uint64
 	number   uint64
-	manifest manifest // zero if it is damaged
+	manifest manifest // zero if the manifest file could not be parsed
 
 	// Guarded by Store.mu.
 	damaged bool
 	readers int
-	dropped bool // to be removed with the last reader
+	dropped bool // no longer in Store.stored; deleted when the last reader closes
 }
 
 const (
@@ -82,7 +86,7 @@ func (s *storedSnapshot) id() string {
 	return fmt.Sprintf("%s%016x-%08x", snapshotPrefix, s.index, s.number)
 }
 
-// OpenStore finds the snapshots that there are, and sweeps what a crash left of others.
+// OpenStore loads the snapshots in cfg.Dir, and removes partial snapshots that a crash has left.
 func OpenStore(cfg StoreConfig) (*Store, error) {
 	s := &Store{cfg: cfg, replace: make(chan struct{}, 1)}
 	if err := disk.MakeDir(cfg.FS, cfg.Dir); err != nil {
@@ -101,7 +105,8 @@ func OpenStore(cfg StoreConfig) (*Store, error) {
 	return s, nil
 }
 
-// load takes one entry of the directory into account.
+// load handles one entry of the Store's directory. It adds a snapshot to s.stored, removes a partial snapshot, and
+// ignores anything else.
 func (s *Store) load(name string) error {
 	if number, ok := numbered(name, partialPrefix); ok {
 		s.number = max(s.number, number)
@@ -142,8 +147,7 @@ func numbered(name, prefix string) (uint64, bool) {
 	return n, ok && err == nil
 }
 
-// readFile reads a small file. One that is missing or larger than limit is
-// damaged.
+// readFile reads a small file. It reports disk.ErrDamaged if the file cannot be opened or is larger than limit.
 func readFile(fs vfs.FS, path string, limit int64) (b []byte, err error) {
 	f, err := fs.Open(path)
 	if err != nil {
@@ -175,14 +179,15 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	}
 	sink, err := s.create(newManifest(index, term, c, configurationIndex))
 	if err != nil {
-		return nil, err // and not a sink that is none
+		return nil, err // do not return a nil *Sink in a non-nil interface
 	}
 	sink.patience = time.AfterFunc(s.cfg.Patience, s.cfg.Stalled)
 	return sink, nil
 }
 
-// Make makes a snapshot of the rows as they are, whose last entry has that index and term
-// and at which the servers are these. Raft makes its own by Create.
+// Make takes a snapshot of the current database of rows, without involving Raft, which uses Create instead. index
+// and term identify the last entry that was applied to the database. servers is the Raft configuration at that
+// entry.
 func (s *Store) Make(ctx context.Context, rows *State, index, term uint64, servers raft.Configuration) error {
 	sink, err := s.create(newManifest(index, term, servers, index))
 	if err != nil {
@@ -205,7 +210,8 @@ func (s *Store) create(m manifest) (*Sink, error) {
 	return &Sink{store: s, snapshot: snapshot}, nil
 }
 
-// commit makes a complete snapshot count, and drops those it makes superfluous.
+// commit writes the manifest of the complete snapshot o, and durably renames its directory to the final name. It
+// then removes the snapshots that are no longer needed.
 func (s *Store) commit(o *storedSnapshot) error {
 	b, err := o.manifest.encode()
 	if err != nil {
@@ -245,8 +251,8 @@ func writeSynced(fs vfs.FS, path string, b []byte) (err error) {
 	return f.Sync()
 }
 
-// prune drops all but the newest good snapshots, and returns those that nobody
-// reads. The caller holds the mutex.
+// prune drops all snapshots from s.stored except the newest snapshotsKept undamaged snapshots. It returns the
+// dropped snapshots that have no readers, which the caller must remove. The caller must hold s.mu.
 func (s *Store) prune() (unread []*storedSnapshot) {
 	kept := 0
 	s.stored = slices.DeleteFunc(s.stored, func(o *storedSnapshot) bool {
@@ -262,8 +268,9 @@ func (s *Store) prune() (unread []*storedSnapshot) {
 	return unread
 }
 
-// remove deletes directories, each under a name that does not count. A failure
-// leaves garbage for the next open to sweep.
+// remove deletes the directories of the given snapshots. It first renames each directory to a partial name, so
+// that a crash cannot leave a half-deleted snapshot. Failures are only logged, because the next OpenStore removes
+// partial directories.
 func (s *Store) remove(gone []*storedSnapshot) {
 	for _, o := range gone {
 		err := s.cfg.FS.Rename(s.path(o), s.partial(o.number))
@@ -276,7 +283,7 @@ func (s *Store) remove(gone []*storedSnapshot) {
 	}
 }
 
-// List implements raft.SnapshotStore. Damaged snapshots are not in the list.
+// List implements raft.SnapshotStore. It omits damaged snapshots.
 func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -303,7 +310,7 @@ func (s *storedSnapshot) meta() (*raft.SnapshotMeta, error) {
 	}, err
 }
 
-// Open implements raft.SnapshotStore. The reader is a *Reader.
+// Open implements raft.SnapshotStore. The returned io.ReadCloser is a *Reader.
 func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -324,7 +331,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, &Reader{store: s, snapshot: o, pending: head}, nil
 }
 
-// release ends the use of a snapshot by one reader.
+// release records that a reader of o has closed. It deletes a dropped snapshot after its last reader.
 func (s *Store) release(o *storedSnapshot) {
 	s.mu.Lock()
 	o.readers--
@@ -335,8 +342,8 @@ func (s *Store) release(o *storedSnapshot) {
 	}
 }
 
-// markDamaged takes a snapshot out of the list for good and asks for a fresh
-// one. Its directory stays until there is one.
+// markDamaged excludes o from List and Open, and requests a new snapshot through s.replace. The directory of o is
+// kept until a new snapshot has been committed.
 func (s *Store) markDamaged(o *storedSnapshot, err error) {
 	s.mu.Lock()
 	known := o.damaged
@@ -349,7 +356,7 @@ func (s *Store) markDamaged(o *storedSnapshot, err error) {
 	tick.Wake(s.replace)
 }
 
-// forget removes a snapshot that must not be started from.
+// forget drops o, so that the server cannot start from it. Its directory is deleted once it has no readers.
 func (s *Store) forget(o *storedSnapshot) {
 	s.mu.Lock()
 	s.stored = slices.DeleteFunc(s.stored, func(other *storedSnapshot) bool { return other == o })
@@ -361,10 +368,12 @@ func (s *Store) forget(o *storedSnapshot) {
 	}
 }
 
-// Damaged receives when a damaged snapshot waits for a fresh one.
+// Damaged returns a channel that receives a value when a snapshot has been found to be damaged. The receiver
+// should then take a new snapshot.
 func (s *Store) Damaged() <-chan struct{} { return s.replace }
 
-// Dismiss takes a snapshot out of the list because of err.
+// Dismiss marks the snapshot id as damaged, with err as the reason. It is for use at startup, and must not run
+// concurrently with the creation or removal of snapshots.
 func (s *Store) Dismiss(id string, err error) {
 	s.mu.Lock()
 	at := slices.IndexFunc(s.stored, func(o *storedSnapshot) bool { return o.id() == id })
@@ -374,8 +383,9 @@ func (s *Store) Dismiss(id string, err error) {
 	}
 }
 
-// KnowTables gives rows that were just opened the sums of the tables they share
-// with a snapshot, so that the next checkpoint need not read them all.
+// KnowTables passes the table checksums of the snapshot id to the newly opened database of rows, if the snapshot
+// was taken from that same database. The next checkpoint then does not have to read those tables again. The
+// snapshot must exist.
 func (s *Store) KnowTables(id string, rows *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -385,7 +395,7 @@ func (s *Store) KnowTables(id string, rows *State) {
 	}
 }
 
-// Claim is the largest index of any snapshot, damaged ones included.
+// Claim returns the highest log index of any snapshot, including damaged snapshots.
 func (s *Store) Claim() (index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -395,7 +405,7 @@ func (s *Store) Claim() (index uint64) {
 	return index
 }
 
-// Size returns how many snapshots there are and how large they are.
+// Size returns the number of snapshots and the total size of their files.
 func (s *Store) Size() (n int, bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

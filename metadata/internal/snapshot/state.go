@@ -1,8 +1,8 @@
-// Package snapshot stores a server's rows and its Raft snapshots on disk. It does not interpret the
-// rows.
+// Package snapshot stores a server's rows and its Raft snapshots on disk. The rows are the key-value pairs of the
+// state machine, and are kept in a Pebble database. This package does not interpret them.
 //
-// After any crash, the rows and each snapshot are consistent and no older than the last completed
-// one. A restore yields exactly the bytes of the snapshot, or fails.
+// After any crash, the database and each snapshot are consistent, and the newest snapshot is at least as new as
+// the last snapshot that was completed. A restore either reproduces the snapshot exactly, or fails.
 package snapshot
 
 import (
@@ -25,60 +25,60 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A State is the directory of this node's rows:
+// A State manages the directory that holds this server's rows:
 //
-//	state-00000001/   a Pebble database, complete; the highest number counts
-//	building/         a database a restore is still filling
+//	state-00000001/   a complete Pebble database; the one with the highest number is current
+//	building/         a database that a restore is still creating
 //
-// A restore fills building, syncs it, renames it to the next number, syncs the
-// directory and only then removes the old one. A crash anywhere leaves the old
-// rows or the new, never a mixture; what is left over is swept at the next open.
+// A restore fills and syncs building/, renames it to the next number, and syncs the parent directory. Only then
+// does it remove the old database. A crash at any point therefore leaves either the old rows or the new rows,
+// never a mixture. OpenState removes any leftovers.
 //
-// The databases have no journal: Raft's log is one. A crash takes what was only
-// in memory, and the log brings it back.
+// Pebble's write-ahead log is disabled, because the Raft log serves the same purpose. A crash loses the writes
+// that were only in memory, and replaying the Raft log restores them.
 type State struct {
 	cfg StateConfig
-	fs  vfs.FS // cfg's, until Pebble gives up
+	fs  vfs.FS // wraps cfg.FS, and refuses changes once the database has failed
 
 	mu      sync.Mutex
 	current *Database // nil once closed
 
-	dead   atomic.Bool     // Pebble gave up; see fatal.go
-	alive  context.Context //nolint:containedctx // ends then, with the reason
+	dead   atomic.Bool     // the database has had a fatal error; see fatal.go
+	alive  context.Context //nolint:containedctx // canceled when dead is set, with the error as its cause
 	giveUp context.CancelCauseFunc
 	locks  locks
 }
 
-// StateConfig says where the rows are. Every field is required unless it says otherwise.
+// StateConfig configures a State. All fields except CacheBytes are required.
 type StateConfig struct {
 	FS  vfs.FS
 	Dir string
 	Log *slog.Logger
 
-	// CacheBytes limits the block cache. Default: that of Options.
+	// CacheBytes is the size of Pebble's block cache. The default is the CacheSize that Options sets.
 	CacheBytes int64
 
-	// Fail hears why the rows cannot be used any more, whoever meets it.
+	// Fail is called with the reason when the database becomes unusable. It may be called from any goroutine.
 	Fail func(error)
 
-	// Follows returns an error if the next rows, which are to take the place of those of
-	// now, do not have the log up to index, or lack what they should have of them.
+	// Follows validates a restored database, next, before it replaces the current database, now. It returns an
+	// error if next does not include the log up to index, or lacks rows of now that it should still have.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
-// Database is one database of rows with the number of its users. Readers and a
-// snapshot being written keep the old one alive through a restore.
+// Database is a reference-counted Pebble database. After a restore, the old Database stays open until its readers,
+// and any snapshot that is being taken of it, have released it.
 type Database struct {
 	*pebble.DB
 	state  *State
 	cache  *pebble.Cache
-	lock   *pebble.Lock // ours, so that it can be released if Pebble gave up
+	lock   *pebble.Lock // taken by State, not by Pebble, so that it can be released after a fatal error
 	fs     vfs.FS
 	path   string
 	number uint64
-	sums   map[string]fileSum // of the tables of the last checkpoint; that goroutine's alone
+	sums   map[string]fileSum // checksums of the tables in the last checkpoint; used only by the goroutine that takes snapshots
 	users  int                // guarded by state.mu
-	old    bool               // guarded by state.mu: close and remove after the last user
+	old    bool               // replaced by a restore, and deleted after its last user; guarded by state.mu
 	idle   *sync.Cond
 
 	cacheHold sync.Mutex // locked by HoldCache
@@ -89,7 +89,7 @@ const (
 	buildingName = "building"
 )
 
-// OpenState opens the newest rows, or empty ones if there are none.
+// OpenState opens the newest database in cfg.Dir, or creates an empty database if there is none.
 func OpenState(cfg StateConfig) (*State, error) {
 	if err := disk.MakeDir(cfg.FS, cfg.Dir); err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func OpenState(cfg StateConfig) (*State, error) {
 	return s, err
 }
 
-// sweep removes everything but the newest complete database and returns its
-// number, or 1 if there is none yet.
+// sweep removes building/ and all databases except the newest. It returns the number of the newest database, or 1
+// if there is none yet.
 func (s *State) sweep() (newest uint64, err error) {
 	names, err := s.fs.List(s.cfg.Dir)
 	if err != nil {
@@ -149,19 +149,21 @@ func (s *State) open(number uint64) (*Database, error) {
 	}
 	opts := Options(s.fs)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
-	// A small cache means little memory, so memtables that wait for a flush get at most twice its size.
+	// A small cache implies that memory is scarce, so limit the memtables that wait for a flush to twice the cache
+	// size, but allow at least four.
 	opts.MemTableStopWritesThreshold = min(opts.MemTableStopWritesThreshold, max(4, int(2*opts.Cache.MaxSize()/int64(opts.MemTableSize))))
 	defer func() {
-		if !s.GaveUp() { // an Open that was left behind may still use it
-			opts.Cache.Unref() // the database has a reference of its own
+		if !s.GaveUp() { // after a failure, an abandoned pebble.Open may still be using the cache
+			opts.Cache.Unref() // the database holds its own reference
 		}
 	}()
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.Damagef("rows", "%s: %w", info.Path, info.Details))
 	}, BackgroundError: func(err error) {
-		// Pebble tries again, and rows that are not on disk yet are in the
-		// log: only a disk that has room and does not write is at its end.
+		// Pebble retries background work, and unflushed rows are still in the Raft log. A full disk or a lack of
+		// file descriptors is therefore not a failure. Corruption is reported by DataCorruption above. Any other
+		// error is a disk fault.
 		if !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, pebble.ErrCorruption) {
 			s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
 		}
@@ -173,8 +175,9 @@ func (s *State) open(number uint64) (*Database, error) {
 	return &Database{DB: db, state: s, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
 }
 
-// openError makes damage of an error of pebble.Open that the system did not cause. Pebble
-// does not call it corruption if one of its files is missing or cannot be parsed.
+// openError classifies an error from pebble.Open. It reports damage (disk.ErrDamaged) for a missing file, and for
+// any error that comes neither from the operating system nor from an earlier fatal error. This is needed because
+// Pebble does not report a missing or unparsable file as corruption.
 func openError(err error) error {
 	var errno syscall.Errno
 	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errGaveUp) && !disk.IsRefusal(err) {
@@ -183,18 +186,19 @@ func openError(err error) error {
 	return RowsError(err)
 }
 
-// DB is the current database, for whoever alone replaces it.
+// DB returns the current database without locking or reference counting. Only the goroutine that calls Restore may
+// use it. Other goroutines must use Acquire.
 func (s *State) DB() *pebble.DB { return s.current.DB }
 
-// GiveUp marks a database that cannot go on. It may hold any of its locks, so it
-// is not closed any more.
+// GiveUp marks the database as failed, for example after it has panicked. A failed database is never closed,
+// because it may still hold its internal locks.
 func (s *State) GiveUp() { s.giveUpFor(errGaveUp) }
 
-// GaveUp reports whether the database is one that cannot go on.
+// GaveUp reports whether the database has failed.
 func (s *State) GaveUp() bool { return s.dead.Load() }
 
-// Acquire returns the current database, which the caller must release, or
-// false once the state is closed.
+// Acquire returns the current database, which the caller must pass to Release. It returns false once the State is
+// closed.
 func (s *State) Acquire() (*Database, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -205,7 +209,7 @@ func (s *State) Acquire() (*Database, bool) {
 	return s.current, true
 }
 
-// Release ends the use of a database by one of those who acquired it.
+// Release releases a database that Acquire has returned.
 func (s *State) Release(d *Database) {
 	s.mu.Lock()
 	d.users--
@@ -217,7 +221,7 @@ func (s *State) Release(d *Database) {
 	}
 }
 
-// Flush begins to write to disk what is only in memory. If that fails, Pebble tries again.
+// Flush starts writing the memtables to disk, and does not wait for the result. Pebble retries a failed flush.
 func (s *State) Flush() {
 	d, ok := s.Acquire()
 	if !ok {
@@ -229,14 +233,14 @@ func (s *State) Flush() {
 	}
 }
 
-// EmptyCache frees the blocks that were read from disk.
+// EmptyCache evicts all blocks from the block cache.
 func (s *State) EmptyCache() {
 	d, ok := s.Acquire()
 	if !ok {
 		return
 	}
 	defer s.Release(d)
-	release := d.cache.Reserve(int(d.cache.MaxSize())) // evicts all to make room
+	release := d.cache.Reserve(int(d.cache.MaxSize())) // reserving the whole capacity evicts every block
 	release()
 }
 
@@ -244,14 +248,14 @@ func (d *Database) close() error {
 	return errors.Join(d.state.unlessGivenUp(d.DB.Close), d.lock.Close())
 }
 
-// discard closes and removes a database nobody uses any more. A failure is
-// harmless: the next open sweeps.
+// discard closes and deletes a replaced database that has no more users. Errors are ignored, because the next
+// OpenState removes the directory.
 func (d *Database) discard() {
 	_ = d.close()
 	_ = d.fs.RemoveAll(d.path)
 }
 
-// Restore makes the rows those of a snapshot.
+// Restore replaces the current database with the contents of a snapshot.
 func (s *State) Restore(from *Reader) error {
 	if err := s.replace(from.Index(), from.linkTo); err != nil {
 		return err
@@ -260,9 +264,8 @@ func (s *State) Restore(from *Reader) error {
 	return nil
 }
 
-// replace has fill make a new database in a directory that does not exist yet,
-// all synced, and makes it the current one. Its rows must include the log up to
-// index.
+// replace makes a new database the current one. fill must create and sync that database in dir, which does not
+// exist yet. The database must include the log up to index.
 func (s *State) replace(index uint64, fill func(dir string) error) error {
 	building := filepath.Join(s.cfg.Dir, buildingName)
 	if err := s.fs.RemoveAll(building); err != nil {
@@ -282,7 +285,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 	}
 	next, err := s.take(number)
 	if err != nil {
-		return errors.Join(err, s.fs.RemoveAll(path)) // the old rows go on
+		return errors.Join(err, s.fs.RemoveAll(path)) // keep using the old database
 	}
 	s.mu.Lock()
 	last := s.current
@@ -295,7 +298,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 	return nil
 }
 
-// try opens a database to see whether it is what it should be.
+// validate opens the database at path, checks it with StateConfig.Follows, and closes it.
 func (s *State) try(path string, index uint64) error {
 	opts := Options(s.fs)
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
@@ -307,7 +310,7 @@ func (s *State) try(path string, index uint64) error {
 	return errors.Join(err, s.unlessGivenUp(db.Close))
 }
 
-// take makes a renamed database durable and opens it.
+// syncAndOpen makes the rename of a new database durable, and then opens the database.
 func (s *State) take(number uint64) (*Database, error) {
 	if err := disk.SyncDir(s.fs, s.cfg.Dir); err != nil {
 		return nil, err
@@ -315,17 +318,16 @@ func (s *State) take(number uint64) (*Database, error) {
 	return s.open(number)
 }
 
-// closePatience bounds the wait for the last rows to reach a disk that may be
-// full. They are in the log as well, so it is not worth more.
+// closeFlushTimeout limits how long Close waits for the final flush, which may never finish on a full disk. The
+// unflushed rows are also in the Raft log, so a longer wait is not worthwhile.
 const closePatience = 3 * time.Second
 
-// Close turns newcomers away, waits for the users there are and releases the
-// database. Rows in memory go to disk, so that the next start need not have
-// them from the log.
+// Close makes further calls of Acquire fail, waits for the current users, and closes the database. It flushes the
+// memtables first, so that the next start does not have to replay the Raft log.
 func (s *State) Close() error {
 	err := s.closeCurrent()
 	if s.GaveUp() {
-		return s.locks.release() // Fail has heard why
+		return s.locks.release() // the failure has already been reported
 	}
 	return err
 }
@@ -353,23 +355,23 @@ func (s *State) closeCurrent() error {
 	return d.close()
 }
 
-// pebbleFormat is that of the databases of all versions so far. It is named, for the
-// newest that the library has would be one that older programs cannot read. A version
-// that needs a newer one gets it when its rows are opened, never while one is applied.
+// pebbleFormat is the on-disk format that all releases so far use. It is pinned, because older releases could not
+// read the newest format of an upgraded Pebble library. If a future cluster version needs a newer format, the
+// upgrade must happen when the database is opened, never while a log entry is applied.
 const pebbleFormat = pebble.FormatValueSeparation
 
-// Options are those of a database of rows in fs.
+// Options returns the Pebble options for a database of rows on fs.
 func Options(fs vfs.FS) *pebble.Options {
 	opts := &pebble.Options{
 		FS:                          fs,
 		DisableWAL:                  true,
 		FormatMajorVersion:          pebbleFormat,
 		CacheSize:                   64 << 20,
-		MemTableSize:                4 << 20, // two stay in memory for ever
+		MemTableSize:                4 << 20, // small, because even an idle database keeps two memtables in memory
 		MemTableStopWritesThreshold: 32,
 		MaxOpenFiles:                256,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		Logger:                      pebbleLog{func(err error) { panic(err) }, slog.New(slog.DiscardHandler)}, // where nothing is written
+		Logger:                      pebbleLog{func(err error) { panic(err) }, slog.New(slog.DiscardHandler)}, // for read-only use; State sets its own logger
 	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -377,9 +379,9 @@ func Options(fs vfs.FS) *pebble.Options {
 	return opts
 }
 
-// RowsError makes damage of an error of Pebble that says so. A row that cannot
-// be decoded although its block is sound is no damage: some other program
-// wrote it, on the other nodes too.
+// RowsError wraps err in disk.ErrDamaged if it is a Pebble corruption error, and returns other errors unchanged.
+// In particular, a row that passes Pebble's checksum but cannot be decoded is not damage. A different release
+// wrote that row, and the other nodes have the same row.
 func RowsError(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
 		return disk.Damaged("rows", err)
