@@ -149,7 +149,7 @@ var registryMutants = []mutant{
 		tests: "TestEntriesOfALaterTermAreNotStored",
 	}, {
 		name: "an entry being removed is damaged", file: "metadata/internal/journal/log.go",
-		old:   "		c.turn.take()\n		defer c.turn.giveUp()\n		if !c.has(index) {",
+		old:   "		c.writeMu.lock()\n		defer c.writeMu.unlock()\n		if !c.has(index) {",
 		new:   "		if !c.has(index) {",
 		tests: "TestAnEntryBeingRemovedIsNotDamaged", in: "metadata/internal/journal",
 	}, {

@@ -14,8 +14,8 @@ import (
 // open journal.
 func benchLog(b *testing.B, n int) (string, codec.Owner, *opened) {
 	b.Helper()
-	dir, who := newDir(b)
-	o, err := openDir(dir, who)
+	dir, owner := newDir(b)
+	o, err := openDir(dir, owner)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func benchLog(b *testing.B, n int) (string, codec.Owner, *opened) {
 			b.Fatal(err)
 		}
 	}
-	return dir, who, o
+	return dir, owner, o
 }
 
 func benchEntry(index uint64) *raft.Log {
@@ -62,7 +62,7 @@ func BenchmarkAppend(b *testing.B) {
 }
 
 // BenchmarkCheckPath measures the page validation that precedes an append, in a log of 20,000 entries.
-func BenchmarkLook(b *testing.B) {
+func BenchmarkCheckPath(b *testing.B) {
 	_, _, o := benchLog(b, 20000)
 	defer o.Close()
 	l := o.log.(*boltLog)
@@ -79,12 +79,12 @@ func BenchmarkLook(b *testing.B) {
 
 // BenchmarkOpenLog measures opening a log of 20,000 entries, which reads and verifies all of them.
 func BenchmarkOpenLog(b *testing.B) {
-	dir, who, o := benchLog(b, 20000)
+	dir, owner, o := benchLog(b, 20000)
 	if err := o.Close(); err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		o, err := openDir(dir, who)
+		o, err := openDir(dir, owner)
 		if err != nil {
 			b.Fatal(err)
 		}

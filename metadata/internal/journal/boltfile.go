@@ -35,8 +35,8 @@ import (
 //	bucket    the value of a leaf element with flag 1: root page (8), sequence (8).
 //	          If the root page is 0, the bucket's only page follows inline.
 type boltFile struct {
-	f    io.ReaderAt
-	room []byte // preallocated memory for pages; when it is used up, allocPage allocates
+	f       io.ReaderAt
+	scratch []byte // preallocated memory for pages; when it is used up, allocPage allocates
 }
 
 const (
@@ -138,7 +138,7 @@ func (f *boltFile) page(m boltMeta, number uint64) (boltPage, error) {
 	if number < 2 || number >= m.used {
 		return boltPage{}, disk.Damagef("log", "page %d of %d", number, m.used)
 	}
-	b := f.take()
+	b := f.allocPage()
 	if err := f.read(b, int64(number)*logPageSize); err != nil {
 		return boltPage{}, err
 	}
@@ -156,12 +156,12 @@ func (f *boltFile) page(m boltMeta, number uint64) (boltPage, error) {
 }
 
 // allocPage returns a buffer for one page.
-func (f *boltFile) take() []byte {
-	if len(f.room) < logPageSize {
+func (f *boltFile) allocPage() []byte {
+	if len(f.scratch) < logPageSize {
 		return make([]byte, logPageSize)
 	}
-	b := f.room[:logPageSize:logPageSize]
-	f.room = f.room[logPageSize:]
+	b := f.scratch[:logPageSize:logPageSize]
+	f.scratch = f.scratch[logPageSize:]
 	return b
 }
 
@@ -229,7 +229,7 @@ func (p boltPage) within(b bounds) error {
 }
 
 // childBounds returns the bounds of child i of the branch page p, whose own bounds are b.
-func (p boltPage) below(i int, b bounds) bounds {
+func (p boltPage) childBounds(i int, b bounds) bounds {
 	if i+1 < p.count {
 		return bounds{p.key(i), p.key(i + 1)}
 	}
@@ -249,7 +249,7 @@ func (f *boltFile) find(m boltMeta, root uint64, key []byte) (boltPage, error) {
 			return p, err
 		}
 		i := p.search(key)
-		root, b = p.child(i), p.below(i, b)
+		root, b = p.child(i), p.childBounds(i, b)
 	}
 	return boltPage{}, disk.Damagef("log", "tree is more than %d pages deep", boltMaxDepth)
 }
@@ -266,13 +266,13 @@ func (p boltPage) search(key []byte) int {
 }
 
 // pathBuffers is a pool of buffers, each large enough for the pages of a typical path through the tree.
-var paths = sync.Pool{New: func() any { return new([8 * logPageSize]byte) }}
+var pathBuffers = sync.Pool{New: func() any { return new([8 * logPageSize]byte) }}
 
 // checkPath validates every page that bbolt follows to find key in bucket.
 func (f *boltFile) checkPath(m boltMeta, bucket string, key []byte) error {
-	room := paths.Get().(*[8 * logPageSize]byte)
-	defer paths.Put(room)
-	return (&boltFile{f.f, room[:]}).path(m, bucket, key)
+	scratch := pathBuffers.Get().(*[8 * logPageSize]byte)
+	defer pathBuffers.Put(scratch)
+	return (&boltFile{f.f, scratch[:]}).path(m, bucket, key)
 }
 
 func (f *boltFile) path(m boltMeta, bucket string, key []byte) error {
@@ -331,14 +331,14 @@ func (c *boltCheck) tree(number uint64, b bounds, buckets bool, depth int) error
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.once(p), p.within(b)); err != nil {
+	if err := errors.Join(c.markSeen(p), p.within(b)); err != nil {
 		return err
 	}
 	if !p.branch {
 		return c.leaf(p, buckets)
 	}
 	for i := range p.count {
-		if err := c.tree(p.child(i), p.below(i, b), buckets, depth+1); err != nil {
+		if err := c.tree(p.child(i), p.childBounds(i, b), buckets, depth+1); err != nil {
 			return err
 		}
 	}
@@ -346,7 +346,7 @@ func (c *boltCheck) tree(number uint64, b bounds, buckets bool, depth int) error
 }
 
 // markSeen marks p and its overflow pages as visited. It reports damage if any of them was visited before.
-func (c *boltCheck) once(p boltPage) error {
+func (c *boltCheck) markSeen(p boltPage) error {
 	for n := p.number; n < p.number+uint64(len(p.b)/logPageSize); n++ {
 		if at := int(n / 64); at >= len(c.seen) {
 			c.seen = slices.Grow(c.seen, at+1-len(c.seen))[:at+1]

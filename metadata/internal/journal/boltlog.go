@@ -146,30 +146,30 @@ func (l *boltLog) current() (boltMeta, error) {
 
 // change runs one bbolt transaction. It first calls check to validate the pages that the transaction will use, and
 // then calls commit to run the transaction. Finally it reads the meta pages again to confirm the outcome.
-func (l *boltLog) change(look func(boltMeta) error, make func() error) error {
+func (l *boltLog) change(check func(boltMeta) error, commit func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m, err := l.current()
 	if err == nil {
-		err = look(m)
+		err = check(m)
 	}
 	if err != nil {
 		return err
 	}
-	made := disk.Guarded("log", make)
+	commitErr := disk.Guarded("log", commit)
 	if m, err = l.file.meta(); err != nil {
-		return errors.Join(made, err)
+		return errors.Join(commitErr, err)
 	}
 	switch {
-	case made == nil && m.txid == l.txid+1:
+	case commitErr == nil && m.txid == l.txid+1:
 		l.txid++
 		return nil
-	case made == nil:
+	case commitErr == nil:
 		return disk.Damagef("log", "transaction %d is not there", l.txid+1)
 	case m.txid != l.txid:
-		return fmt.Errorf("%w: %w", errInDoubt, made)
+		return fmt.Errorf("%w: %w", errInDoubt, commitErr)
 	}
-	return made
+	return commitErr
 }
 
 // StoreLog implements raft.LogStore.
@@ -190,7 +190,7 @@ func (l *boltLog) DeleteRange(first, last uint64) error {
 
 // GetLog implements raft.LogStore. It does not verify the entry's checksum; Log does that.
 func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
-	look := func() error {
+	check := func() error {
 		m, err := l.file.meta()
 		if err != nil {
 			return err
@@ -199,9 +199,9 @@ func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 	}
 	// The first check runs without the lock, so it can fail because a concurrent change has reused a page. A
 	// failure counts as damage only if it recurs while changes are locked out.
-	if err := look(); err != nil {
+	if err := check(); err != nil {
 		l.mu.RLock()
-		err = look()
+		err = check()
 		l.mu.RUnlock()
 		if err != nil {
 			return err

@@ -48,8 +48,8 @@ func (j *Journal) ConvertToSegments(ctx context.Context) error {
 		return nil
 	}
 	c := j.Log
-	c.turn.take()
-	defer c.turn.giveUp()
+	c.writeMu.lock()
+	defer c.writeMu.unlock()
 	if c.broken != nil {
 		return c.broken
 	}
@@ -58,11 +58,11 @@ func (j *Journal) ConvertToSegments(ctx context.Context) error {
 		return errors.Join(err, fs.RemoveAll(dir+disk.NewSuffix))
 	}
 	if err := fs.Rename(dir+disk.NewSuffix, dir); err != nil {
-		return c.breakDown(err)
+		return c.markBroken(err)
 	}
 	segments, err := c.cfg.openFile(false)
 	if err != nil {
-		return c.breakDown(err)
+		return c.markBroken(err)
 	}
 	old := j.log
 	j.log, c.inner = segments, segments
@@ -86,7 +86,7 @@ func (c *Log) copyToSegments(ctx context.Context, dir string) (err error) {
 		for size := 0; c.has(index) && size < copyBytes; index++ {
 			l := new(raft.Log)
 			if err := c.Read(index, l); err != nil {
-				return c.failed(err)
+				return c.checkWriteError(err)
 			}
 			batch, size = append(batch, l), size+entrySize(l)
 		}

@@ -24,7 +24,7 @@ import (
 // The leader that creates an entry computes the checksum once, so the entry has the same checksum on all nodes.
 // Because the checksums are chained, each checksum also covers the preceding entries. The previous checksum is
 // unknown only if the leader's log was empty, for example just after it installed a snapshot.
-type envelope struct{ before, sum uint32 }
+type envelope struct{ prev, sum uint32 }
 
 const (
 	envelopeVersion = 1
@@ -33,9 +33,9 @@ const (
 
 // seal computes the envelope of l and stores it in l.Extensions. prev is the checksum of the previous entry, or 0
 // if that is unknown.
-func seal(l *raft.Log, before uint32) envelope {
-	head := binary.LittleEndian.AppendUint32([]byte{envelopeVersion}, before)
-	e := envelope{before: before, sum: sumEntry(head, l)}
+func seal(l *raft.Log, prev uint32) envelope {
+	head := binary.LittleEndian.AppendUint32([]byte{envelopeVersion}, prev)
+	e := envelope{prev: prev, sum: sumEntry(head, l)}
 	l.Extensions = binary.LittleEndian.AppendUint32(head, e.sum)
 	return e
 }
@@ -46,7 +46,7 @@ func unseal(l *raft.Log) (envelope, error) {
 	if len(b) != envelopeSize {
 		return envelope{}, fmt.Errorf("%w: envelope of %d bytes", codec.ErrMalformed, len(b))
 	}
-	e := envelope{before: binary.LittleEndian.Uint32(b[1:]), sum: binary.LittleEndian.Uint32(b[5:])}
+	e := envelope{prev: binary.LittleEndian.Uint32(b[1:]), sum: binary.LittleEndian.Uint32(b[5:])}
 	if sumEntry(b[:5], l) != e.sum {
 		return envelope{}, fmt.Errorf("%w: checksum of term %d, type %d, %d bytes", codec.ErrMalformed, l.Term, l.Type, len(l.Data))
 	}
@@ -67,4 +67,4 @@ func sumEntry(head []byte, l *raft.Log) uint32 {
 
 // follows reports whether an entry with envelope e may directly follow an entry whose checksum is sum. An unknown
 // checksum, 0, matches any checksum.
-func (e envelope) follows(sum uint32) bool { return sum == 0 || e.before == 0 || e.before == sum }
+func (e envelope) follows(sum uint32) bool { return sum == 0 || e.prev == 0 || e.prev == sum }

@@ -33,7 +33,7 @@ func TestGoldenFilesOfRaft(t *testing.T) {
 	for name, got := range map[string][]byte{
 		"envelope.golden": entry.Extensions,
 		"vote.golden":     sectorFile(t, sampleVote().encode()),
-		"witness.golden":  sectorFile(t, sighting{last: 300, term: 7, sum: 0x01020304, removed: 40, vote: 6}.encode()),
+		"witness.golden":  sectorFile(t, witnessState{last: 300, term: 7, sum: 0x01020304, removed: 40, vote: 6}.encode()),
 	} {
 		path := filepath.Join("testdata", name)
 		if *update {
@@ -80,9 +80,9 @@ func FuzzVote(f *testing.F) {
 }
 
 func FuzzWitness(f *testing.F) {
-	f.Add(sighting{last: 3, term: 2, sum: 9, removed: 1, vote: 4}.encode())
+	f.Add(witnessState{last: 3, term: 2, sum: 9, removed: 1, vote: 4}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := decodeSighting(b)
+		s, err := decodeWitness(b)
 		if err != nil {
 			return
 		}
@@ -102,7 +102,7 @@ func FuzzEnvelope(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if seal(l, e.before); !bytes.Equal(l.Extensions, ext) {
+		if seal(l, e.prev); !bytes.Equal(l.Extensions, ext) {
 			t.Fatalf("%x is sealed as %x", ext, l.Extensions)
 		}
 	})

@@ -96,7 +96,7 @@ func Format(cfg Config) error {
 	if err := checkUnused(cfg); err != nil {
 		return err
 	}
-	if err := disk.CreateSector(cfg.FS, filepath.Join(cfg.Dir, WitnessName), sighting{}.encode()); err != nil {
+	if err := disk.CreateSector(cfg.FS, filepath.Join(cfg.Dir, WitnessName), witnessState{}.encode()); err != nil {
 		return err
 	}
 	if err := disk.CreateSector(cfg.FS, filepath.Join(cfg.Dir, VoteName), vote{owner: cfg.Owner}.encode()); err != nil {
@@ -150,7 +150,7 @@ func Open(cfg Config) (_ *Journal, err error) {
 	if j.Votes, err = openVote(j.vote, w, cfg.Fail); err != nil {
 		return nil, err
 	}
-	v := j.Votes.now()
+	v := j.Votes.current()
 	if v.owner != cfg.Owner {
 		return nil, fmt.Errorf("the directory holds the registry of server %s in cluster %s, but this is server %s in cluster %s",
 			v.owner.Server, v.owner.Cluster, cfg.Owner.Server, cfg.Owner.Cluster)
@@ -161,7 +161,7 @@ func Open(cfg Config) (_ *Journal, err error) {
 	if v.term < j.Log.term {
 		return nil, disk.Damagef("vote", "of term %d; the log is of term %d", v.term, j.Log.term)
 	}
-	if seen := w.saw(); v.term == bootstrapTerm && v.votedTerm == 0 && j.Log.Last() == 0 && seen == (sighting{vote: seen.vote}) {
+	if seen := w.current(); v.term == bootstrapTerm && v.votedTerm == 0 && j.Log.Last() == 0 && seen == (witnessState{vote: seen.vote}) {
 		err = j.Votes.change(func(v *vote) { v.term = 0 })
 	}
 	return j, err

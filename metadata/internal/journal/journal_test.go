@@ -34,9 +34,9 @@ type opened struct {
 // errNoEntry is the error with which the Accept function of testConfig rejects a command of exactly one byte.
 var errNoEntry = errors.New("no entry")
 
-func testConfig(dir string, who codec.Owner) Config {
+func testConfig(dir string, owner codec.Owner) Config {
 	return Config{
-		Dir: dir, Owner: who, FS: vfs.Default, OpenLog: OpenFile, Covered: func() uint64 { return 0 },
+		Dir: dir, Owner: owner, FS: vfs.Default, OpenLog: OpenFile, Covered: func() uint64 { return 0 },
 		Accept: func(l *raft.Log) error {
 			if l.Type == raft.LogCommand && len(l.Data) == 1 {
 				return errNoEntry
@@ -46,9 +46,9 @@ func testConfig(dir string, who codec.Owner) Config {
 	}
 }
 
-func openDir(dir string, who codec.Owner) (o *opened, err error) {
+func openDir(dir string, owner codec.Owner) (o *opened, err error) {
 	o = &opened{}
-	cfg := testConfig(dir, who)
+	cfg := testConfig(dir, owner)
 	cfg.Fail = func(err error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -69,19 +69,19 @@ func (o *opened) failure() error {
 // newDir creates an empty journal, and returns its directory and owner.
 func newDir(t testing.TB) (string, codec.Owner) {
 	t.Helper()
-	who := codec.Owner{Cluster: layout.ClusterID{7}, Server: codec.Server{Node: layout.NodeID{1}, Generation: 1}}
+	owner := codec.Owner{Cluster: layout.ClusterID{7}, Server: codec.Server{Node: layout.NodeID{1}, Generation: 1}}
 	dir := filepath.Join(t.TempDir(), "registry")
-	if err := Format(testConfig(dir, who)); err != nil {
+	if err := Format(testConfig(dir, owner)); err != nil {
 		t.Fatal(err)
 	}
-	return dir, who
+	return dir, owner
 }
 
 // fillDir writes a log as Raft would. It appends entries of various types and sizes, sometimes truncates a suffix
 // as a new leader would, and finally removes a prefix as after a snapshot. It returns the entries that remain.
-func fillDir(t testing.TB, rnd *rand.Rand, dir string, who codec.Owner) []raft.Log {
+func fillDir(t testing.TB, rnd *rand.Rand, dir string, owner codec.Owner) []raft.Log {
 	t.Helper()
-	o, err := openDir(dir, who)
+	o, err := openDir(dir, owner)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func fillDir(t testing.TB, rnd *rand.Rand, dir string, who codec.Owner) []raft.L
 	elect := func() {
 		term++
 		err := errors.Join(o.Votes.SetUint64([]byte(keyTerm), term), o.Votes.SetUint64([]byte(keyVotedTerm), term),
-			o.Votes.Set([]byte(keyCandidate), []byte(who.Server.String())))
+			o.Votes.Set([]byte(keyCandidate), []byte(owner.Server.String())))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -231,7 +231,7 @@ func flipBit(t testing.TB, path string, at int64, bit uint) {
 
 // liveOffsets returns the offsets of all bytes in the meta pages and the reachable pages of the bbolt file at
 // path.
-func livePlaces(t testing.TB, path string) (at []int64) {
+func liveOffsets(t testing.TB, path string) (at []int64) {
 	t.Helper()
 	file, f, err := openBoltFile(path)
 	if err != nil {
@@ -265,15 +265,15 @@ func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 	}
 	t.Parallel()
 	rnd := testrand.New(t)
-	dir, who := newDir(t)
-	want := fillDir(t, rnd, dir, who)
+	dir, owner := newDir(t)
+	want := fillDir(t, rnd, dir, owner)
 	trial := filepath.Join(memoryDir(t), "trial")
 	log := filepath.Join(dir, LogName)
 	info, err := os.Stat(log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	live := livePlaces(t, log)
+	live := liveOffsets(t, log)
 	anywhere := func() int64 { return rnd.Int64N(info.Size()) }
 	inUse := func() int64 { return live[rnd.IntN(len(live))] }
 	inSector := func() int64 { return rnd.Int64N(disk.SectorSize) }
@@ -298,7 +298,7 @@ func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 				if !tc.open {
 					flipBit(t, filepath.Join(trial, tc.file), at, bit)
 				}
-				o, err := openDir(trial, who)
+				o, err := openDir(trial, owner)
 				if errors.Is(err, disk.ErrDamaged) {
 					atOpen++
 					continue
@@ -341,11 +341,11 @@ func TestAFlippedBitIsFoundOrHarmless(t *testing.T) {
 // meta page, an old copy of a file, and missing or truncated files.
 func TestALostTailIsFound(t *testing.T) {
 	rnd := testrand.New(t)
-	dir, who := newDir(t)
-	want := fillDir(t, rnd, dir, who)
+	dir, owner := newDir(t)
+	want := fillDir(t, rnd, dir, owner)
 	old := filepath.Join(t.TempDir(), "old")
 	copyDir(t, dir, old)
-	o, err := openDir(dir, who)
+	o, err := openDir(dir, owner)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -391,9 +391,9 @@ func TestALostTailIsFound(t *testing.T) {
 			if err := harm(trial); err != nil {
 				t.Fatal(err)
 			}
-			err := Format(testConfig(trial, who))
+			err := Format(testConfig(trial, owner))
 			if err == nil {
-				o, err = openDir(trial, who)
+				o, err = openDir(trial, owner)
 			}
 			if !errors.Is(err, disk.ErrDamaged) {
 				t.Errorf("open = %v, want ErrDamaged", err)
@@ -406,8 +406,8 @@ func TestALostTailIsFound(t *testing.T) {
 // one that is written second, a crash could cause this state, so the journal must open. If it is the file that is
 // synced first, Open must report damage.
 func TestWitnessIsNeverAheadOfTheLog(t *testing.T) {
-	dir, who := newDir(t)
-	want := fillDir(t, testrand.New(t), dir, who)
+	dir, owner := newDir(t)
+	want := fillDir(t, testrand.New(t), dir, owner)
 	trial := filepath.Join(t.TempDir(), "trial")
 	last := want[len(want)-1]
 	next := func(ahead uint64) *raft.Log {
@@ -430,7 +430,7 @@ func TestWitnessIsNeverAheadOfTheLog(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s, %s is not written", tc.name, tc.lost), func(t *testing.T) {
 			copyDir(t, dir, trial)
-			o, err := openDir(trial, who)
+			o, err := openDir(trial, owner)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -444,7 +444,7 @@ func TestWitnessIsNeverAheadOfTheLog(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(trial, tc.lost), before, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			o, err = openDir(trial, who)
+			o, err = openDir(trial, owner)
 			if err == nil {
 				err = o.Close()
 			}
@@ -472,9 +472,9 @@ func (s *slowRemoval) DeleteRange(first, last uint64) error {
 // An entry that is read while it is being removed is reported as not found, not as damaged.
 func TestAnEntryBeingRemovedIsNotDamaged(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		dir, who := newDir(t)
-		want := fillDir(t, testrand.New(t), dir, who)
-		o, err := openDir(dir, who)
+		dir, owner := newDir(t)
+		want := fillDir(t, testrand.New(t), dir, owner)
+		o, err := openDir(dir, owner)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -503,11 +503,11 @@ func (fullLog) StoreLogs([]*raft.Log) error { return syscall.ENOSPC }
 // After Raft has truncated conflicting entries, it assumes that they exist until it has stored their replacements,
 // and panics if it cannot read them. If that append fails, the log must therefore report disk.ErrFault, which
 // causes the registry to be reopened.
-func TestALogThatLostItsEndIsOpenedAnew(t *testing.T) {
+func TestAFailedAppendAfterATruncationIsADiskFault(t *testing.T) {
 	for _, removed := range []bool{false, true} {
-		dir, who := newDir(t)
-		want := fillDir(t, testrand.New(t), dir, who)
-		o, err := openDir(dir, who)
+		dir, owner := newDir(t)
+		want := fillDir(t, testrand.New(t), dir, owner)
+		o, err := openDir(dir, owner)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -542,9 +542,9 @@ func TestALogThatLostItsEndIsOpenedAnew(t *testing.T) {
 
 // An entry that was corrupted in transit, or that does not continue the log, is not stored.
 func TestForeignEntriesAreRefused(t *testing.T) {
-	dir, who := newDir(t)
-	want := fillDir(t, testrand.New(t), dir, who)
-	o, err := openDir(dir, who)
+	dir, owner := newDir(t)
+	want := fillDir(t, testrand.New(t), dir, owner)
+	o, err := openDir(dir, owner)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,12 +29,12 @@ type Log struct {
 
 	first, last atomic.Uint64 // the index range, or 0 and 0 if the log is empty; written only under writeMu
 
-	turn   turn   // serializes changes, and guards the fields below it except down
-	term   uint64 // the term of the last entry
-	sum    uint32 // the checksum of the last entry, or 0 if unknown
-	broken error
-	mirror *mirror // the copy on another drive, or nil; see mirror.go
-	cut    bool    // entries were removed from the end, and no append has succeeded since
+	writeMu   chanMutex // serializes changes, and guards the fields below it except down
+	term      uint64    // the term of the last entry
+	sum       uint32    // the checksum of the last entry, or 0 if unknown
+	broken    error
+	mirror    *mirror // the copy on another drive, or nil; see mirror.go
+	truncated bool    // entries were removed from the end, and no append has succeeded since
 
 	down atomic.Bool // true once broken is set; can be read without writeMu
 }
@@ -43,7 +43,7 @@ var _ raft.LogStore = (*Log)(nil)
 
 // openLog verifies every entry of inner, and checks the log against the witness.
 func openLog(inner raft.LogStore, w *witness, cfg Config) (*Log, error) {
-	c := &Log{inner: inner, witness: w, cfg: cfg, turn: newTurn()}
+	c := &Log{inner: inner, witness: w, cfg: cfg, writeMu: newChanMutex()}
 	first, err := inner.FirstIndex()
 	if err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func openLog(inner raft.LogStore, w *witness, cfg Config) (*Log, error) {
 	if b, ok := inner.(*boltLog); ok {
 		get = b.get // skip the validation of pages, because opening the file has just validated all of them
 	}
-	seen := w.saw()
+	seen := w.current()
 	for index := first; index <= last && last > 0; index++ {
 		var l raft.Log
 		e, err := load(get, index, &l)
@@ -112,8 +112,8 @@ func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	if err != nil {
 		// A concurrent DeleteRange may have removed the entry from the underlying store without having updated
 		// first and last yet. The error counts as damage only if it recurs while changes are locked out.
-		c.turn.take()
-		defer c.turn.giveUp()
+		c.writeMu.lock()
+		defer c.writeMu.unlock()
 		if !c.has(index) {
 			return c.missing(index, l)
 		}
@@ -121,7 +121,7 @@ func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	}
 	if err != nil {
 		c.cfg.Fail(err)
-		found = takenByNobody(index)
+		found = invalidEntry(index)
 	}
 	*l = found
 	return nil
@@ -131,11 +131,11 @@ func (c *Log) missing(index uint64, l *raft.Log) error {
 	if !c.down.Load() {
 		return raft.ErrLogNotFound
 	}
-	*l = takenByNobody(index)
+	*l = invalidEntry(index)
 	return nil
 }
 
-func takenByNobody(index uint64) raft.Log {
+func invalidEntry(index uint64) raft.Log {
 	return raft.Log{Index: index, Type: raft.LogCommand, Extensions: []byte{0}}
 }
 
@@ -152,7 +152,7 @@ func (c *Log) Last() uint64 { return c.last.Load() }
 
 // Removed returns the highest index that has ever been removed from the front of the log. The server needs a
 // snapshot that covers this index.
-func (c *Log) Removed() uint64 { return c.witness.saw().removed }
+func (c *Log) Removed() uint64 { return c.witness.current().removed }
 
 // FirstIndex implements raft.LogStore.
 func (c *Log) FirstIndex() (uint64, error) { return c.First(), nil }
@@ -184,8 +184,8 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
 	}
-	c.turn.take()
-	defer c.turn.giveUp()
+	c.writeMu.lock()
+	defer c.writeMu.unlock()
 	if c.broken != nil {
 		return c.broken
 	}
@@ -193,13 +193,13 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	err := c.store(logs)
 	if err != nil && c.broken == nil {
 		switch {
-		case c.cut:
-			return c.breakDown(fmt.Errorf("%w: log: its end was removed for other entries, which cannot be stored: %w", disk.ErrFault, err))
+		case c.truncated:
+			return c.markBroken(fmt.Errorf("%w: log: its end was removed for other entries, which cannot be stored: %w", disk.ErrFault, err))
 		case changes:
-			return c.breakDown(fmt.Errorf("%w: log: a change of the members cannot be stored: %w", disk.ErrFault, err))
+			return c.markBroken(fmt.Errorf("%w: log: a change of the members cannot be stored: %w", disk.ErrFault, err))
 		}
 	}
-	c.cut = c.cut && err != nil
+	c.truncated = c.truncated && err != nil
 	return err
 }
 
@@ -230,9 +230,9 @@ func (c *Log) store(logs []*raft.Log) error {
 		// not cover.
 		stored[i] = &raft.Log{Index: l.Index, Term: l.Term, Type: l.Type, Data: l.Data, Extensions: l.Extensions}
 	}
-	err := c.mirror.along(func(to *Journal) error { return to.Log.StoreLogs(stored) }, func() error { return c.inner.StoreLogs(stored) })
+	err := c.mirror.writeBoth(func(to *Journal) error { return to.Log.StoreLogs(stored) }, func() error { return c.inner.StoreLogs(stored) })
 	if err != nil {
-		return c.failed(err)
+		return c.checkWriteError(err)
 	}
 	if c.first.Load() == 0 {
 		c.first.Store(logs[0].Index)
@@ -240,7 +240,7 @@ func (c *Log) store(logs []*raft.Log) error {
 	c.last.Store(last)
 	c.term, c.sum = term, sum
 	if err := c.witness.appended(last, term, sum); err != nil {
-		return c.breakDown(err)
+		return c.markBroken(err)
 	}
 	return nil
 }
@@ -267,16 +267,16 @@ func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, erro
 // conflicts with the leader's log. DeleteRange refuses to remove a suffix that contains an applied entry, unless
 // it is the whole log and a snapshot covers it.
 func (c *Log) DeleteRange(first, last uint64) error {
-	c.turn.take()
-	defer c.turn.giveUp()
+	c.writeMu.lock()
+	defer c.writeMu.unlock()
 	if c.broken != nil {
 		return c.broken
 	}
 	from, to := max(first, c.first.Load()), min(last, c.last.Load())
 	front := to < c.last.Load()
 	if whole := from == c.first.Load(); !front && !(whole && to <= c.cfg.Covered()) {
-		if err := c.keepsApplied(from); err != nil {
-			return c.breakDown(err)
+		if err := c.checkNotApplied(from); err != nil {
+			return c.markBroken(err)
 		}
 	}
 	return c.remove(from, to, front)
@@ -296,7 +296,7 @@ func (c *Log) remove(from, to uint64, front bool) error {
 		return fmt.Errorf("remove entries %d to %d of %d to %d", from, to, first, last)
 	}
 	if to == last {
-		c.mirror.leave(errLogCut)
+		c.mirror.detach(errLogCut)
 	}
 	tail, sum := raft.Log{Term: c.term}, c.sum
 	switch {
@@ -307,39 +307,39 @@ func (c *Log) remove(from, to uint64, front bool) error {
 	default:
 		e, err := c.load(from-1, &tail)
 		if err != nil {
-			return c.breakDown(err)
+			return c.markBroken(err)
 		}
 		last, sum = from-1, e.sum
 	}
-	err := c.witness.change(true, func(s *sighting) {
+	err := c.witness.change(true, func(s *witnessState) {
 		s.last, s.term, s.sum = last, tail.Term, sum
 		if front {
 			s.removed = max(s.removed, to)
 		}
 	})
 	if err != nil {
-		return c.breakDown(err)
+		return c.markBroken(err)
 	}
 	if err := c.inner.DeleteRange(from, to); err != nil {
-		return c.failed(err)
+		return c.checkWriteError(err)
 	}
 	c.first.Store(first)
 	c.last.Store(last)
 	c.term, c.sum = tail.Term, sum
-	c.cut = c.cut || !front
+	c.truncated = c.truncated || !front
 	return nil
 }
 
 // checkWriteError returns err, an error from the underlying store. If err means that the log is damaged, or that
 // the outcome of a change is unknown, checkWriteError also blocks all further changes.
-func (c *Log) failed(err error) error {
+func (c *Log) checkWriteError(err error) error {
 	if errors.Is(err, errInDoubt) || errors.Is(err, disk.ErrDamaged) {
-		return c.breakDown(err)
+		return c.markBroken(err)
 	}
 	return err
 }
 
-func (c *Log) breakDown(err error) error {
+func (c *Log) markBroken(err error) error {
 	c.broken = err
 	c.down.Store(true)
 	c.cfg.Fail(err)

@@ -73,7 +73,7 @@ func (m *mirror) end() {
 // writeBoth runs do, which writes to the primary journal, and concurrently runs store on the mirror. If m is nil
 // or detached, it runs only do. It returns the error of do. If either write fails, or the mirror's write takes too
 // long, writeBoth detaches the mirror.
-func (m *mirror) along(store func(*Journal) error, do func() error) error {
+func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 	if m == nil {
 		return do()
 	}
@@ -95,11 +95,11 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 			errMirror = fmt.Errorf("the mirror has what the journal could not store: %w", err)
 		}
 		m.written.Store(new(time.Now()))
-		m.leave(errMirror)
+		m.detach(errMirror)
 	case <-m.abandoned:
-		m.leave(ErrMirrorLate)
+		m.detach(ErrMirrorLate)
 	case <-late.C:
-		m.leave(fmt.Errorf("%w for %s", ErrMirrorLate, timeout))
+		m.detach(fmt.Errorf("%w for %s", ErrMirrorLate, timeout))
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
 // detach stops mirroring and reports err as the reason. It does nothing if err is nil.
-func (m *mirror) leave(err error) {
+func (m *mirror) detach(err error) {
 	if m != nil && err != nil && !m.gone.Swap(true) {
 		m.lost(err)
 	}
@@ -128,24 +128,24 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	if to.Log.Last() > 0 && to.Log.term > j.Votes.Term() {
 		return end, fmt.Errorf("%w, which has term %d", ErrOlder, to.Log.term)
 	}
-	if err := to.Log.yield(j.Log); err != nil {
+	if err := to.Log.truncateToMatch(j.Log); err != nil {
 		return end, err
 	}
-	if err := to.Log.follow(ctx, j.Log); err != nil { // copy most entries without blocking appends to j
+	if err := to.Log.copyFrom(ctx, j.Log); err != nil { // copy most entries without blocking appends to j
 		return end, err
 	}
-	j.Log.turn.take()
-	defer j.Log.turn.giveUp()
-	j.Votes.turn.take()
-	defer j.Votes.turn.giveUp()
+	j.Log.writeMu.lock()
+	defer j.Log.writeMu.unlock()
+	j.Votes.writeMu.lock()
+	defer j.Votes.writeMu.unlock()
 	if err := errors.Join(j.Log.broken, j.Votes.broken); err != nil {
 		return end, err
 	}
-	_ = m.along(func(to *Journal) error {
-		if err := to.Log.follow(ctx, j.Log); err != nil {
+	_ = m.writeBoth(func(to *Journal) error {
+		if err := to.Log.copyFrom(ctx, j.Log); err != nil {
 			return err
 		}
-		return to.Votes.adopt(j.Votes.now())
+		return to.Votes.adopt(j.Votes.current())
 	}, func() error { return nil })
 	if failed != nil {
 		return end, failed
@@ -167,18 +167,18 @@ func (j *Journal) Learn(mirror *Journal) error {
 		term, last = j.Votes.Term(), ours.cfg.Covered()
 	}
 	if theirs.Last() > 0 && (theirs.term > term || theirs.term == term && theirs.Last() > last) {
-		met, err := ours.meets(theirs)
+		common, err := ours.lastCommonIndex(theirs)
 		if err != nil {
 			return err
 		}
-		if met != ours.Last() || met == 0 && (last > 0 || theirs.First() > 1) {
+		if common != ours.Last() || common == 0 && (last > 0 || theirs.First() > 1) {
 			return fmt.Errorf("%w: it ends at entry %d of term %d, and the mirror at entry %d of term %d", ErrOlder, last, term, theirs.Last(), theirs.term)
 		}
-		if err := ours.follow(context.Background(), theirs); err != nil {
+		if err := ours.copyFrom(context.Background(), theirs); err != nil {
 			return err
 		}
 	}
-	if now := mirror.Votes.now(); now.term > j.Votes.Term() {
+	if now := mirror.Votes.current(); now.term > j.Votes.Term() {
 		return j.Votes.adopt(now)
 	}
 	return nil
@@ -186,7 +186,7 @@ func (j *Journal) Learn(mirror *Journal) error {
 
 // adopt stores the term and vote of v, which comes from another journal of the same server.
 func (s *Votes) adopt(v vote) error {
-	if now := s.now(); now.term == v.term && now.votedTerm == v.votedTerm && now.candidate == v.candidate {
+	if now := s.current(); now.term == v.term && now.votedTerm == v.votedTerm && now.candidate == v.candidate {
 		return nil
 	}
 	return s.change(func(now *vote) { now.term, now.votedTerm, now.candidate = v.term, v.votedTerm, v.candidate })
@@ -194,7 +194,7 @@ func (s *Votes) adopt(v vote) error {
 
 // lastCommonIndex returns the index of the last entry that is identical in both logs, or 0 if there is no such
 // entry.
-func (c *Log) meets(other *Log) (uint64, error) {
+func (c *Log) lastCommonIndex(other *Log) (uint64, error) {
 	for i := min(c.Last(), other.Last()); i > 0 && i >= max(c.First(), other.First()); i-- {
 		var a, b raft.Log
 		ours, err := c.load(i, &a)
@@ -215,27 +215,27 @@ func (c *Log) meets(other *Log) (uint64, error) {
 // truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. Up to one
 // batch of such entries can result from an append that failed on the primary. If there are more, the primary must
 // have lost entries, and truncateToMatch returns ErrOlder instead.
-func (c *Log) yield(to *Log) error {
-	if c.Last() < to.First() {
+func (c *Log) truncateToMatch(primary *Log) error {
+	if c.Last() < primary.First() {
 		return nil // the logs do not overlap, so they cannot be compared
 	}
-	met, err := c.meets(to)
-	if err != nil || met == c.Last() {
+	common, err := c.lastCommonIndex(primary)
+	if err != nil || common == c.Last() {
 		return err
 	}
-	if more := c.Last() - met; more > followBatch {
+	if more := c.Last() - common; more > maxBatchEntries {
 		return fmt.Errorf("%w, which has %d other entries", ErrOlder, more)
 	}
-	return c.DeleteRange(met+1, c.Last())
+	return c.DeleteRange(common+1, c.Last())
 }
 
 // maxBatchEntries is the number of entries that copyFrom copies per append. It is also the maximum number of
 // entries that Raft appends at once.
-const followBatch = 64
+const maxBatchEntries = 64
 
 // copyFrom appends to c the entries of from that c lacks, one batch at a time. from may keep growing meanwhile.
 // copyFrom returns after the first batch that reaches the end of from.
-func (c *Log) follow(ctx context.Context, from *Log) error {
+func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()
 		if next < first {
@@ -245,7 +245,7 @@ func (c *Log) follow(ctx context.Context, from *Log) error {
 			next = first
 		}
 		var entries []*raft.Log
-		for ; next <= last && len(entries) < followBatch; next++ {
+		for ; next <= last && len(entries) < maxBatchEntries; next++ {
 			l := new(raft.Log)
 			if _, err := from.load(next, l); err != nil {
 				return err
@@ -266,10 +266,10 @@ const restoredTerms = 1 << 20
 
 // Restore fills the empty journal j with the entries and the vote of mirror, and raises the term by restoredTerms.
 func (j *Journal) Restore(mirror *Journal) error {
-	if err := j.Log.follow(context.Background(), mirror.Log); err != nil {
+	if err := j.Log.copyFrom(context.Background(), mirror.Log); err != nil {
 		return err
 	}
-	v := mirror.Votes.now()
+	v := mirror.Votes.current()
 	v.term += restoredTerms
 	return j.Votes.adopt(v)
 }
@@ -294,7 +294,7 @@ func Look(fs vfs.FS, dir string) (s Seen, err error) {
 	if b, err = readSector(fs, dir, WitnessName); err != nil {
 		return s, err
 	}
-	seen, err := decodeSighting(b)
+	seen, err := decodeWitness(b)
 	return Seen{v.owner, v.term, seen.last}, err
 }
 

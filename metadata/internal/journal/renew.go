@@ -27,8 +27,8 @@ func Renew(fs vfs.FS, dir string) error {
 	if err := tryWrite(fs, filepath.Join(dir, "probe"+disk.NewSuffix)); err != nil {
 		return err
 	}
-	promises := []string{LogName, WitnessName, VoteName}
-	for _, name := range promises {
+	rewritten := []string{LogName, WitnessName, VoteName}
+	for _, name := range rewritten {
 		path := filepath.Join(dir, name)
 		if err := copySynced(fs, path, path+disk.NewSuffix); err != nil {
 			return errors.Join(err, fs.RemoveAll(path+disk.NewSuffix))
@@ -37,7 +37,7 @@ func Renew(fs vfs.FS, dir string) error {
 	if err := tryRead(fs, dir); err != nil {
 		return err
 	}
-	for _, name := range promises {
+	for _, name := range rewritten {
 		path := filepath.Join(dir, name)
 		if err := fs.Rename(path+disk.NewSuffix, path); err != nil {
 			return err

@@ -56,7 +56,7 @@ func (r *Remains) readWitness(fs vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	seen, err := decodeSighting(b)
+	seen, err := decodeWitness(b)
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 // FuzzSalvage overwrites bytes of a bbolt log file, and may truncate the file. Salvage must return only entries
 // that were really stored, and must report missing entries as damage.
 func FuzzSalvage(f *testing.F) {
-	dir, who := newDir(f)
-	stored := fillDir(f, rand.New(rand.NewPCG(1, 2)), dir, who)
+	dir, owner := newDir(f)
+	stored := fillDir(f, rand.New(rand.NewPCG(1, 2)), dir, owner)
 	path := filepath.Join(dir, LogName)
 	intact, err := os.ReadFile(path)
 	if err != nil {

@@ -26,7 +26,7 @@ type segmentLog struct {
 	dir  string
 	lock vfs.File
 
-	turn        turn // guards all following fields
+	mu          chanMutex // guards all following fields
 	first, last uint64
 	locations   map[uint64]location // keyed by log index
 	newest      segment             // the segment with the highest number
@@ -61,7 +61,7 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &segmentLog{fs: fs, dir: dir, lock: lock, turn: newTurn(), locations: map[uint64]location{}}
+	l := &segmentLog{fs: fs, dir: dir, lock: lock, mu: newChanMutex(), locations: map[uint64]location{}}
 	if err = l.flock(osfs.TryLock); err == nil {
 		err = l.replay()
 	}
@@ -171,8 +171,8 @@ func (l *segmentLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raf
 
 // StoreLogs implements raft.LogStore. The entries must continue the log.
 func (l *segmentLog) StoreLogs(entries []*raft.Log) error {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	r := record{first: l.first, last: entries[len(entries)-1].Index, entries: entries}
 	if r.first == 0 {
 		r.first = entries[0].Index
@@ -182,8 +182,8 @@ func (l *segmentLog) StoreLogs(entries []*raft.Log) error {
 
 // DeleteRange implements raft.LogStore. The range must include one end of the log.
 func (l *segmentLog) DeleteRange(from, to uint64) error {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	var r record
 	if from > l.first {
 		r = record{first: l.first, last: from - 1}
@@ -217,8 +217,8 @@ func (l *segmentLog) removeUnused() error {
 
 // GetLog implements raft.LogStore.
 func (l *segmentLog) GetLog(index uint64, entry *raft.Log) error {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	at, ok := l.locations[index]
 	if !ok {
 		return raft.ErrLogNotFound
@@ -238,21 +238,21 @@ func (l *segmentLog) GetLog(index uint64, entry *raft.Log) error {
 
 // FirstIndex implements raft.LogStore.
 func (l *segmentLog) FirstIndex() (uint64, error) {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	return l.first, nil
 }
 
 // LastIndex implements raft.LogStore.
 func (l *segmentLog) LastIndex() (uint64, error) {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	return l.last, nil
 }
 
 // Close releases the directory.
 func (l *segmentLog) Close() error {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	return errors.Join(l.tail.close(), l.flock(osfs.Unlock), l.lock.Close())
 }

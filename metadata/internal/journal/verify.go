@@ -30,8 +30,8 @@ func (j *Journal) Present() (err error) {
 
 // tailName returns the file name of the segment that is being written, or "" if the log has no record yet.
 func (l *segmentLog) tailName() string {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	if l.tail.file == nil {
 		return ""
 	}
@@ -48,9 +48,9 @@ func (j *Journal) Verify(ctx context.Context) error {
 		return l.verify(ctx)
 	}
 	for index, last := max(j.Log.First(), 1), j.Log.Last(); index <= last && ctx.Err() == nil; index++ {
-		j.Log.turn.take()
+		j.Log.writeMu.lock()
 		err := j.Log.Read(index, new(raft.Log))
-		j.Log.turn.giveUp()
+		j.Log.writeMu.unlock()
 		if err != nil {
 			return err
 		}
@@ -59,10 +59,10 @@ func (j *Journal) Verify(ctx context.Context) error {
 }
 
 func (j *Journal) verifySectors() error {
-	j.Log.turn.take()
-	defer j.Log.turn.giveUp()
-	j.Votes.turn.take()
-	defer j.Votes.turn.giveUp()
+	j.Log.writeMu.lock()
+	defer j.Log.writeMu.unlock()
+	j.Votes.writeMu.lock()
+	defer j.Votes.writeMu.unlock()
 	_, err := Look(j.Log.cfg.FS, j.Log.cfg.Dir)
 	return err
 }
@@ -70,9 +70,9 @@ func (j *Journal) verifySectors() error {
 // verify checks that every entry is in an intact record at its expected location, so that reopening the log would
 // find it. It does not block appends while it reads.
 func (l *segmentLog) verify(ctx context.Context) error {
-	l.turn.take()
+	l.mu.lock()
 	missing := maps.Clone(l.locations)
-	l.turn.giveUp()
+	l.mu.unlock()
 	segments, err := listSegments(l.fs, l.dir)
 	if err != nil {
 		return err

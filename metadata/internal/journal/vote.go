@@ -81,12 +81,12 @@ type Votes struct {
 	witness *witness
 	fail    func(error)
 
-	stays  turn // held while the term changes, and by InTerm to prevent such a change
-	turn   turn // serializes changes
-	mu     sync.Mutex
-	vote   vote  // guarded by mu; writers also hold writeMu
-	broken error // the error that blocks further changes; guarded by writeMu
-	mirror *mirror
+	termMu  chanMutex // held while the term changes, and by InTerm to prevent such a change
+	writeMu chanMutex // serializes changes
+	mu      sync.Mutex
+	vote    vote  // guarded by mu; writers also hold writeMu
+	broken  error // the error that blocks further changes; guarded by writeMu
+	mirror  *mirror
 }
 
 var _ raft.StableStore = (*Votes)(nil)
@@ -106,7 +106,7 @@ func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 		return nil, err
 	}
 	v, err := decodeVote(b)
-	switch seen := w.saw(); {
+	switch seen := w.current(); {
 	case errors.Is(err, codec.ErrMalformed):
 		return nil, disk.Damaged("vote", err)
 	case err != nil:
@@ -116,7 +116,7 @@ func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 	case v.votedTerm > v.term:
 		return nil, disk.Damagef("vote", "voted in term %d, in term %d", v.votedTerm, v.term)
 	}
-	return &Votes{file: file, witness: w, fail: fail, stays: newTurn(), turn: newTurn(), vote: v}, nil
+	return &Votes{file: file, witness: w, fail: fail, termMu: newChanMutex(), writeMu: newChanMutex(), vote: v}, nil
 }
 
 // Set implements raft.StableStore.
@@ -133,12 +133,12 @@ func (s *Votes) Set(key, value []byte) error {
 func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	switch string(key) {
 	case keyTerm:
-		if value == s.now().term {
+		if value == s.current().term {
 			return nil // avoid termMu, because InTerm may hold it while Raft stores the unchanged term
 		}
-		s.stays.take()
+		s.termMu.lock()
 		err = s.change(func(v *vote) { v.term = value })
-		s.stays.giveUp()
+		s.termMu.unlock()
 		if err != nil {
 			runtime.Goexit() // runs the deferred calls of Raft's goroutine, so that Raft's Shutdown can still finish
 		}
@@ -153,9 +153,9 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 // InTerm calls do if the stored term equals term, and reports whether it did. The term cannot change while do
 // runs.
 func (s *Votes) InTerm(term uint64, do func()) bool {
-	s.stays.take()
-	defer s.stays.giveUp()
-	if s.now().term != term {
+	s.termMu.lock()
+	defer s.termMu.unlock()
+	if s.current().term != term {
 		return false
 	}
 	do()
@@ -163,15 +163,15 @@ func (s *Votes) InTerm(term uint64, do func()) bool {
 }
 
 func (s *Votes) change(change func(*vote)) error {
-	s.turn.take()
-	defer s.turn.giveUp()
+	s.writeMu.lock()
+	defer s.writeMu.unlock()
 	if s.broken != nil {
 		return s.broken
 	}
-	next := s.now()
+	next := s.current()
 	next.sequence++
 	change(&next)
-	err := s.mirror.along(func(to *Journal) error { return to.Votes.adopt(next) }, func() error { return s.file.Write(next.encode(), true) })
+	err := s.mirror.writeBoth(func(to *Journal) error { return to.Votes.adopt(next) }, func() error { return s.file.Write(next.encode(), true) })
 	if err == nil {
 		s.mu.Lock()
 		s.vote = next
@@ -188,10 +188,10 @@ func (s *Votes) change(change func(*vote)) error {
 }
 
 // Term returns the stored term.
-func (s *Votes) Term() uint64 { return s.now().term }
+func (s *Votes) Term() uint64 { return s.current().term }
 
 // current returns the vote that was last written to disk.
-func (s *Votes) now() vote {
+func (s *Votes) current() vote {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.vote
@@ -202,7 +202,7 @@ func (s *Votes) Get(key []byte) ([]byte, error) {
 	if string(key) != keyCandidate {
 		return nil, fmt.Errorf("stable record %q", key)
 	}
-	if candidate := s.now().candidate; candidate != "" {
+	if candidate := s.current().candidate; candidate != "" {
 		return []byte(candidate), nil
 	}
 	return nil, nil
@@ -210,7 +210,7 @@ func (s *Votes) Get(key []byte) ([]byte, error) {
 
 // GetUint64 implements raft.StableStore.
 func (s *Votes) GetUint64(key []byte) (uint64, error) {
-	switch now := s.now(); string(key) {
+	switch now := s.current(); string(key) {
 	case keyTerm:
 		return now.term, nil
 	case keyVotedTerm:

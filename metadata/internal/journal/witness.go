@@ -34,13 +34,13 @@ import (
 type witness struct {
 	file *disk.Sector
 
-	turn turn // serializes writes to file
-	mu   sync.Mutex
-	seen sighting // guarded by mu; writers also hold writeMu
+	writeMu chanMutex // serializes writes to file
+	mu      sync.Mutex
+	seen    witnessState // guarded by mu; writers also hold writeMu
 }
 
 // witnessState is the decoded content of the witness file.
-type sighting struct {
+type witnessState struct {
 	last    uint64
 	term    uint64
 	sum     uint32
@@ -57,7 +57,7 @@ const (
 	witnessSize    = 57
 )
 
-func (s sighting) encode() []byte {
+func (s witnessState) encode() []byte {
 	b := append(make([]byte, 0, witnessSize), witnessMagic...)
 	b = append(b, witnessVersion)
 	b = binary.LittleEndian.AppendUint64(b, s.last)
@@ -69,7 +69,7 @@ func (s sighting) encode() []byte {
 	return binary.LittleEndian.AppendUint64(b, s.appliedTerm)
 }
 
-func decodeSighting(b []byte) (s sighting, err error) {
+func decodeWitness(b []byte) (s witnessState, err error) {
 	if err := disk.CheckKind(b, witnessMagic, witnessVersion); err != nil {
 		return s, err
 	}
@@ -91,8 +91,8 @@ func openWitness(file *disk.Sector) (*witness, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &witness{file: file, turn: newTurn()}
-	w.seen, err = decodeSighting(b)
+	w := &witness{file: file, writeMu: newChanMutex()}
+	w.seen, err = decodeWitness(b)
 	if errors.Is(err, codec.ErrMalformed) {
 		err = disk.Damaged("witness", err)
 	}
@@ -101,10 +101,10 @@ func openWitness(file *disk.Sector) (*witness, error) {
 
 // change applies the function change to the witness's state and writes the result. It syncs the file only if sync
 // is true.
-func (w *witness) change(sync bool, change func(*sighting)) error {
-	w.turn.take()
-	defer w.turn.giveUp()
-	next := w.saw()
+func (w *witness) change(sync bool, change func(*witnessState)) error {
+	w.writeMu.lock()
+	defer w.writeMu.unlock()
+	next := w.current()
 	change(&next)
 	if err := w.file.Write(next.encode(), sync); err != nil {
 		return err
@@ -117,16 +117,16 @@ func (w *witness) change(sync bool, change func(*sighting)) error {
 
 // appended records the log's new last entry, which must already be durable.
 func (w *witness) appended(last, term uint64, sum uint32) error {
-	return w.change(false, func(s *sighting) { s.last, s.term, s.sum = last, term, sum })
+	return w.change(false, func(s *witnessState) { s.last, s.term, s.sum = last, term, sum })
 }
 
 // voted records the sequence number of a write to the vote file, which must already be durable.
 func (w *witness) voted(sequence uint64) error {
-	return w.change(false, func(s *sighting) { s.vote = sequence })
+	return w.change(false, func(s *witnessState) { s.vote = sequence })
 }
 
 // current returns the state that was last written.
-func (w *witness) saw() sighting {
+func (w *witness) current() witnessState {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.seen

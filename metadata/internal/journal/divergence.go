@@ -21,17 +21,17 @@ func OtherHistoryf(format string, args ...any) error {
 // applied, so that clients may have seen its effect. The state machine's own applied index is not enough, because
 // it is not synced and may go backwards in a crash.
 func (c *Log) NoteApplied(index, term uint64) error {
-	if c.witness.saw().applied >= index {
+	if c.witness.current().applied >= index {
 		return nil
 	}
-	return c.witness.change(false, func(s *sighting) { s.applied, s.appliedTerm = index, term })
+	return c.witness.change(false, func(s *witnessState) { s.applied, s.appliedTerm = index, term })
 }
 
 // Applied returns the index that NoteApplied last recorded, or 0 if the log does not hold that entry with the
 // recorded term. That can happen after a snapshot is restored. The snapshot's state may be ahead of the log, and
 // the log may still hold a different, uncommitted entry at that index.
 func (c *Log) Applied() (index uint64, err error) {
-	seen := c.witness.saw()
+	seen := c.witness.current()
 	if !c.has(seen.applied) {
 		return 0, nil
 	}
@@ -44,7 +44,7 @@ func (c *Log) Applied() (index uint64, err error) {
 
 // checkNotApplied returns ErrOtherHistory if an entry with the index from, or a later entry, has been applied.
 // Raft must not truncate such entries.
-func (c *Log) keepsApplied(from uint64) error {
+func (c *Log) checkNotApplied(from uint64) error {
 	applied, err := c.Applied()
 	if err != nil || applied < from {
 		return err
