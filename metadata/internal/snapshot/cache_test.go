@@ -10,7 +10,7 @@ import (
 )
 
 func TestAnEmptiedCacheFillsAgain(t *testing.T) {
-	s := newShelf(t, vfs.NewMem())
+	s := newTestNode(t, vfs.NewMem())
 	db, key, value := s.state.DB(), []byte("row"), make([]byte, 100_000)
 	if err := errors.Join(db.Set(key, value, pebble.NoSync), db.Flush()); err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func TestAnEmptiedCacheFillsAgain(t *testing.T) {
 }
 
 func TestAScanDoesNotFillAHeldCache(t *testing.T) {
-	s := newShelf(t, vfs.NewMem())
+	s := newTestNode(t, vfs.NewMem())
 	db, value := s.state.DB(), make([]byte, 32<<10)
 	for i := range 2 * scanCacheBytes / len(value) {
 		if err := db.Set(fmt.Appendf(nil, "row%06d", i), value, pebble.NoSync); err != nil {

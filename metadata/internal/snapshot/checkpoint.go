@@ -22,7 +22,7 @@ import (
 // Checkpoint first flushes the memtables. Pebble's write-ahead log is disabled, so unflushed writes would be
 // missing from the checkpoint, and would be lost once Raft truncates its log.
 func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
-	s.hearNoMore()
+	s.stopStallTimer()
 	flushed, err := d.DB.AsyncFlush()
 	if err != nil {
 		return err

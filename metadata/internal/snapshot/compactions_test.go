@@ -12,17 +12,17 @@ import (
 
 // fakeDB is a pebble.DBForCompaction. allowed is its limit on concurrent compactions, and left is the number of
 // waiting compactions. begun receives each compaction that is scheduled.
-type waiting struct {
+type fakeDB struct {
 	allowed, left atomic.Int32
 	begun         chan pebble.CompactionGrantHandle
 }
 
-func (w *waiting) GetAllowedWithoutPermission() int { return int(w.allowed.Load()) }
-func (w *waiting) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+func (w *fakeDB) GetAllowedWithoutPermission() int { return int(w.allowed.Load()) }
+func (w *fakeDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 	return w.left.Load() > 0, pebble.WaitingCompaction{}
 }
 
-func (w *waiting) Schedule(h pebble.CompactionGrantHandle) bool {
+func (w *fakeDB) Schedule(h pebble.CompactionGrantHandle) bool {
 	w.left.Add(-1)
 	w.begun <- h
 	return true
@@ -31,7 +31,7 @@ func (w *waiting) Schedule(h pebble.CompactionGrantHandle) bool {
 // A waiting compaction starts when another compaction ends, or when the concurrency limit is raised.
 func TestCompactionsThatWaitBegin(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		s, db := &compactionGate{}, &waiting{begun: make(chan pebble.CompactionGrantHandle, 3)}
+		s, db := &compactionGate{}, &fakeDB{begun: make(chan pebble.CompactionGrantHandle, 3)}
 		s.Register(1, db)
 		db.allowed.Store(1)
 		s.open()
@@ -65,7 +65,7 @@ func TestCompactionsThatWaitBegin(t *testing.T) {
 
 func TestNoCompactionBeginsBeforeTheDatabaseIsOpen(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		s, db := &compactionGate{}, &waiting{begun: make(chan pebble.CompactionGrantHandle, 1)}
+		s, db := &compactionGate{}, &fakeDB{begun: make(chan pebble.CompactionGrantHandle, 1)}
 		s.Register(1, db)
 		db.allowed.Store(1)
 		db.left.Store(1)

@@ -66,20 +66,20 @@ func (s *State) fatal(err error) {
 	err = fmt.Errorf("%w: rows: %w", disk.ErrFault, err)
 	s.dead.Store(true)
 	s.cfg.Fail(err)
-	s.giveUpFor(err)
+	s.failWith(err)
 }
 
-func (s *State) giveUpFor(reason error) {
+func (s *State) failWith(reason error) {
 	s.dead.Store(true)
-	s.giveUp(reason)
+	s.cancelAlive(reason)
 }
 
 // callUnlessFailed runs call, which calls Pebble, and returns its result. If the State fails first,
 // callUnlessFailed returns the reason for the failure and leaves call running. This is needed because opening and
 // closing a database wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
-func (s *State) unlessGivenUp(call func() error) error {
+func (s *State) callUnlessFailed(call func() error) error {
 	if s.GaveUp() {
-		return cmp.Or(context.Cause(s.alive), errGaveUp)
+		return cmp.Or(context.Cause(s.alive), errDatabaseFailed)
 	}
 	done := make(chan error, 1)
 	go func() { done <- call() }()
@@ -97,7 +97,7 @@ func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error
 	gate := &compactionGate{}
 	opts.Experimental.CompactionScheduler = gate
 	var db *pebble.DB
-	err := s.unlessGivenUp(func() (err error) {
+	err := s.callUnlessFailed(func() (err error) {
 		if db, err = pebble.Open(path, opts); err == nil && !s.GaveUp() {
 			gate.open()
 		}
@@ -151,69 +151,69 @@ func (f lockingFS) Lock(name string) (io.Closer, error) {
 	return once, nil
 }
 
-var errGaveUp = errors.New("fatal database error")
+var errDatabaseFailed = errors.New("fatal database error")
 
 // guardedFS is the file system that a database uses. Once dead is set, it refuses to create, link, rename or
 // remove files, or to open them for writing, because a new database may be using the directory by then. Writes to
 // files that are already open are still allowed, because a new database does not use those files.
-type mortalFS struct {
+type guardedFS struct {
 	vfs.FS
 	dead *atomic.Bool
 }
 
 // Unwrap implements vfs.FS.
-func (f mortalFS) Unwrap() vfs.FS { return f.FS }
+func (f guardedFS) Unwrap() vfs.FS { return f.FS }
 
-func (f mortalFS) alive() error {
+func (f guardedFS) alive() error {
 	if f.dead.Load() {
-		return errGaveUp
+		return errDatabaseFailed
 	}
 	return nil
 }
 
-func (f mortalFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f guardedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err := f.alive(); err != nil {
 		return nil, err
 	}
 	return f.FS.Create(name, c)
 }
 
-func (f mortalFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+func (f guardedFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	if err := f.alive(); err != nil {
 		return nil, err
 	}
 	return f.FS.OpenReadWrite(name, c, opts...)
 }
 
-func (f mortalFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f guardedFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err := f.alive(); err != nil {
 		return nil, err
 	}
 	return f.FS.ReuseForWrite(old, name, c)
 }
 
-func (f mortalFS) Link(old, name string) error {
+func (f guardedFS) Link(old, name string) error {
 	if err := f.alive(); err != nil {
 		return err
 	}
 	return f.FS.Link(old, name)
 }
 
-func (f mortalFS) Rename(old, name string) error {
+func (f guardedFS) Rename(old, name string) error {
 	if err := f.alive(); err != nil {
 		return err
 	}
 	return f.FS.Rename(old, name)
 }
 
-func (f mortalFS) Remove(name string) error {
+func (f guardedFS) Remove(name string) error {
 	if err := f.alive(); err != nil {
 		return err
 	}
 	return f.FS.Remove(name)
 }
 
-func (f mortalFS) RemoveAll(name string) error {
+func (f guardedFS) RemoveAll(name string) error {
 	if err := f.alive(); err != nil {
 		return err
 	}

@@ -10,10 +10,10 @@ import (
 
 // After a fatal error, the abandoned database must not modify its directory, because a new database may be using
 // it.
-func TestADatabaseThatGaveUpChangesNothing(t *testing.T) {
+func TestAFailedDatabaseChangesNoFiles(t *testing.T) {
 	inner := vfs.NewMem()
 	var dead atomic.Bool
-	fs := mortalFS{inner, &dead}
+	fs := guardedFS{inner, &dead}
 	f, err := fs.Create("there", vfs.WriteCategoryUnspecified)
 	if err := errors.Join(err, f.Close(), fs.MkdirAll("dir", 0o700)); err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestADatabaseThatGaveUpChangesNothing(t *testing.T) {
 		"Remove":        fs.Remove("there"),
 		"RemoveAll":     fs.RemoveAll("dir"),
 	} {
-		if !errors.Is(err, errGaveUp) {
+		if !errors.Is(err, errDatabaseFailed) {
 			t.Errorf("%s = %v, want errGaveUp", name, err)
 		}
 	}

@@ -12,12 +12,12 @@ import (
 // Mirror copies the newest snapshot of source into s, unless s already has a snapshot that is at least as new. s
 // belongs to a mirror, which is a second copy of the server's Raft state on another drive. Pebble tables that s
 // already has from an earlier snapshot are hard-linked, so only new files are copied.
-func (s *Store) Mirror(ctx context.Context, of *Store) error {
-	list, err := of.List()
+func (s *Store) Mirror(ctx context.Context, source *Store) error {
+	list, err := source.List()
 	if err != nil || len(list) == 0 || list[0].Index <= s.Newest() {
 		return err
 	}
-	_, opened, err := of.Open(list[0].ID)
+	_, opened, err := source.Open(list[0].ID)
 	if err != nil {
 		return err
 	}
@@ -41,12 +41,12 @@ func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 	if err := s.cfg.FS.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	here := s.tables()
+	existing := s.tables()
 	for _, f := range r.snapshot.manifest.files {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := s.fetchFile(r, f, here[f], filepath.Join(dir, f.name)); err != nil {
+		if err := s.fetchFile(r, f, existing[f], filepath.Join(dir, f.name)); err != nil {
 			return err
 		}
 	}
@@ -55,9 +55,9 @@ func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 
 // fetchFile creates the file f at the path to. If existing is not empty, it is the path of an identical file in s,
 // which fetchFile links. Otherwise fetchFile copies the file from r.
-func (s *Store) fetchFile(r *Reader, f fileSum, here, to string) error {
-	if here != "" {
-		return s.cfg.FS.Link(here, to)
+func (s *Store) fetchFile(r *Reader, f fileSum, existing, to string) error {
+	if existing != "" {
+		return s.cfg.FS.Link(existing, to)
 	}
 	from, err := r.open(f)
 	if err != nil {
@@ -70,15 +70,15 @@ func (s *Store) fetchFile(r *Reader, f fileSum, here, to string) error {
 func (s *Store) tables() map[fileSum]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	here := map[fileSum]string{}
+	existing := map[fileSum]string{}
 	for _, o := range s.stored {
 		for _, f := range o.manifest.tables() {
 			if !o.damaged {
-				here[f] = filepath.Join(s.rows(o), f.name)
+				existing[f] = filepath.Join(s.rows(o), f.name)
 			}
 		}
 	}
-	return here
+	return existing
 }
 
 // Newest returns the log index of the newest undamaged snapshot, or 0 if there is none.

@@ -26,14 +26,14 @@ func FindRows(fs vfs.FS, dir string) (paths []string) {
 
 // FindSnapshots is like FindRows, but returns the databases of the snapshots in dir, the directory of a Store. It
 // also returns the highest log index in the names of those snapshots.
-func FindSnapshots(fs vfs.FS, dir string) (paths []string, claim uint64) {
+func FindSnapshots(fs vfs.FS, dir string) (paths []string, highest uint64) {
 	names, _ := fs.List(dir)
 	for _, name := range names {
 		if o, ok := parseSnapshotName(name); ok {
-			paths, claim = append(paths, filepath.Join(dir, name, rowsDir)), max(claim, o.index)
+			paths, highest = append(paths, filepath.Join(dir, name, rowsDir)), max(highest, o.index)
 		}
 	}
-	return paths, claim
+	return paths, highest
 }
 
 // ReadRows opens the database at path read-only, and passes it to read. The database may be damaged.

@@ -20,12 +20,12 @@ import (
 // from the stream that the leader sends. The snapshot is valid only after Close has returned nil. By then its
 // files, its manifest and its final directory name have been synced, in that order.
 type Sink struct {
-	store    *Store
-	snapshot *storedSnapshot
-	in       *receiver   // set by the first Write
-	patience *time.Timer // calls StoreConfig.Stalled if the next Write is late; nil unless Raft created the sink
-	complete bool
-	ended    bool
+	store      *Store
+	snapshot   *storedSnapshot
+	in         *receiver   // set by the first Write
+	stallTimer *time.Timer // calls StoreConfig.Stalled if the next Write is late; nil unless Raft created the sink
+	complete   bool
+	ended      bool
 }
 
 var _ raft.SnapshotSink = (*Sink)(nil)
@@ -45,19 +45,19 @@ func (s *Sink) Write(p []byte) (int, error) {
 		}
 		s.in = newReceiver(s.store.cfg.FS, s.rows())
 	}
-	s.patience.Reset(s.store.cfg.Patience)
+	s.stallTimer.Reset(s.store.cfg.Patience)
 	n, err := s.in.Write(p)
 	if err == nil && s.in.done() {
-		s.hearNoMore()
+		s.stopStallTimer()
 		err = s.accept(s.in.manifest)
 	}
 	return n, err
 }
 
 // stopStallTimer stops the stall timer, because no more data is expected from a sender.
-func (s *Sink) hearNoMore() {
-	if s.patience != nil {
-		s.patience.Stop()
+func (s *Sink) stopStallTimer() {
+	if s.stallTimer != nil {
+		s.stallTimer.Stop()
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *Sink) Close() error {
 	if s.ended {
 		return nil
 	}
-	s.hearNoMore()
+	s.stopStallTimer()
 	s.ended = true
 	if !s.complete {
 		return errors.Join(fmt.Errorf("%w: snapshot is not complete", disk.ErrDamaged), s.discard())
@@ -100,7 +100,7 @@ func (s *Sink) Cancel() error {
 	if s.ended {
 		return nil
 	}
-	s.hearNoMore()
+	s.stopStallTimer()
 	s.ended = true
 	return s.discard()
 }

@@ -30,16 +30,16 @@ import (
 
 // testNode is the database and the snapshot store of one node, on an in-memory file system. The rows of the
 // database are arbitrary, except for indexRow.
-type shelf struct {
+type testNode struct {
 	t         testing.TB
 	fs        vfs.FS
 	state     *State
 	snapshots *Store
 }
 
-func newShelf(t testing.TB, fs vfs.FS) *shelf {
+func newTestNode(t testing.TB, fs vfs.FS) *testNode {
 	t.Helper()
-	s := &shelf{t: t, fs: fs}
+	s := &testNode{t: t, fs: fs}
 	err := disk.MakeDir(fs, "/registry")
 	if err != nil {
 		t.Fatal(err)
@@ -62,23 +62,23 @@ func newShelf(t testing.TB, fs vfs.FS) *shelf {
 	return s
 }
 
-func (s *shelf) reopenSnapshots() {
+func (s *testNode) reopenSnapshots() {
 	s.t.Helper()
 	s.reopenWith(time.Hour, func() {})
 }
 
-func (s *shelf) reopenWith(patience time.Duration, stalled func()) {
+func (s *testNode) reopenWith(timeout time.Duration, stalled func()) {
 	s.t.Helper()
 	var err error
 	s.snapshots, err = OpenStore(StoreConfig{
-		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), Patience: patience, Stalled: stalled,
+		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), Patience: timeout, Stalled: stalled,
 	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *shelf) close() {
+func (s *testNode) close() {
 	if err := s.state.Close(); err != nil {
 		s.t.Errorf("close state: %v", err)
 	}
@@ -99,7 +99,7 @@ func indexOf(rows pebble.Reader) (uint64, error) {
 }
 
 // index returns the index of the last applied entry.
-func (s *shelf) index() uint64 {
+func (s *testNode) index() uint64 {
 	s.t.Helper()
 	index, err := indexOf(s.state.DB())
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *shelf) index() uint64 {
 }
 
 // hash returns a hash of all rows.
-func (s *shelf) hash() (sum [32]byte) {
+func (s *testNode) hash() (sum [32]byte) {
 	s.t.Helper()
 	it, err := s.state.DB().NewIter(nil)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *shelf) hash() (sum [32]byte) {
 }
 
 // fill simulates applying a log entry that adds n rows, and returns the entry's index.
-func (s *shelf) fill(n int) uint64 {
+func (s *testNode) fill(n int) uint64 {
 	s.t.Helper()
 	index := s.index() + 1
 	batch := s.state.DB().NewBatch()
@@ -146,12 +146,12 @@ func (s *shelf) fill(n int) uint64 {
 var testServers = raft.Configuration{Servers: []raft.Server{{ID: codec.Server{Node: layout.NodeID{1}, Generation: 1}.ID(), Address: codec.Server{Node: layout.NodeID{1}, Generation: 1}.Address()}}}
 
 // take takes a snapshot of the database.
-func (s *shelf) take(index uint64) error {
+func (s *testNode) take(index uint64) error {
 	return s.snapshots.Make(s.t.Context(), s.state, index, 1, testServers)
 }
 
 // newest opens the newest snapshot.
-func (s *shelf) newest() (*raft.SnapshotMeta, *Reader, error) {
+func (s *testNode) newest() (*raft.SnapshotMeta, *Reader, error) {
 	list, err := s.snapshots.List()
 	if err != nil {
 		return nil, nil, err
@@ -168,7 +168,7 @@ func (s *shelf) newest() (*raft.SnapshotMeta, *Reader, error) {
 
 // send streams the newest snapshot to another node, as Raft does. If damage is not nil, it is called to modify the
 // stream in transit.
-func (s *shelf) send(to *shelf, damage func([]byte)) error {
+func (s *testNode) send(to *testNode, damage func([]byte)) error {
 	meta, r, err := s.newest()
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func (s *shelf) send(to *shelf, damage func([]byte)) error {
 }
 
 // restore replaces the database with the newest snapshot.
-func (s *shelf) restore() error {
+func (s *testNode) restore() error {
 	_, r, err := s.newest()
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (s *shelf) restore() error {
 // Restoring a snapshot reproduces the rows as they were when it was taken, both on the node that took it and on a
 // node that received it. Rows that were written afterwards are not included.
 func TestSnapshotIsTheRows(t *testing.T) {
-	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+	a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 	for round := range 4 {
 		index := a.fill(300)
 		hash := a.hash()
@@ -217,7 +217,7 @@ func TestSnapshotIsTheRows(t *testing.T) {
 		if err := a.send(b, nil); err != nil {
 			t.Fatalf("round %d: send: %v", round, err)
 		}
-		for name, s := range map[string]*shelf{"receiver": b, "sender": a} {
+		for name, s := range map[string]*testNode{"receiver": b, "sender": a} {
 			if err := s.restore(); err != nil {
 				t.Fatalf("round %d: restore on the %s: %v", round, name, err)
 			}
@@ -237,7 +237,7 @@ func TestSnapshotIsTheRows(t *testing.T) {
 
 // A snapshot that newer snapshots have replaced is not deleted until its reader is closed.
 func TestSnapshotIsKeptForItsReaders(t *testing.T) {
-	a := newShelf(t, vfs.NewMem())
+	a := newTestNode(t, vfs.NewMem())
 	if err := a.take(a.fill(1)); err != nil {
 		t.Fatal(err)
 	}
@@ -270,11 +270,11 @@ func TestSnapshotIsKeptForItsReaders(t *testing.T) {
 func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
 	const flips = 250 // on disk, and as many again in transit
 	fs := vfs.NewMem()
-	a, r := newShelf(t, fs), testrand.New(t)
+	a, r := newTestNode(t, fs), testrand.New(t)
 	if err := a.take(a.fill(2000)); err != nil {
 		t.Fatal(err)
 	}
-	before := newShelf(t, vfs.NewMem())
+	before := newTestNode(t, vfs.NewMem())
 	before.fill(5)
 	rows := before.hash()
 	list, err := a.snapshots.List()
@@ -339,7 +339,7 @@ func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
 // Raft's metadata for a snapshot transfer has no checksum, so the receiver rejects a snapshot whose manifest
 // differs from that metadata. It also rejects a stream that is too short or too long.
 func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
-	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+	a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 	if err := a.take(a.fill(20)); err != nil {
 		t.Fatal(err)
 	}
@@ -395,7 +395,7 @@ func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
 // data look valid.
 func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
-	a := newShelf(t, fs)
+	a := newTestNode(t, fs)
 	index := a.fill(2000)
 	if err := a.state.DB().Flush(); err != nil {
 		t.Fatal(err)
@@ -425,9 +425,9 @@ func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 
 // The database may be large, so the checksum of a table is computed only once, and is reused for later snapshots,
 // even after a restart. Later corruption of the table is then detected by the original checksum.
-func TestTablesKeepTheirSums(t *testing.T) {
+func TestTablesKeepTheirChecksums(t *testing.T) {
 	fs := vfs.NewMem()
-	a := newShelf(t, fs)
+	a := newTestNode(t, fs)
 	if err := a.take(a.fill(500)); err != nil {
 		t.Fatal(err)
 	}
@@ -438,7 +438,7 @@ func TestTablesKeepTheirSums(t *testing.T) {
 	if err := a.state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b := newShelf(t, fs)
+	b := newTestNode(t, fs)
 	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
 	if !maps.Equal(b.state.current.sums, first) {
 		t.Errorf("after a restart: sums %v, want %v", b.state.current.sums, first)
@@ -477,13 +477,13 @@ func FuzzManifest(f *testing.F) {
 
 // A node cannot vote while it receives a snapshot, so it must detect a sender that stops in the middle of the
 // transfer.
-func TestStalledSnapshotIsGivenUp(t *testing.T) {
+func TestAStalledSnapshotTransferTimesOut(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+		a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 		stalled := make(chan time.Duration, 1)
 		start := time.Now()
-		const patience = 3 * time.Second
-		b.reopenWith(patience, func() { stalled <- time.Since(start) })
+		const timeout = 3 * time.Second
+		b.reopenWith(timeout, func() { stalled <- time.Since(start) })
 		if err := errors.Join(a.take(a.fill(5)), a.send(b, nil)); err != nil {
 			t.Fatal(err)
 		}
@@ -498,7 +498,7 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 		}
 		piece := make([]byte, 100)
 		for range 5 { // a slow sender that keeps making progress does not count as stalled
-			time.Sleep(patience - time.Millisecond)
+			time.Sleep(timeout - time.Millisecond)
 			if _, err := r.Read(piece); err != nil {
 				t.Fatal(err)
 			}
@@ -507,8 +507,8 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 			}
 		}
 		last := time.Since(start)
-		if got := <-stalled - last; got != patience {
-			t.Errorf("given up %v after the last bytes, want %v", got, patience)
+		if got := <-stalled - last; got != timeout {
+			t.Errorf("timed out %v after the last bytes, want %v", got, timeout)
 		}
 		if err := sink.Cancel(); err != nil {
 			t.Error(err)
@@ -548,8 +548,8 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		defer mu.Unlock()
 		promised = index
 	}
-	a, leader := newShelf(t, fs), newShelf(t, vfs.NewMem())
-	grow := func(s *shelf) uint64 {
+	a, leader := newTestNode(t, fs), newTestNode(t, vfs.NewMem())
+	grow := func(s *testNode) uint64 {
 		for range 4 {
 			hashes[s.fill(1)] = s.hash()
 		}
@@ -585,11 +585,11 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		t.Errorf("%d crashes are too few to show anything", len(seen))
 	}
 	for i, crash := range seen {
-		checkCrash(t, i, newShelf(t, crash.fs), crash.promised, hashes)
+		checkCrash(t, i, newTestNode(t, crash.fs), crash.promised, hashes)
 	}
 }
 
-func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint64][32]byte) {
+func checkCrash(t *testing.T, i int, s *testNode, promised uint64, hashes map[uint64][32]byte) {
 	t.Helper()
 	if want, known := hashes[s.index()]; s.index() != 0 && known && s.hash() != want {
 		t.Fatalf("crash %d: rows of entry %d differ", i, s.index())
@@ -605,7 +605,7 @@ func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint6
 			if err := s.restore(); err != nil {
 				t.Fatalf("crash %d: %v", i, err)
 			}
-		} else if err := s.send(newShelf(t, vfs.NewMem()), nil); err != nil {
+		} else if err := s.send(newTestNode(t, vfs.NewMem()), nil); err != nil {
 			t.Fatalf("crash %d: %v", i, err)
 		}
 	}

@@ -43,10 +43,10 @@ type State struct {
 	mu      sync.Mutex
 	current *Database // nil once closed
 
-	dead   atomic.Bool     // the database has had a fatal error; see fatal.go
-	alive  context.Context //nolint:containedctx // canceled when dead is set, with the error as its cause
-	giveUp context.CancelCauseFunc
-	locks  locks
+	dead        atomic.Bool     // the database has had a fatal error; see fatal.go
+	alive       context.Context //nolint:containedctx // canceled when dead is set, with the error as its cause
+	cancelAlive context.CancelCauseFunc
+	locks       locks
 }
 
 // StateConfig configures a State. All fields except CacheBytes are required.
@@ -95,8 +95,8 @@ func OpenState(cfg StateConfig) (*State, error) {
 		return nil, err
 	}
 	s := &State{cfg: cfg}
-	s.alive, s.giveUp = context.WithCancelCause(context.Background())
-	s.fs = lockingFS{mortalFS{cfg.FS, &s.dead}, &s.locks}
+	s.alive, s.cancelAlive = context.WithCancelCause(context.Background())
+	s.fs = lockingFS{guardedFS{cfg.FS, &s.dead}, &s.locks}
 	number, err := s.sweep()
 	if err != nil {
 		return nil, fmt.Errorf("sweep state: %w", err)
@@ -180,7 +180,7 @@ func (s *State) open(number uint64) (*Database, error) {
 // Pebble does not report a missing or unparsable file as corruption.
 func openError(err error) error {
 	var errno syscall.Errno
-	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errGaveUp) && !disk.IsRefusal(err) {
+	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errDatabaseFailed) && !disk.IsRefusal(err) {
 		return disk.Damaged("rows", err)
 	}
 	return RowsError(err)
@@ -192,7 +192,7 @@ func (s *State) DB() *pebble.DB { return s.current.DB }
 
 // GiveUp marks the database as failed, for example after it has panicked. A failed database is never closed,
 // because it may still hold its internal locks.
-func (s *State) GiveUp() { s.giveUpFor(errGaveUp) }
+func (s *State) GiveUp() { s.failWith(errDatabaseFailed) }
 
 // GaveUp reports whether the database has failed.
 func (s *State) GaveUp() bool { return s.dead.Load() }
@@ -245,7 +245,7 @@ func (s *State) EmptyCache() {
 }
 
 func (d *Database) close() error {
-	return errors.Join(d.state.unlessGivenUp(d.DB.Close), d.lock.Close())
+	return errors.Join(d.state.callUnlessFailed(d.DB.Close), d.lock.Close())
 }
 
 // discard closes and deletes a replaced database that has no more users. Errors are ignored, because the next
@@ -273,7 +273,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 	}
 	err := fill(building)
 	if err == nil {
-		err = s.try(building, index)
+		err = s.validate(building, index)
 	}
 	if err != nil {
 		return errors.Join(err, s.fs.RemoveAll(building))
@@ -283,7 +283,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 	if err := s.fs.Rename(building, path); err != nil {
 		return err
 	}
-	next, err := s.take(number)
+	next, err := s.syncAndOpen(number)
 	if err != nil {
 		return errors.Join(err, s.fs.RemoveAll(path)) // keep using the old database
 	}
@@ -299,7 +299,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 }
 
 // validate opens the database at path, checks it with StateConfig.Follows, and closes it.
-func (s *State) try(path string, index uint64) error {
+func (s *State) validate(path string, index uint64) error {
 	opts := Options(s.fs)
 	opts.Logger = pebbleLog{s.fatal, s.cfg.Log}
 	db, err := s.openPebble(path, opts)
@@ -307,11 +307,11 @@ func (s *State) try(path string, index uint64) error {
 		return RowsError(err)
 	}
 	err = s.cfg.Follows(s.current.DB, db, index)
-	return errors.Join(err, s.unlessGivenUp(db.Close))
+	return errors.Join(err, s.callUnlessFailed(db.Close))
 }
 
 // syncAndOpen makes the rename of a new database durable, and then opens the database.
-func (s *State) take(number uint64) (*Database, error) {
+func (s *State) syncAndOpen(number uint64) (*Database, error) {
 	if err := disk.SyncDir(s.fs, s.cfg.Dir); err != nil {
 		return nil, err
 	}
@@ -320,7 +320,7 @@ func (s *State) take(number uint64) (*Database, error) {
 
 // closeFlushTimeout limits how long Close waits for the final flush, which may never finish on a full disk. The
 // unflushed rows are also in the Raft log, so a longer wait is not worthwhile.
-const closePatience = 3 * time.Second
+const closeFlushTimeout = 3 * time.Second
 
 // Close makes further calls of Acquire fail, waits for the current users, and closes the database. It flushes the
 // memtables first, so that the next start does not have to replay the Raft log.
@@ -344,7 +344,7 @@ func (s *State) closeCurrent() error {
 		return nil
 	}
 	if flushed, err := d.DB.AsyncFlush(); err == nil {
-		timer := time.NewTimer(closePatience)
+		timer := time.NewTimer(closeFlushTimeout)
 		defer timer.Stop()
 		select {
 		case <-flushed:

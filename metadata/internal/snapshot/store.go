@@ -181,7 +181,7 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	if err != nil {
 		return nil, err // do not return a nil *Sink in a non-nil interface
 	}
-	sink.patience = time.AfterFunc(s.cfg.Patience, s.cfg.Stalled)
+	sink.stallTimer = time.AfterFunc(s.cfg.Patience, s.cfg.Stalled)
 	return sink, nil
 }
 
