@@ -68,25 +68,25 @@ type Config struct {
 
 // Cluster runs gossip for one node, and holds that node's view of the other members.
 type Cluster struct {
-	seeds   []string
-	known   func() []string
-	names   resolver
-	id      layout.NodeID
-	rejoin  time.Duration
-	port    int
-	key     []byte
-	timeout time.Duration // the probe timeout
-	where   whereabouts
-	log     *slog.Logger
-	network *transport
-	pings   *repeater                             // wraps network
-	list    atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address
-	changed chan struct{}
-	twins   chan Member
-	lost    chan struct{} // signals watchAbsences that a member went offline
+	seeds      []string
+	known      func() []string
+	names      resolver
+	id         layout.NodeID
+	rejoin     time.Duration
+	port       int
+	key        []byte
+	timeout    time.Duration // the probe timeout
+	finder     addressFinder
+	log        *slog.Logger
+	network    *transport
+	pings      *repeater                             // wraps network
+	list       atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address
+	changed    chan struct{}
+	duplicates chan Member
+	lost       chan struct{} // signals watchAbsences that a member went offline
 
-	ending sync.Mutex  // serializes creating, leaving and shutting down list; memberlist panics on Leave after Shutdown
-	ended  atomic.Bool // true once Leave or Close has been called; set while lifecycle is held
+	lifecycle sync.Mutex  // serializes creating, leaving and shutting down list; memberlist panics on Leave after Shutdown
+	ended     atomic.Bool // true once Leave or Close has been called; set while lifecycle is held
 
 	updating sync.Mutex // serializes calls of memberlist's UpdateNode; otherwise an older announcement could win
 
@@ -101,7 +101,7 @@ type Cluster struct {
 	stopNotices map[layout.NodeID]time.Time     // when each member announced its shutdown
 	exchanges   map[layout.NodeID]chan struct{} // the running state exchanges of Refresh; each channel is closed when its exchange ends
 
-	spread []byte // the encoded announcement of this node that memberlist currently gossips
+	announced []byte // the encoded announcement of this node that memberlist currently gossips
 }
 
 // A node rejoins its seeds every rejoinInterval. If a node crashes and returns at another address, the other
@@ -143,18 +143,18 @@ func Open(cfg Config) (*Cluster, error) {
 		rejoin:  cfg.rejoin,
 		key:     key[:],
 		timeout: cmp.Or(cfg.ProbeTimeout, DefaultProbeTimeout),
-		where: whereabouts{
+		finder: addressFinder{
 			host: cfg.Self.Host, bound: net.ParseIP(host), seeds: cfg.Seeds, known: cfg.known(), last: ipOf(cfg.LastAddr),
-			lookup: cfg.lookup, route: route, own: own, has: has,
+			lookup: cfg.lookup, route: route, own: interfaceAddress, has: hasAddress,
 		},
-		log:     cfg.Logger,
-		changed: make(chan struct{}, 1),
-		twins:   make(chan Member, 1),
-		self:    cfg.Self,
-		members: map[layout.NodeID]Member{cfg.Self.ID: cfg.Self},
-		gone:    make(map[layout.NodeID]goneMember),
-		addrs:   make(map[layout.NodeID]string),
-		hostIPs: make(map[string]string),
+		log:        cfg.Logger,
+		changed:    make(chan struct{}, 1),
+		duplicates: make(chan Member, 1),
+		self:       cfg.Self,
+		members:    map[layout.NodeID]Member{cfg.Self.ID: cfg.Self},
+		gone:       make(map[layout.NodeID]goneMember),
+		addrs:      make(map[layout.NodeID]string),
+		hostIPs:    make(map[string]string),
 
 		lost:        make(chan struct{}, 1),
 		absent:      make(map[layout.NodeID]absence),
@@ -223,7 +223,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 // ends or the Cluster is stopped first.
 func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP, ok bool) {
 	for {
-		host, address, err := c.where.find(ctx)
+		host, address, err := c.finder.find(ctx)
 		if err == nil {
 			c.log.Info("advertising this node", "host", host, "gossip", net.JoinHostPort(address.String(), strconv.Itoa(c.port)))
 			return host, address, true
@@ -231,7 +231,7 @@ func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP,
 		if ctx.Err() == nil {
 			c.log.Warn("cannot determine the address to advertise; will retry", "err", err)
 		}
-		if !c.network.refuse(ctx, c.rejoin) || c.ended.Load() {
+		if !c.network.rejectTraffic(ctx, c.rejoin) || c.ended.Load() {
 			return "", nil, false
 		}
 	}
@@ -239,8 +239,8 @@ func (c *Cluster) findAddress(ctx context.Context) (host string, address net.IP,
 
 // announce starts memberlist, which announces the node with the given host and gossip address.
 func (c *Cluster) announce(host string, address net.IP) error {
-	c.ending.Lock()
-	defer c.ending.Unlock()
+	c.lifecycle.Lock()
+	defer c.lifecycle.Unlock()
 	if c.ended.Load() {
 		return nil
 	}
@@ -264,8 +264,8 @@ func (c *Cluster) announce(host string, address net.IP) error {
 // Leave tells the other members that this node is leaving, so that they do not have to detect its absence. It may
 // be called more than once, and after Close.
 func (c *Cluster) Leave() {
-	c.ending.Lock()
-	defer c.ending.Unlock()
+	c.lifecycle.Lock()
+	defer c.lifecycle.Unlock()
 	if c.ended.Swap(true) {
 		return
 	}
@@ -281,8 +281,8 @@ func (c *Cluster) Leave() {
 // Close stops gossip immediately, without notifying the other members. It may be called more than once, and while
 // Run is running.
 func (c *Cluster) Close() error {
-	c.ending.Lock()
-	defer c.ending.Unlock()
+	c.lifecycle.Lock()
+	defer c.lifecycle.Unlock()
 	c.ended.Store(true)
 	if list := c.list.Load(); list != nil {
 		return list.Shutdown()
@@ -328,7 +328,7 @@ func (c *Cluster) Numeric(addr string) string {
 
 // lastSeenWindow is how long LastSeen still returns a member that appears to be offline. The member may in fact be
 // alive: gossip may be wrong, or may not yet have reported that the member is back.
-const lateNews = 30 * time.Second
+const lastSeenWindow = 30 * time.Second
 
 // goneMember is the last announcement of a member that appears to be offline, and the time when the member went
 // offline.
@@ -347,7 +347,7 @@ func (c *Cluster) LastSeen(id layout.NodeID) (Member, bool) {
 		return m, true
 	}
 	m, ok := c.gone[id]
-	return m.Member, ok && time.Since(m.since) < lateNews
+	return m.Member, ok && time.Since(m.since) < lastSeenWindow
 }
 
 // Changed returns a channel that receives a value after the result of Members has changed. Changes in quick
@@ -357,7 +357,7 @@ func (c *Cluster) Changed() <-chan struct{} { return c.changed }
 // Twins returns a channel that receives announcements with this node's ID from another address, repeatedly while
 // the conflict lasts. Such an announcement comes either from a duplicate of this node, for example a copy of its
 // data directory, or from this node's own earlier run at a previous address.
-func (c *Cluster) Twins() <-chan Member { return c.twins }
+func (c *Cluster) Twins() <-chan Member { return c.duplicates }
 
 // Update applies change to this node's announcement and gossips the result. It fails only if the announcement
 // cannot be encoded, for example because it is too long.
@@ -384,7 +384,7 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	defer c.updating.Unlock()
 	// Repeat until memberlist has the new announcement. It silently keeps the old announcement if UpdateNode races
 	// with refuting a stale message about this node, and a restarted node refutes several such messages.
-	for again := true; again; again = c.spreadsOld() {
+	for again := true; again; again = c.announcementIsStale() {
 		if err := list.UpdateNode(time.Second); err != nil {
 			// The update has taken effect locally, and spreads with the next state exchange.
 			c.log.Info("gossip update is delayed", "err", err)
@@ -394,11 +394,11 @@ func (c *Cluster) Update(change func(self *Member)) error {
 }
 
 // announcementIsStale reports whether memberlist is running with an outdated announcement of this node.
-func (c *Cluster) spreadsOld() bool {
+func (c *Cluster) announcementIsStale() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	current, err := c.self.encode()
-	return err == nil && !c.ended.Load() && !bytes.Equal(current, c.spread)
+	return err == nil && !c.ended.Load() && !bytes.Equal(current, c.announced)
 }
 
 func (c *Cluster) signal() {
@@ -429,17 +429,17 @@ func (announcer) MergeRemoteState([]byte, bool)   {}
 // Node must not be accessed after the method returns.
 type listener struct{ c *Cluster }
 
-func (l listener) NotifyJoin(n *memberlist.Node)   { l.note(n) }
-func (l listener) NotifyUpdate(n *memberlist.Node) { l.note(n) }
+func (l listener) NotifyJoin(n *memberlist.Node)   { l.markAlive(n) }
+func (l listener) NotifyUpdate(n *memberlist.Node) { l.markAlive(n) }
 
-func (l listener) note(n *memberlist.Node) {
+func (l listener) markAlive(n *memberlist.Node) {
 	id, err := layout.ParseNodeID(n.Name)
 	if err != nil {
 		return
 	}
 	if id == l.c.id {
 		l.c.mu.Lock()
-		l.c.spread = n.Meta
+		l.c.announced = n.Meta
 		l.c.mu.Unlock()
 		return
 	}
@@ -452,7 +452,7 @@ func (l listener) note(n *memberlist.Node) {
 	if m.TLS != l.c.self.TLS {
 		l.c.mu.Unlock()
 		l.c.log.Warn("ignoring a node with a different peer_tls setting; use the same value on all nodes", "peer", m.Name, "its_tls", m.TLS, "own_tls", !m.TLS)
-		l.lose(id)
+		l.markGone(id)
 		return
 	}
 	l.c.members[id], l.c.addrs[id] = m, n.Address()
@@ -467,13 +467,13 @@ func (l listener) NotifyLeave(n *memberlist.Node) {
 	l.c.pings.forget(n.Address())
 	id, err := layout.ParseNodeID(n.Name)
 	if err == nil && id != l.c.id {
-		l.lose(id)
+		l.markGone(id)
 	}
 }
 
-func (l listener) lose(id layout.NodeID) {
+func (l listener) markGone(id layout.NodeID) {
 	l.c.mu.Lock()
-	maps.DeleteFunc(l.c.gone, func(_ layout.NodeID, m goneMember) bool { return time.Since(m.since) >= lateNews })
+	maps.DeleteFunc(l.c.gone, func(_ layout.NodeID, m goneMember) bool { return time.Since(m.since) >= lastSeenWindow })
 	if m, ok := l.c.members[id]; ok {
 		l.c.gone[id] = goneMember{m, time.Now()}
 		l.c.noteAbsent(m)
@@ -485,9 +485,9 @@ func (l listener) lose(id layout.NodeID) {
 }
 
 func (l listener) NotifyConflict(existing, other *memberlist.Node) {
-	if twin, err := decodeMember(l.c.id, other.Meta); err == nil && existing.Name == l.c.id.String() {
+	if duplicate, err := decodeMember(l.c.id, other.Meta); err == nil && existing.Name == l.c.id.String() {
 		select {
-		case l.c.twins <- twin:
+		case l.c.duplicates <- duplicate:
 		default:
 		}
 		return

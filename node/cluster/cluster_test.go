@@ -69,7 +69,7 @@ func TestMembersSeeEachOtherAndTheirChanges(t *testing.T) {
 
 // A caller that picks ports must be able to recognize that another process took the port first, so the error must
 // match EADDRINUSE.
-func TestATakenPortIsToldApart(t *testing.T) {
+func TestAPortInUseIsReported(t *testing.T) {
 	for _, network := range []string{"tcp", "udp"} {
 		port := 0
 		if network == "tcp" {
@@ -120,7 +120,7 @@ func TestANodeThatDiffersInTLSIsNoMember(t *testing.T) {
 	}
 }
 
-func TestANodeThatNobodyLetsInSaysSo(t *testing.T) {
+func TestANodeThatCannotJoinLogsWhy(t *testing.T) {
 	var log lockedBuffer
 	a := join(t, "secret", layout.NewNodeID(), "127.0.0.1:0")
 	run(t, Config{

@@ -130,7 +130,7 @@ func (c *Cluster) watchAbsences(ctx context.Context) {
 // logAbsences logs each new absence that has lasted at least absenceGrace. It reports whether any shorter absences
 // remain to be logged later.
 func (c *Cluster) logAbsences() (waiting bool) {
-	var news []absence
+	var toLog []absence
 	c.mu.Lock()
 	for id, a := range c.absent {
 		switch {
@@ -140,11 +140,11 @@ func (c *Cluster) logAbsences() (waiting bool) {
 		default:
 			a.logged, a.stopped = true, c.announcedStop(id, a)
 			c.absent[id] = a
-			news = append(news, a)
+			toLog = append(toLog, a)
 		}
 	}
 	c.mu.Unlock()
-	for _, a := range news {
+	for _, a := range toLog {
 		if a.stopped {
 			c.log.Info(MessageStopped, "peer", a.name, "addr", a.addr)
 		} else {

@@ -30,10 +30,10 @@ type repeater struct {
 	interval time.Duration
 
 	mu    sync.Mutex
-	peers map[string]*pinged // keyed by gossip address
+	peers map[string]*pingState // keyed by gossip address
 }
 
-type pinged struct {
+type pingState struct {
 	fastest time.Duration // the shortest round-trip time measured so far
 	pending map[*time.Timer]struct{}
 }
@@ -47,7 +47,7 @@ func newRepeater(inner memberlist.Transport, key []byte, probeTimeout time.Durat
 	if err != nil {
 		return nil, err
 	}
-	return &repeater{Transport: inner, cipher: gcm, interval: probeTimeout / 10, peers: map[string]*pinged{}}, nil
+	return &repeater{Transport: inner, cipher: gcm, interval: probeTimeout / 10, peers: map[string]*pingState{}}, nil
 }
 
 // WriteTo implements memberlist.Transport.
@@ -65,7 +65,7 @@ func (r *repeater) repeat(ping []byte, addr string) {
 	defer r.mu.Unlock()
 	p := r.peers[addr]
 	if p == nil {
-		p = &pinged{pending: map[*time.Timer]struct{}{}}
+		p = &pingState{pending: map[*time.Timer]struct{}{}}
 		r.peers[addr] = p
 	}
 	var timer *time.Timer

@@ -10,9 +10,9 @@ import (
 )
 
 // fixedResolver resolves every name to the addresses in the string, which are separated by spaces.
-type leadsTo string
+type fixedResolver string
 
-func (l leadsTo) LookupNetIP(context.Context, string, string) (ips []netip.Addr, _ error) {
+func (l fixedResolver) LookupNetIP(context.Context, string, string) (ips []netip.Addr, _ error) {
 	for text := range strings.FieldsSeq(string(l)) {
 		ips = append(ips, netip.MustParseAddr(text))
 	}
@@ -20,7 +20,7 @@ func (l leadsTo) LookupNetIP(context.Context, string, string) (ips []netip.Addr,
 }
 
 func TestEveryAddressOfASeedIsJoined(t *testing.T) {
-	for name, want := range map[leadsTo]string{
+	for name, want := range map[fixedResolver]string{
 		"::1 ::ffff:127.0.0.1":                         "127.0.0.1:7",
 		"fd00::1 fd00::2":                              "[fd00::1]:7 [fd00::2]:7",
 		"10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5": "10.0.0.1:7 10.0.0.2:7 10.0.0.3:7 10.0.0.4:7 10.0.0.5:7",

@@ -50,15 +50,15 @@ func newTransport(host string, port int, log *slog.Logger, reachable func(string
 	}
 	_ = t.udp.SetReadBuffer(packetBacklog) // on failure, the default size is good enough
 	buffer := make([]byte, maxPacket)
-	t.receiving.Go(func() { t.repeat(func() error { return t.receivePacket(buffer) }) })
-	t.receiving.Go(func() { t.repeat(t.acceptStream) })
+	t.receiving.Go(func() { t.receiveLoop(func() error { return t.receivePacket(buffer) }) })
+	t.receiving.Go(func() { t.receiveLoop(t.acceptStream) })
 	return t, nil
 }
 
 func (t *transport) port() int { return t.tcp.Addr().(*net.TCPAddr).Port }
 
 // receiveLoop calls receive repeatedly until Shutdown closes the sockets.
-func (t *transport) repeat(receive func() error) {
+func (t *transport) receiveLoop(receive func() error) {
 	for err := receive(); !errors.Is(err, net.ErrClosed); err = receive() {
 		if err != nil {
 			t.log.Warn("cannot receive gossip", "err", err)
@@ -94,7 +94,7 @@ func (t *transport) acceptStream() error {
 
 // rejectTraffic closes incoming connections and drops incoming packets for the duration pause. It is used while
 // memberlist has not started, and so nothing else reads them. It returns false if ctx ends first.
-func (t *transport) refuse(ctx context.Context, pause time.Duration) bool {
+func (t *transport) rejectTraffic(ctx context.Context, pause time.Duration) bool {
 	for over := time.After(pause); ; {
 		select {
 		case <-ctx.Done():

@@ -11,7 +11,7 @@ import (
 // addressFinder determines the address at which other nodes can reach this node. A loopback address is useless to
 // other machines. Resolving the machine's own name is therefore not enough, because Debian maps that name to
 // 127.0.1.1.
-type whereabouts struct {
+type addressFinder struct {
 	host   string   // the configured host to advertise, or "" to detect it
 	bound  net.IP   // the address on which gossip listens; unspecified for all addresses
 	seeds  []string // the host:port of each configured seed (a member to join)
@@ -32,7 +32,7 @@ const shortLookupTimeout = time.Second
 // find returns the host that the node announces, and its IP address for gossip. If names do not resolve, a node
 // that has run before falls back on the addresses that it stored. An error may be temporary, so the caller should
 // retry. Its message says which name or seed failed.
-func (w whereabouts) find(ctx context.Context) (host string, gossip net.IP, err error) {
+func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, err error) {
 	if len(w.seeds) == 0 {
 		w.seeds = w.known
 	}
@@ -50,7 +50,7 @@ func (w whereabouts) find(ctx context.Context) (host string, gossip net.IP, err 
 
 // byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
 // addresses are not sufficient.
-func (w whereabouts) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
+func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
 	stays := w.last != nil && w.has(w.last) // an address that the machine no longer has must not be announced for a whole run
 	switch {
 	case w.host != "":
@@ -64,9 +64,9 @@ func (w whereabouts) byStoredAddresses(ctx context.Context) (host string, gossip
 }
 
 // byNames is like find, but uses only w.host and w.seeds, which it resolves with DNS if needed.
-func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, err error) {
+func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP, err error) {
 	if w.host == "" {
-		own, err := w.onTheWay(ctx)
+		own, err := w.localAddress(ctx)
 		if err != nil {
 			return "", nil, err
 		}
@@ -77,7 +77,7 @@ func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, e
 	}
 	gossip, err = w.lookup(ctx, w.host)
 	if err == nil && gossip.IsLoopback() && net.ParseIP(w.host) == nil {
-		gossip, err = w.onTheWay(ctx) // other machines resolve this name to a different address
+		gossip, err = w.localAddress(ctx) // other machines resolve this name to a different address
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("advertised host %s: %w", w.host, err)
@@ -91,7 +91,7 @@ func (w whereabouts) byNames(ctx context.Context) (host string, gossip net.IP, e
 // If all seeds are "localhost" or literal loopback addresses, the cluster runs on one machine, and localAddress
 // returns a loopback address. If there are no seeds, or the only seed is the machine's own name, it returns the
 // local address of the default route.
-func (w whereabouts) onTheWay(ctx context.Context) (net.IP, error) {
+func (w addressFinder) localAddress(ctx context.Context) (net.IP, error) {
 	var unknown []error
 	var loopback net.IP
 	named := len(w.seeds) == 0
@@ -151,7 +151,7 @@ func lookup(ctx context.Context, host string) (net.IP, error) {
 
 // interfaceAddress returns the first global unicast address of the machine's network interfaces, or nil if there
 // is none. It prefers IPv4.
-func own() (first net.IP) {
+func interfaceAddress() (first net.IP) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil
@@ -172,7 +172,7 @@ func own() (first net.IP) {
 }
 
 // hasAddress reports whether ip is an address of this machine.
-func has(ip net.IP) bool {
+func hasAddress(ip net.IP) bool {
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
 	return err == nil && conn.Close() == nil
 }

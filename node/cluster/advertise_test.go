@@ -17,9 +17,9 @@ import (
 
 // machine simulates a machine's name resolution and routing table. A name that is not in hosts does not resolve.
 type machine struct {
-	hosts map[string]string
-	ways  map[string]string // the local address for each destination prefix; "" is the default route
-	own   string            // the address of the machine's network interface, or "" if it has none
+	hosts  map[string]string
+	routes map[string]string // the local address for each destination prefix; "" is the default route
+	own    string            // the address of the machine's network interface, or "" if it has none
 }
 
 func (m machine) lookup(_ context.Context, host string) (net.IP, error) {
@@ -33,12 +33,12 @@ func (m machine) lookup(_ context.Context, host string) (net.IP, error) {
 }
 
 func (m machine) route(to net.IP) (net.IP, error) {
-	for begin, own := range m.ways {
+	for begin, own := range m.routes {
 		if begin != "" && strings.HasPrefix(to.String(), begin) {
 			return net.ParseIP(own), nil
 		}
 	}
-	if own, ok := m.ways[""]; ok && to.To4() != nil {
+	if own, ok := m.routes[""]; ok && to.To4() != nil {
 		return net.ParseIP(own), nil
 	}
 	return nil, errors.New("network is unreachable")
@@ -46,10 +46,10 @@ func (m machine) route(to net.IP) (net.IP, error) {
 
 func TestTheAddressOthersReach(t *testing.T) {
 	debian := machine{
-		hosts: map[string]string{"localhost": "127.0.0.1", "node1": "127.0.1.1", "node2": "10.0.0.2", "node3": "10.0.0.3"},
-		ways:  map[string]string{"10.0.0.": "10.0.0.1", "": "192.168.7.1"},
+		hosts:  map[string]string{"localhost": "127.0.0.1", "node1": "127.0.1.1", "node2": "10.0.0.2", "node3": "10.0.0.3"},
+		routes: map[string]string{"10.0.0.": "10.0.0.1", "": "192.168.7.1"},
 	}
-	noDNS := machine{ways: debian.ways, own: "10.0.0.1"}
+	noDNS := machine{routes: debian.routes, own: "10.0.0.1"}
 	tests := []struct {
 		name         string
 		on           machine
@@ -82,7 +82,7 @@ func TestTheAddressOthersReach(t *testing.T) {
 		{name: "no DNS, an advertised name and a new address", on: noDNS, host: "node1", known: "10.0.0.2:7072", last: "10.0.0.9", unknown: "node1"},
 		{name: "seeds that resolve win over stored peers", on: debian, seeds: "node2:7072", known: "172.16.0.2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
 		{name: "no seeds, and stored peers", on: debian, known: "10.0.0.2:7072", want: "10.0.0.1", gossip: "10.0.0.1"},
-		{name: "IPv6", on: machine{hosts: map[string]string{"node1": "::1", "node2": "fd00::2"}, ways: map[string]string{"fd00::": "fd00::1"}},
+		{name: "IPv6", on: machine{hosts: map[string]string{"node1": "::1", "node2": "fd00::2"}, routes: map[string]string{"fd00::": "fd00::1"}},
 			bound: "::", seeds: "node1:7072 node2:7072", want: "fd00::1", gossip: "fd00::1"},
 	}
 	for _, tc := range tests {
@@ -90,7 +90,7 @@ func TestTheAddressOthersReach(t *testing.T) {
 			if tc.bound == "" {
 				tc.bound = "0.0.0.0"
 			}
-			w := whereabouts{host: tc.host, bound: net.ParseIP(tc.bound), seeds: strings.Fields(tc.seeds), lookup: tc.on.lookup, route: tc.on.route, own: func() net.IP { return net.ParseIP(tc.on.own) }}
+			w := addressFinder{host: tc.host, bound: net.ParseIP(tc.bound), seeds: strings.Fields(tc.seeds), lookup: tc.on.lookup, route: tc.on.route, own: func() net.IP { return net.ParseIP(tc.on.own) }}
 			w.known, w.last, w.has = strings.Fields(tc.known), net.ParseIP(tc.last), func(ip net.IP) bool { return ip.String() == tc.on.own }
 			host, gossip, err := w.find(t.Context())
 			switch {

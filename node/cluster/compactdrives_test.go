@@ -25,18 +25,18 @@ func memberWithDrives(n int) Member {
 
 // checkReceived encodes and decodes m, and checks that the receiver sees the drive states that m announces. It
 // returns the encoding.
-func checkHeard(t *testing.T, m Member) []byte {
+func checkReceived(t *testing.T, m Member) []byte {
 	t.Helper()
 	b, err := m.encode()
 	if err != nil {
 		t.Fatal(err)
 	}
-	heard, err := decodeMember(m.ID, b)
+	received, err := decodeMember(m.ID, b)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range append(m.Stores, StoreInfo{numberedStore(0), StoreMissing}) {
-		if own, got := m.StoreState(s.ID), heard.StoreState(s.ID); own != s.State || got != s.State {
+		if own, got := m.StoreState(s.ID), received.StoreState(s.ID); own != s.State || got != s.State {
 			t.Errorf("drive %s of %d is %s to the sender and %s to the receiver, want %s", s.ID, len(m.Stores), own, got, s.State)
 		}
 	}
@@ -47,12 +47,12 @@ func TestUpTo64DrivesFitIntoGossip(t *testing.T) {
 	for drives := range MaxCompactStores + 1 {
 		m := memberWithDrives(drives)
 		m.Name, m.Zone, m.Host = strings.Repeat("n", MaxNameLength), strings.Repeat("z", MaxZoneLength), strings.Repeat("h", MaxHostLength)
-		b := checkHeard(t, m)
+		b := checkReceived(t, m)
 		if compact := b[1]&flagCompact != 0; len(b) > 512 || compact != (drives > MaxStores) {
 			t.Errorf("%d drives: %d bytes, compact: %t", drives, len(b), compact)
 		}
-		if heard, _ := decodeMember(m.ID, b); heard.StoreCount() != drives {
-			t.Errorf("%d drives: the receiver counts %d", drives, heard.StoreCount())
+		if received, _ := decodeMember(m.ID, b); received.StoreCount() != drives {
+			t.Errorf("%d drives: the receiver counts %d", drives, received.StoreCount())
 		}
 		if _, err := decodeMember(m.ID, b[:len(b)-1]); err == nil {
 			t.Errorf("%d drives: a truncated announcement was accepted", drives)
@@ -70,7 +70,7 @@ func TestAMissingDriveNeverSharesATagWithAnother(t *testing.T) {
 		if other, collides := seen[tagOf(0, id)]; collides {
 			m := memberWithDrives(MaxCompactStores - 1)
 			m.Stores = append(m.Stores, StoreInfo{other, StoreWritable}, StoreInfo{id, StoreMissing})
-			checkHeard(t, m)
+			checkReceived(t, m)
 			return
 		}
 		seen[tagOf(0, id)] = id
