@@ -83,7 +83,7 @@ type NewDrive struct {
 // CheckNew returns an error if no drive should be created in d.Dir. It changes nothing.
 func (cfg StoresConfig) CheckNew(d NewDrive) error {
 	resolved := vfs.Resolve(d.Dir)
-	if err := cfg.checkApart(d, resolved); err != nil {
+	if err := cfg.checkNoOverlap(d, resolved); err != nil {
 		return err
 	}
 	if err := cfg.checkMounted(d, resolved); err != nil {
@@ -97,7 +97,7 @@ func (cfg StoresConfig) CheckNew(d NewDrive) error {
 
 // checkNoOverlap rejects a directory that is inside a drive or data directory of any node, or that contains a
 // drive or the data directory of this node. resolved is d.Dir with symbolic links resolved.
-func (cfg StoresConfig) checkApart(d NewDrive, resolved string) error {
+func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {
 	for at := resolved; ; at = filepath.Dir(at) {
 		if holdsNode(at) {
 			return fmt.Errorf("it is inside the data directory %s; mount the drive elsewhere, for example below /mnt", at)

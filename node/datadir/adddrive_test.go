@@ -12,7 +12,7 @@ import (
 
 // create adds a drive in dir. It simulates a crash by failing the failAt-th change of node.json, counted from 1.
 // If failAt is 0, no change fails.
-func (d *driven) create(dir string, failAt int) Store {
+func (d *testNode) create(dir string, failAt int) Store {
 	d.mkdir(dir)
 	changes := 0
 	s := StoresConfig{
@@ -31,7 +31,7 @@ func (d *driven) create(dir string, failAt int) Store {
 
 func TestAnInterruptedAdditionLeavesNoMissingDrive(t *testing.T) {
 	for failAt, want := range map[int]int{1: 3, 2: 4, 3: 4} {
-		d := newDriven(t)
+		d := newTestNode(t)
 		d.create("c", failAt)
 		stores := d.open("a", "b")
 		for _, s := range stores {
@@ -46,7 +46,7 @@ func TestAnInterruptedAdditionLeavesNoMissingDrive(t *testing.T) {
 }
 
 func TestTheMountPointOfAnAddedDriveStaysEmpty(t *testing.T) {
-	d := newDriven(t)
+	d := newTestNode(t)
 	d.had["c"] = d.create("c", 0).ID
 	d.rename("c", "away")
 	d.mkdir("c")

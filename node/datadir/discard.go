@@ -17,7 +17,7 @@ func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 		return err
 	}
 	if s := d.id.Successor; s != nil {
-		return fmt.Errorf("directory %s %w", d.path, s.halfWay())
+		return fmt.Errorf("directory %s %w", d.path, s.unfinishedError())
 	}
 	if !d.id.Made() {
 		return fmt.Errorf("%w: node %q has already discarded its copy (%s); start the node to resync it", ErrNoCopy, d.id.Name, d.id.Damage)

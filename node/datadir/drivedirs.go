@@ -69,7 +69,7 @@ func (id *Identity) edit(store layout.StoreID, change func(KnownStore) KnownStor
 func withAdded(dirs []string, known []KnownStore) []string {
 	dirs = slices.Clone(dirs)
 	for _, k := range known {
-		if k.Added && !lists(dirs, k.Dir) {
+		if k.Added && !containsDir(dirs, k.Dir) {
 			dirs = append(dirs, k.Dir)
 		}
 	}
@@ -78,7 +78,7 @@ func withAdded(dirs []string, known []KnownStore) []string {
 
 // containsDir reports whether dirs contains dir. It compares only the paths, because a file system call could hang
 // on a failing drive.
-func lists(dirs []string, dir string) bool {
+func containsDir(dirs []string, dir string) bool {
 	return slices.ContainsFunc(dirs, func(other string) bool { return SameDir(other, dir) })
 }
 
@@ -104,7 +104,7 @@ func (cfg StoresConfig) Directories() (dirs []string) {
 	return dirs
 }
 
-func (o *opener) isAdded(dir string) bool { return dir != o.own && !lists(o.Dirs, dir) }
+func (o *opener) isAdded(dir string) bool { return dir != o.own && !containsDir(o.Dirs, dir) }
 
 // foundIn returns k, updated to record that the drive was found in dir.
 func (o *opener) foundIn(k KnownStore, dir string) KnownStore {

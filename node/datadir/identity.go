@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -119,13 +118,8 @@ func (id Identity) Predecessor() (p layout.ClusterID) {
 // Release records that this node has withdrawn its proposal of id.Cluster.
 func (id *Identity) Release() { id.Released = append(slices.Clone(id.Released), id.Cluster) }
 
-// ErrInUse reports a directory that a running process has locked.
-var ErrInUse = errors.New("is in use by another process")
-
 // IdentityFile is the name of the file in a data directory that holds the Identity.
 const IdentityFile = "node.json"
-
-const lockFile = "LOCK"
 
 // Load reads the identity in dir.
 //
@@ -151,7 +145,7 @@ func Load(dir, name string) (Identity, error) {
 	case name != "" && id.Name != name:
 		return Identity{}, fmt.Errorf("directory %s belongs to node %q (ID %s), not to %q; check data_dir and the node name, and that two drives were not swapped", dir, id.Name, id.Node, name)
 	case id.Successor != nil:
-		return Identity{}, fmt.Errorf("directory %s %w", dir, id.Successor.halfWay())
+		return Identity{}, fmt.Errorf("directory %s %w", dir, id.Successor.unfinishedError())
 	}
 	return id, nil
 }
@@ -238,55 +232,3 @@ func writeSynced(path string, b []byte) (err error) {
 }
 
 func syncDir(dir string) error { return vfs.OS{}.SyncDir(dir) }
-
-// Lock locks the data directory dir against other processes until the returned file is closed. It rejects a
-// directory whose file system lacks shared mmap, which the Raft log needs (see CheckMmap).
-func Lock(dir string) (*os.File, error) {
-	if runtime.GOOS == "windows" {
-		return nil, fmt.Errorf("open the data directory %s: %w on Windows; use Linux", dir, errors.ErrUnsupported)
-	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, explain(dir, err)
-	}
-	if err := checkMmap(dir, f); err != nil {
-		return nil, errors.Join(fmt.Errorf("%w; %s", err, MmapAdvice), f.Close())
-	}
-	if err := vfs.TryLock(f.Fd()); err != nil {
-		return nil, errors.Join(fmt.Errorf("directory %s %w: %w", dir, ErrInUse, err), f.Close())
-	}
-	return f, nil
-}
-
-// ErrCovered reports that the path of a locked data directory now leads to a different directory, usually because
-// a drive was mounted over it.
-var ErrCovered = errors.New("the directory was replaced while in use, probably because a drive was mounted on it")
-
-// Covered returns ErrCovered if dir is no longer the directory that Lock locked. lock is the file that Lock
-// returned. fresh means that this process has neither found nor saved a node.json in dir, so such a file can only
-// belong to a different directory.
-func Covered(dir string, lock *os.File, fresh bool) error {
-	covered := fmt.Errorf("%s: %w", dir, ErrCovered)
-	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {
-		return covered
-	}
-	mine, err := lock.Stat()
-	if err != nil {
-		return err
-	}
-	path := filepath.Join(dir, lockFile)
-	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
-		return nil
-	}
-	// The lock file has a different inode number, but some file systems renumber their files. If it is still the
-	// file that this process has locked, a second attempt to lock it fails.
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	if vfs.TryLock(f.Fd()) != nil {
-		return nil
-	}
-	return covered
-}

@@ -18,7 +18,7 @@ func TestIdentityIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("an identity that nobody knows was kept: %v, %v", left, err)
+		t.Errorf("Load saved a new identity: %v, %v", left, err)
 	}
 	made.Cluster, made.Formed = layout.NewClusterID(), true
 	if err := Save(dir, made); err != nil {
@@ -59,7 +59,7 @@ func TestIdentityRefusesDamage(t *testing.T) {
 
 // If the minimum version in node.json is newer than this release supports, Load still succeeds, so that the node
 // can start without opening its registry. CheckVersion and Open reject the directory.
-func TestALaterDirectoryIsLeftToItsProgram(t *testing.T) {
+func TestANewerMinimumVersionIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	id := newIdentity("node1")
 	id.Version = metadata.Known + 1

@@ -106,7 +106,7 @@ func (d *Directory) RefuseRunning(ctx context.Context, secret string) ([]Silence
 	for i, err := range d.askAll(ctx, peer.ServiceTerm) {
 		switch p := d.peers[i]; {
 		case errors.Is(err, peer.ErrUnauthorized):
-			return nil, p.asked(err)
+			return nil, p.queryError(err)
 		case errors.Is(err, peer.ErrUnreachable), errors.Is(err, peer.ErrWrongCluster), errors.Is(err, peer.ErrWrongNode), ctx.Err() != nil:
 			silent = append(silent, Silence{p, err})
 		default: // any other response, even an error, shows that the node is running
@@ -117,7 +117,7 @@ func (d *Directory) RefuseRunning(ctx context.Context, secret string) ([]Silence
 }
 
 // queryError adds the peer's name and address to err.
-func (p Peer) asked(err error) error {
+func (p Peer) queryError(err error) error {
 	return fmt.Errorf("cannot query node %s at %s: %w", p.Name, p.Addr, err)
 }
 

@@ -196,7 +196,7 @@ func lockAsOwner(dir string) (io.Closer, error) {
 			continue
 		}
 		if err != nil {
-			return nil, explain(dir, err)
+			return nil, explainPermission(dir, err)
 		}
 		if owner, _ := vfs.Owner(info); owner != os.Geteuid() {
 			return nil, fmt.Errorf("%s belongs to user %d; run the command as that user, for example with sudo -u '#%[2]d'", dir, owner)

@@ -12,15 +12,15 @@ import (
 )
 
 // newCopied returns a test node that has secrets, and copies of node.json and secrets.json.
-func newCopied(t *testing.T) *driven {
-	d := newDriven(t)
+func newCopied(t *testing.T) *testNode {
+	d := newTestNode(t)
 	if err := errors.Join(SaveSecrets(d.path("data"), NewSecrets()), keepCopies(d.path("data"))); err != nil {
 		t.Fatal(err)
 	}
 	return d
 }
 
-func (d *driven) contents(file string) []byte {
+func (d *testNode) contents(file string) []byte {
 	d.t.Helper()
 	b, err := os.ReadFile(d.path(file))
 	if err != nil {
@@ -29,7 +29,7 @@ func (d *driven) contents(file string) []byte {
 	return b
 }
 
-func (d *driven) repair(want ...string) {
+func (d *testNode) repair(want ...string) {
 	d.t.Helper()
 	for i := range want {
 		want[i] = d.path(want[i])
@@ -66,9 +66,9 @@ func TestAnEditedFileIsAccepted(t *testing.T) {
 
 func TestRepairRestoresTheLatestContents(t *testing.T) {
 	for _, file := range []string{"data/" + IdentityFile, "data/" + SecretsFile, "data/store/store", "b/store"} {
-		for name, damage := range map[string]func(*driven){
-			"removed":   func(d *driven) { d.rename(file, "elsewhere") },
-			"truncated": func(d *driven) { d.write(file, string(d.contents(file)[:20])) },
+		for name, damage := range map[string]func(*testNode){
+			"removed":   func(d *testNode) { d.rename(file, "elsewhere") },
+			"truncated": func(d *testNode) { d.write(file, string(d.contents(file)[:20])) },
 		} {
 			t.Run(file+" "+name, func(t *testing.T) {
 				d := newCopied(t)
@@ -104,7 +104,7 @@ func TestErrorsNameTheRepairCommand(t *testing.T) {
 }
 
 func TestRepairLeavesTheStoreOfAnotherNodeAlone(t *testing.T) {
-	d, other := newCopied(t), newDriven(t)
+	d, other := newCopied(t), newTestNode(t)
 	other.write("b/store", "damaged")
 	if got, err := Repair(d.path("data"), []string{other.path("b")}); err != nil || len(got) > 0 {
 		t.Errorf("Repair = %q, %v", got, err)

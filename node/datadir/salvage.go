@@ -67,11 +67,11 @@ func newer(a, b metadata.SurvivorReport) bool {
 func (d *Directory) copies() (all []metadata.Config) {
 	registry, now := filepath.Join(d.path, RegistryDir), d.id.CurrentGeneration()
 	if d.id.Damage != "" {
-		given := metadata.Config{Dir: quarantinedDir(d.path, now-1), Generation: now - 1}
-		if _, err := os.Stat(given.Dir); err != nil && !d.id.Made() { // the discarded copy has not been moved to quarantine yet
-			given.Dir, given.Generation = registry, max(1, d.id.Registry)
+		discarded := metadata.Config{Dir: quarantinedDir(d.path, now-1), Generation: now - 1}
+		if _, err := os.Stat(discarded.Dir); err != nil && !d.id.Made() { // the discarded copy has not been moved to quarantine yet
+			discarded.Dir, discarded.Generation = registry, max(1, d.id.Registry)
 		}
-		all = append(all, given)
+		all = append(all, discarded)
 	}
 	if d.id.Made() {
 		all = append(all, metadata.Config{Dir: registry, Generation: now})

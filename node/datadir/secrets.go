@@ -46,7 +46,7 @@ func LoadSecrets(dir string) (s Secrets, err error) {
 			s, err = Secrets{}, fmt.Errorf("%s %w: %w; %s", path, errDamaged, err, RestoreAdvice(dir, SecretsFile))
 		}
 	}
-	return s, explain(dir, err)
+	return s, explainPermission(dir, err)
 }
 
 // SaveSecrets durably writes s to dir. Only the file's owner can read the file.

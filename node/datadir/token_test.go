@@ -25,8 +25,8 @@ func TestATokenStaysAndIsForItsOwnerAlone(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, TokenName), []byte(token[:20]), 0o600); err != nil { // simulate a file that a crash or an editor truncated
 		t.Fatal(err)
 	}
-	if anew, err := Token(dir); !IsToken(anew) || anew == token || err != nil {
-		t.Errorf("in place of half a token: %q, %v", anew, err)
+	if replaced, err := Token(dir); !IsToken(replaced) || replaced == token || err != nil {
+		t.Errorf("in place of half a token: %q, %v", replaced, err)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // explainPermission adds advice about the ownership of dir to err, if err is a permission error. It returns other
 // errors unchanged. Wrong ownership is the most common mistake in containers, and after a first start as root.
-func explain(dir string, err error) error {
+func explainPermission(dir string, err error) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}

@@ -29,7 +29,7 @@ func mirroredNode(t *testing.T) (dir, store string, id Identity) {
 		t.Fatal(err)
 	}
 	r, err := metadata.Open(metadata.Config{
-		Dir: filepath.Join(dir, RegistryDir), Node: id.Node, Cluster: id.Cluster, Peers: alone{}, Raft: alone{l},
+		Dir: filepath.Join(dir, RegistryDir), Node: id.Node, Cluster: id.Cluster, Peers: noPeers{}, Raft: noPeers{l},
 		Timeout: time.Minute, LowSpace: 1 << 20, MirrorInterval: time.Millisecond,
 		Mirrors: metadata.Mirrors{
 			Dirs:  func() []string { return []string{mirror} },
@@ -85,17 +85,17 @@ func checkRecovered(t *testing.T, dir string, old Identity) Identity {
 // After a crash at any step, repeating the recovery produces a complete data directory.
 func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 	lost, store, old := mirroredNode(t)
-	for crash := range places {
+	for crash := range recoveredEntries {
 		dir := t.TempDir()
 		if _, err := findMirror(t, store).Recover(t.Context(), dir); err != nil {
 			t.Fatal(err)
 		}
-		part := filepath.Join(dir, recoveringDir) // simulate a crash: move the entries from index crash onward back to recoveringDir
-		if err := os.Mkdir(part, 0o700); err != nil {
+		staging := filepath.Join(dir, recoveringDir) // simulate a crash: move the entries from index crash onward back to recoveringDir
+		if err := os.Mkdir(staging, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range places[crash:] {
-			if err := os.Rename(filepath.Join(dir, name), filepath.Join(part, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		for _, name := range recoveredEntries[crash:] {
+			if err := os.Rename(filepath.Join(dir, name), filepath.Join(staging, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				t.Fatal(err)
 			}
 		}
@@ -129,7 +129,7 @@ func TestRecoverSurvivesACrashAtEachStep(t *testing.T) {
 
 // If only the registry was discarded as damaged, Recover replaces it from the mirror and keeps the drive in the
 // data directory.
-func TestADamagedRegistryIsMadeOfItsMirror(t *testing.T) {
+func TestADamagedRegistryIsRecoveredFromItsMirror(t *testing.T) {
 	dir, store, old := mirroredNode(t)
 	next := old
 	next.Generation, next.Damage = 2, "damaged"

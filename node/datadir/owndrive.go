@@ -29,7 +29,7 @@ func (id Identity) lacksOwnStore() bool {
 
 // isDeadOrRetired reports whether the node no longer needs store. The own store must be retired for that, and any
 // other drive must be marked dead.
-func (id Identity) gaveUp(store layout.StoreID) bool {
+func (id Identity) isDeadOrRetired(store layout.StoreID) bool {
 	if store == id.Store {
 		return store == id.Retired
 	}
@@ -53,13 +53,13 @@ func (id Identity) checkNoOwnStore(own string, storeDirs []string) error {
 	storeDirs = withAdded(storeDirs, id.Stores)
 	const advice = `Move that directory to a drive in store_dirs. Or start with chunks_in_data_dir set to true, run "partctl drive drain %[1]s", ` +
 		`and when the drive is empty, "partctl drive replace %[1]s". If you have just done that, let the node run for a minute and try again. See docs/reference/hardware.md`
-	if store, _, err := chunkstore.Identify(vfs.OS{}, own); err == nil && !id.gaveUp(store) {
+	if store, _, err := chunkstore.Identify(vfs.OS{}, own); err == nil && !id.isDeadOrRetired(store) {
 		if other := findStore(store, storeDirs); other != "" {
 			return fmt.Errorf("chunks_in_data_dir is false, but drive %s is in both %s and %s; if the second is complete, rename or unmount the first", store, own, other)
 		}
 		return fmt.Errorf("chunks_in_data_dir is false, but drive %s in %s is still in use. "+advice, store, own)
 	}
-	if !id.Store.IsZero() && !id.gaveUp(id.Store) && findStore(id.Store, storeDirs) == "" {
+	if !id.Store.IsZero() && !id.isDeadOrRetired(id.Store) && findStore(id.Store, storeDirs) == "" {
 		return fmt.Errorf("chunks_in_data_dir is false, but drive %s, which was in %s, is still in use and is not in store_dirs. "+advice, id.Store, own)
 	}
 	return nil
@@ -80,7 +80,7 @@ func (o *opener) dropOwn() error {
 	if err := o.Identity.checkNoOwnStore(o.own, o.Dirs); err != nil || o.Identity.Store.IsZero() {
 		return err
 	}
-	former := KnownStore{Store: o.Identity.Store, Dir: o.own, Dead: o.Identity.gaveUp(o.Identity.Store)}
+	former := KnownStore{Store: o.Identity.Store, Dir: o.own, Dead: o.Identity.isDeadOrRetired(o.Identity.Store)}
 	o.Logger.Info("the data directory no longer stores chunks", "store", former.Store, "dir", o.own)
 	return o.change(func(i *Identity) {
 		i.Stores, i.Store, i.Retired = append(slices.Clone(i.Stores), former), layout.StoreID{}, layout.StoreID{}
@@ -102,7 +102,7 @@ func (o *opener) takeOwn(s Store) error {
 	if s.Disk == nil {
 		return nil
 	}
-	if o.Identity.gaveUp(s.ID) {
+	if o.Identity.isDeadOrRetired(s.ID) {
 		o.Logger.Warn("the drive in the data directory is marked dead; to store chunks there again, stop the node and move its directory away", "store", s.ID, "dir", s.Dir)
 		return nil
 	}

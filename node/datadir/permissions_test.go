@@ -19,7 +19,7 @@ func TestNoAdviceChangesTheOwnerOfASharedDirectory(t *testing.T) {
 		if err := os.Chown(dir, 65534, 65534); err != nil {
 			t.Skip("SKIPPED: needs root:", err)
 		}
-		if got := explain(dir, fs.ErrPermission).Error(); strings.Contains(got, "chown") == shared {
+		if got := explainPermission(dir, fs.ErrPermission).Error(); strings.Contains(got, "chown") == shared {
 			t.Errorf("with %q: %s", names, got)
 		}
 	}

@@ -23,14 +23,18 @@ import (
 )
 
 // noPeers is a network transport for a registry whose cluster has no other nodes.
-type alone struct{ net.Listener }
+type noPeers struct{ net.Listener }
 
-var errAlone = errors.New("no other node")
+var errNoPeers = errors.New("no other node")
 
-func (alone) Propose(context.Context, layout.NodeID, []byte) ([]byte, error)   { return nil, errAlone }
-func (alone) ReadIndex(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, errAlone }
-func (alone) Term(context.Context, layout.NodeID, []byte) ([]byte, error)      { return nil, errAlone }
-func (alone) Dial(layout.NodeID, time.Duration) (net.Conn, error)              { return nil, errAlone }
+func (noPeers) Propose(context.Context, layout.NodeID, []byte) ([]byte, error) {
+	return nil, errNoPeers
+}
+func (noPeers) ReadIndex(context.Context, layout.NodeID, []byte) ([]byte, error) {
+	return nil, errNoPeers
+}
+func (noPeers) Term(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, errNoPeers }
+func (noPeers) Dial(layout.NodeID, time.Duration) (net.Conn, error)         { return nil, errNoPeers }
 
 // openRegistry opens the registry of a directory as its node would.
 func openRegistry(t *testing.T, dir string, id Identity) *metadata.Raft {
@@ -41,7 +45,7 @@ func openRegistry(t *testing.T, dir string, id Identity) *metadata.Raft {
 	}
 	r, err := metadata.Open(metadata.Config{
 		Dir: filepath.Join(dir, RegistryDir), Node: id.Node, Generation: id.CurrentGeneration(), Cluster: id.Cluster,
-		Peers: alone{}, Raft: alone{l}, Timeout: time.Minute, HeartbeatTimeout: 50 * time.Millisecond, LowSpace: 1 << 20,
+		Peers: noPeers{}, Raft: noPeers{l}, Timeout: time.Minute, HeartbeatTimeout: 50 * time.Millisecond, LowSpace: 1 << 20,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +110,7 @@ var adopted = layout.ClusterID{7}
 
 // takeovers lists the three ways to move a data directory into a restored cluster (a "successor"). begin starts
 // the move, and finish resumes it after a crash.
-var ways = []struct {
+var takeovers = []struct {
 	by     Takeover
 	begin  func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
 	finish func(t *testing.T, d *Directory, backup []byte) (*Successor, error)
@@ -136,9 +140,9 @@ var ways = []struct {
 func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 	errCrash := errors.New("crash")
 	template, old, backup := oneNode(t)
-	for _, way := range ways {
+	for _, takeover := range takeovers {
 		for crash := range 6 {
-			t.Run(fmt.Sprintf("%s, step %d", way.by, crash), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s, step %d", takeover.by, crash), func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
 				if err := os.CopyFS(dir, os.DirFS(template)); err != nil {
@@ -152,7 +156,7 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 					}
 					return nil
 				}
-				_, err := way.begin(t, d, backup)
+				_, err := takeover.begin(t, d, backup)
 				if finished := crash >= steps; finished != (err == nil) || err != nil && !errors.Is(err, errCrash) {
 					t.Fatalf("%d steps of %d: %v", crash, steps, err)
 				}
@@ -165,11 +169,11 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 				}
 				d = open(t, dir, "")
 				if begun {
-					checkOthersRefuse(t, d, way.by, backup)
+					checkOthersRefuse(t, d, takeover.by, backup)
 				}
-				s, err := way.finish(t, d, backup)
+				s, err := takeover.finish(t, d, backup)
 				if err == nil && s == nil && d.Identity().Cluster == old.Cluster {
-					_, err = way.begin(t, d, backup) // the crash came before the move was recorded
+					_, err = takeover.begin(t, d, backup) // the crash came before the move was recorded
 				}
 				if err != nil {
 					t.Fatalf("again: %v", err)
@@ -177,7 +181,7 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 				if err := d.Close(); err != nil {
 					t.Fatal(err)
 				}
-				checkTaken(t, dir, old, way.by)
+				checkMoved(t, dir, old, takeover.by)
 			})
 		}
 	}
@@ -186,7 +190,7 @@ func TestTakeoverSurvivesACrashAtEachStep(t *testing.T) {
 func checkOthersRefuse(t *testing.T, d *Directory, by Takeover, backup []byte) {
 	t.Helper()
 	before := tree(t, d.path)
-	for _, other := range ways {
+	for _, other := range takeovers {
 		if other.by == by {
 			continue
 		}
@@ -208,7 +212,7 @@ func checkOthersRefuse(t *testing.T, d *Directory, by Takeover, backup []byte) {
 }
 
 // checkMoved checks the state of dir after a finished move into a restored cluster.
-func checkTaken(t *testing.T, dir string, old Identity, by Takeover) {
+func checkMoved(t *testing.T, dir string, old Identity, by Takeover) {
 	t.Helper()
 	id, err := Load(dir, "node1")
 	if err != nil {
@@ -336,7 +340,7 @@ func TestTakeoverRefuses(t *testing.T) {
 			_, err := d.Adopt(id.Cluster, id.Cluster)
 			return err
 		}, ErrWrongCluster},
-		{"registry that was given up", change(func(id *Identity) { id.Generation, id.Damage = 2, "a bit flipped" }), func(d *Directory) error {
+		{"discarded registry", change(func(id *Identity) { id.Generation, id.Damage = 2, "a bit flipped" }), func(d *Directory) error {
 			_, err := d.Survivor(secret)
 			return err
 		}, ErrNoCopy},
@@ -390,7 +394,7 @@ func TestOpenRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Open(foreign, "node1"); !errors.Is(err, ErrNotNode) {
-		t.Errorf("Open of somebody's directory = %v, want ErrNotNode", err)
+		t.Errorf("Open of an unrelated directory = %v, want ErrNotNode", err)
 	}
 }
 

@@ -82,25 +82,25 @@ func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error
 		return r, err
 	}
 	defer func() { err = errors.Join(err, vfs.LockedFile{File: lock}.Close()) }()
-	part := filepath.Join(dir, recoveringDir)
+	staging := filepath.Join(dir, recoveringDir)
 	if id, err := read(dir); err == nil && id.Node == m.Node && (id.Damage != "" || id.Unusable != "") {
-		return m.replaceRegistry(ctx, dir, part, id)
+		return m.replaceRegistry(ctx, dir, staging, id)
 	}
 	if err := clearRecovery(dir); err != nil {
 		return r, err
 	}
-	if err := os.Mkdir(part, 0o700); err != nil {
+	if err := os.Mkdir(staging, 0o700); err != nil {
 		return r, err
 	}
-	if r, err = m.fill(ctx, dir, part); err != nil {
-		return r, errors.Join(err, os.RemoveAll(part))
+	if r, err = m.build(ctx, dir, staging); err != nil {
+		return r, errors.Join(err, os.RemoveAll(staging))
 	}
-	return r, takePlaces(part, dir)
+	return r, moveIntoPlace(staging, dir)
 }
 
 // recoveredEntries lists the entries of a recovered data directory, in the order in which they are moved into
 // place. node.json must be last.
-var places = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
+var recoveredEntries = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
 
 // clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
 // anything else.
@@ -116,14 +116,14 @@ func clearRecovery(dir string) error {
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case name == lockFile, vfs.IsSystemEntry(name), name == recoveringDir:
-		case !begun || !slices.Contains(places, name):
+		case !begun || !slices.Contains(recoveredEntries, name):
 			return fmt.Errorf("%s is not empty: it contains %q; recover into an empty directory", dir, name)
 		}
 	}
 	if !begun {
 		return nil
 	}
-	for _, name := range append(slices.Clone(places), recoveringDir) { // remove recoveringDir last: it marks the other entries as leftovers
+	for _, name := range append(slices.Clone(recoveredEntries), recoveringDir) { // remove recoveringDir last: it marks the other entries as leftovers
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}
@@ -135,19 +135,19 @@ func clearRecovery(dir string) error {
 }
 
 // build performs step 1. It creates the future contents of the data directory dir in the directory staging.
-func (m Mirror) fill(ctx context.Context, dir, part string) (r Recovered, err error) {
+func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, err error) {
 	id := m.Identity
 	r.Lost = id.Store
-	if r.Registry, err = m.restore(ctx, part); err != nil {
+	if r.Registry, err = m.restore(ctx, staging); err != nil {
 		return r, err
 	}
-	if err := MirrorFiles(m.Dir, part); err != nil {
+	if err := MirrorFiles(m.Dir, staging); err != nil {
 		return r, err
 	}
 	if id.lacksOwnStore() {
-		return r, Save(part, m.owns(id))
+		return r, Save(staging, m.recoveredIdentity(id))
 	}
-	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(part, StoreDir), Cluster: m.Cluster})
+	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(staging, StoreDir), Cluster: m.Cluster})
 	if err != nil {
 		return r, err
 	}
@@ -156,18 +156,18 @@ func (m Mirror) fill(ctx context.Context, dir, part string) (r Recovered, err er
 	}
 	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
 	id.Store = r.Store
-	return r, errors.Join(Save(part, m.owns(id)), syncDir(part))
+	return r, errors.Join(Save(staging, m.recoveredIdentity(id)), syncDir(staging))
 }
 
-func (m Mirror) restore(ctx context.Context, part string) (metadata.SurvivorReport, error) {
+func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorReport, error) {
 	return metadata.RestoreMirror(ctx, m.Dir, metadata.Config{
-		Dir: filepath.Join(part, RegistryDir), Node: m.Node, Generation: m.Generation, Cluster: m.Cluster,
+		Dir: filepath.Join(staging, RegistryDir), Node: m.Node, Generation: m.Generation, Cluster: m.Cluster,
 	})
 }
 
 // recoveredIdentity returns id, updated for a node whose registry was recovered from m. The mirror may be stale,
 // so the node pauses its change feeds, and frees no chunks until an operator releases the hold.
-func (m Mirror) owns(id Identity) Identity {
+func (m Mirror) recoveredIdentity(id Identity) Identity {
 	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
 	id.RestoreHold, id.PauseFeeds = true, true
 	return id
@@ -175,21 +175,21 @@ func (m Mirror) owns(id Identity) Identity {
 
 // replaceRegistry replaces the registry in dir with the registry from the mirror. It updates node.json last, so
 // after a crash the same command repeats the replacement.
-func (m Mirror) replaceRegistry(ctx context.Context, dir, part string, id Identity) (r Recovered, err error) {
-	if err := os.RemoveAll(part); err != nil {
+func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Identity) (r Recovered, err error) {
+	if err := os.RemoveAll(staging); err != nil {
 		return r, err
 	}
-	if r.Registry, err = m.restore(ctx, part); err != nil {
-		return r, errors.Join(err, os.RemoveAll(part))
+	if r.Registry, err = m.restore(ctx, staging); err != nil {
+		return r, errors.Join(err, os.RemoveAll(staging))
 	}
 	registry := filepath.Join(dir, RegistryDir)
-	if err := errors.Join(syncDir(part), clearRegistry(dir, id)); err != nil {
+	if err := errors.Join(syncDir(staging), clearRegistry(dir, id)); err != nil {
 		return r, err
 	}
-	if err := os.Rename(filepath.Join(part, RegistryDir), registry); err != nil {
+	if err := os.Rename(filepath.Join(staging, RegistryDir), registry); err != nil {
 		return r, err
 	}
-	return r, errors.Join(syncDir(dir), Save(dir, m.owns(id)), os.Remove(part))
+	return r, errors.Join(syncDir(dir), Save(dir, m.recoveredIdentity(id)), os.Remove(staging))
 }
 
 // clearRegistry frees the path of the registry in dir. If the node discarded its registry, the path holds only the
@@ -206,9 +206,9 @@ func clearRegistry(dir string, id Identity) error {
 	return os.Rename(registry, damaged)
 }
 
-func takePlaces(part, dir string) error {
-	for _, name := range places {
-		err := os.Rename(filepath.Join(part, name), filepath.Join(dir, name))
+func moveIntoPlace(staging, dir string) error {
+	for _, name := range recoveredEntries {
+		err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
@@ -216,5 +216,5 @@ func takePlaces(part, dir string) error {
 			return err
 		}
 	}
-	return os.Remove(part)
+	return os.Remove(staging)
 }

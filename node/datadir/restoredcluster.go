@@ -60,7 +60,7 @@ const (
 	ByAdopt   Takeover = "adopt"   // another node has built the registry
 )
 
-func (s *Successor) halfWay() error {
+func (s *Successor) unfinishedError() error {
 	return fmt.Errorf("%w %s; to finish it, repeat the same \"partctl registry %s\" command", ErrHalfWay, s.Cluster, s.By)
 }
 
@@ -78,7 +78,7 @@ var (
 	errAnotherBackup = errors.New("the backup file changed after it was verified; run the restore again")
 )
 
-const successorDir = "registry-successor"
+const newRegistryDir = "registry-successor"
 
 // Directory is the locked data directory of a stopped node.
 type Directory struct {
@@ -124,7 +124,7 @@ func identify(path, name string) (Identity, error) {
 	id, err := read(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return fresh(path, name)
+		return freshIdentity(path, name)
 	case err == nil && name != "" && name != id.Name:
 		err = fmt.Errorf("%w: directory %s belongs to node %q, not to %q", ErrNotNode, path, id.Name, name)
 	case err == nil:
@@ -135,13 +135,13 @@ func identify(path, name string) (Identity, error) {
 
 // freshIdentity returns a new identity for a directory without node.json. It fails if the directory contains
 // anything other than system files and the leftovers of an interrupted restore.
-func fresh(path, name string) (Identity, error) {
+func freshIdentity(path, name string) (Identity, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return Identity{}, err
 	}
 	for _, e := range entries {
-		if !slices.Contains([]string{lockFile, IdentityFile + ".tmp", successorDir}, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
+		if !slices.Contains([]string{lockFile, IdentityFile + ".tmp", newRegistryDir}, e.Name()) && !vfs.IsSystemEntry(e.Name()) {
 			return Identity{}, fmt.Errorf("%w: %s has no %s but contains %q; check the path", ErrNotNode, path, IdentityFile, e.Name())
 		}
 	}
@@ -243,7 +243,7 @@ func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 		case err == nil:
 			return &p, nil
 		case errors.Is(err, peer.ErrUnauthorized):
-			return nil, p.asked(err)
+			return nil, p.queryError(err)
 		}
 	}
 	return nil, nil
@@ -255,7 +255,7 @@ func (d *Directory) Restore(info metadata.BackupInfo, backup io.Reader, progress
 	if err := d.CheckBackup(info); err != nil {
 		return nil, err
 	}
-	return d.succeed(successorOf(info), func(cfg metadata.Config) error {
+	return d.buildAndMove(successorOf(info), func(cfg metadata.Config) error {
 		report, err := metadata.RestoreBackup(backup, cfg, progress)
 		if err == nil && report.BackupInfo != info {
 			err = errAnotherBackup
@@ -271,7 +271,7 @@ func successorOf(b metadata.BackupInfo) Successor {
 // Recover moves the directory into a restored cluster whose registry is built from s, the node's own copy.
 func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Successor, error) {
 	to := Successor{By: ByRecover, Predecessor: d.id.Cluster, Index: s.Report().Last}
-	return d.succeed(to, func(cfg metadata.Config) error {
+	return d.buildAndMove(to, func(cfg metadata.Config) error {
 		_, err := s.Recover(cfg, progress)
 		return errors.Join(err, s.Close()) // close the old registry, because its directory is about to be renamed
 	})
@@ -279,12 +279,12 @@ func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Suc
 
 // buildAndMove picks the ID of the restored cluster, calls fill to build the new registry (step 1), and then
 // performs the remaining steps.
-func (d *Directory) succeed(to Successor, fill func(metadata.Config) error) (*Successor, error) {
+func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error) (*Successor, error) {
 	to.Cluster = to.Predecessor.NewSuccessor()
 	if err := d.checkStore(to); err != nil {
 		return nil, err
 	}
-	dir := d.successorPath()
+	dir := d.newRegistryPath()
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
 	}
@@ -341,7 +341,7 @@ func (d *Directory) finishIf(same func(Successor) bool) (*Successor, error) {
 	case s == nil:
 		return nil, nil
 	case !same(*s):
-		return nil, fmt.Errorf("directory %s %w", d.path, s.halfWay())
+		return nil, fmt.Errorf("directory %s %w", d.path, s.unfinishedError())
 	}
 	return s, d.finish()
 }
@@ -358,7 +358,7 @@ func (d *Directory) begin(s Successor) error {
 }
 
 func (d *Directory) finish() error {
-	for _, step := range []func() error{d.takeStore, d.moveAside, d.moveIn, d.takeIdentity} {
+	for _, step := range []func() error{d.relabelStore, d.quarantineRegistry, d.installRegistry, d.commitIdentity} {
 		if err := d.step(step); err != nil {
 			return err
 		}
@@ -376,8 +376,8 @@ func (d *Directory) set(change func(*Identity)) error {
 	return nil
 }
 
-func (d *Directory) storePath() string     { return filepath.Join(d.path, StoreDir) }
-func (d *Directory) successorPath() string { return filepath.Join(d.path, successorDir) }
+func (d *Directory) storePath() string       { return filepath.Join(d.path, StoreDir) }
+func (d *Directory) newRegistryPath() string { return filepath.Join(d.path, newRegistryDir) }
 
 // checkStore returns an error if relabelStore would find the wrong drive, or no drive, in the data directory.
 func (d *Directory) checkStore(to Successor) error {
@@ -402,7 +402,7 @@ func (d *Directory) checkStore(to Successor) error {
 
 // relabelStore performs step 3. For a new node, it creates the drive instead, and records the drive in node.json
 // so that later starts notice if the drive is missing.
-func (d *Directory) takeStore() error {
+func (d *Directory) relabelStore() error {
 	if d.id.lacksOwnStore() {
 		return nil // OpenStores relabels the drives outside the data directory
 	}
@@ -427,9 +427,9 @@ func (d *Directory) takeStore() error {
 }
 
 // quarantineRegistry performs step 4, unless the new registry has already been moved into place.
-func (d *Directory) moveAside() error {
+func (d *Directory) quarantineRegistry() error {
 	s := d.id.Successor
-	if _, err := os.Stat(d.successorPath()); s.By != ByAdopt && errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(d.newRegistryPath()); s.By != ByAdopt && errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err := MoveRegistryAside(d.path, s.Generation); err != nil {
@@ -439,18 +439,18 @@ func (d *Directory) moveAside() error {
 }
 
 // installRegistry performs step 5.
-func (d *Directory) moveIn() error {
+func (d *Directory) installRegistry() error {
 	if d.id.Successor.By == ByAdopt {
-		return os.RemoveAll(d.successorPath()) // remove any leftovers of an interrupted restore or recovery
+		return os.RemoveAll(d.newRegistryPath()) // remove any leftovers of an interrupted restore or recovery
 	}
-	err := os.Rename(d.successorPath(), filepath.Join(d.path, RegistryDir))
+	err := os.Rename(d.newRegistryPath(), filepath.Join(d.path, RegistryDir))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return syncDir(d.path)
 }
 
-func (d *Directory) takeIdentity() error {
+func (d *Directory) commitIdentity() error {
 	return d.set(func(id *Identity) {
 		s := id.Successor
 		id.Predecessors = slices.Clone(id.Predecessors)

@@ -25,7 +25,7 @@ const copySuffix = ".copy"
 
 // copyMu prevents a file from changing while keepCopies copies it. keepCopies takes the exclusive lock.
 // writeChecked takes only the shared lock, because each node already serializes its own writes.
-var copying sync.RWMutex
+var copyMu sync.RWMutex
 
 // checksumLine matches the line with the first JSON field of a file. The field holds the CRC-32C and the length of
 // the file without that line. Older releases ignore the field, and drop it when they write the file.
@@ -73,8 +73,8 @@ func decodeChecked(b []byte, v any) error {
 // writeChecked durably writes v, with a checksum, to the file name in dir. If the file has a copy, writeChecked
 // then updates the copy too.
 func writeChecked(dir, name string, v any) error {
-	copying.RLock()
-	defer copying.RUnlock()
+	copyMu.RLock()
+	defer copyMu.RUnlock()
 	b, err := encodeChecked(v)
 	if err != nil {
 		return err
@@ -116,8 +116,8 @@ var errDamaged = errors.New("is damaged")
 
 // keepCopies creates or updates the copies of node.json and secrets.json.
 func keepCopies(dir string) error {
-	copying.Lock()
-	defer copying.Unlock()
+	copyMu.Lock()
+	defer copyMu.Unlock()
 	for _, name := range copied {
 		b, err := readIntact(filepath.Join(dir, name), name)
 		if errors.Is(err, fs.ErrNotExist) {

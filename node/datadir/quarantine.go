@@ -30,15 +30,15 @@ func MoveRegistryAside(dir string, generation metadata.Generation) error {
 		return nil
 	}
 	registry := filepath.Join(dir, RegistryDir)
-	aside := quarantinedDir(dir, generation-1)
-	_, err := os.Stat(aside)
+	quarantined := quarantinedDir(dir, generation-1)
+	_, err := os.Stat(quarantined)
 	switch {
 	case err == nil:
 		return os.RemoveAll(registry)
 	case !errors.Is(err, os.ErrNotExist):
 		return err
 	}
-	if err := os.Rename(registry, aside); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Rename(registry, quarantined); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return syncDir(dir)

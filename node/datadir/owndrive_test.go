@@ -8,16 +8,16 @@ import (
 )
 
 func TestChunksInTheDataDirectoryAreNeverAbandoned(t *testing.T) {
-	for want, change := range map[string]func(d *driven){
-		"is still in use":      func(*driven) {},
-		"is not in store_dirs": func(d *driven) { d.rename("data/store", "elsewhere") },
-		"is in both": func(d *driven) {
+	for want, change := range map[string]func(d *testNode){
+		"is still in use":      func(*testNode) {},
+		"is not in store_dirs": func(d *testNode) { d.rename("data/store", "elsewhere") },
+		"is in both": func(d *testNode) {
 			if err := os.CopyFS(d.path("c"), os.DirFS(d.path("data/store"))); err != nil {
 				t.Fatal(err)
 			}
 		},
 	} {
-		d := newDriven(t)
+		d := newTestNode(t)
 		change(d)
 		d.noOwnStore = true
 		if _, err := d.tryOpen("a", "b", "c"); err == nil || !strings.Contains(err.Error(), want) || d.id.Store != d.had[StoreDir] {
@@ -30,7 +30,7 @@ func TestChunksInTheDataDirectoryAreNeverAbandoned(t *testing.T) {
 }
 
 func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
-	d := newDriven(t)
+	d := newTestNode(t)
 	d.id.Registry = 0 // early releases did not set Registry
 	d.save()
 	d.rename("data/store", "c")
@@ -53,7 +53,7 @@ func TestTheOwnStoreMovesOutAndBack(t *testing.T) {
 
 func TestAnInterruptedStartStillGetsANewOwnStore(t *testing.T) {
 	for writes := range 3 {
-		d := newDriven(t)
+		d := newTestNode(t)
 		d.id.Retired, d.noOwnStore = d.id.Store, true
 		d.save()
 		d.check([]string{"a", "b"}, "a: a", "b: b")

@@ -18,7 +18,7 @@ import (
 
 // testNode is a node with three drives: one in its data directory, and two in the directories a and b. Each drive
 // holds a different chunk.
-type driven struct {
+type testNode struct {
 	t    *testing.T
 	root string
 	id   Identity
@@ -28,8 +28,8 @@ type driven struct {
 	change     func() error // called before each change of node.json; an error prevents the change
 }
 
-func newDriven(t *testing.T) *driven {
-	d := &driven{t: t, root: t.TempDir(), had: map[string]layout.StoreID{}, change: func() error { return nil }}
+func newTestNode(t *testing.T) *testNode {
+	d := &testNode{t: t, root: t.TempDir(), had: map[string]layout.StoreID{}, change: func() error { return nil }}
 	for _, dir := range []string{"data", "a", "b"} {
 		d.mkdir(dir)
 	}
@@ -54,30 +54,30 @@ func newDriven(t *testing.T) *driven {
 	return d
 }
 
-func (d *driven) path(dir string) string { return filepath.Join(d.root, dir) }
+func (d *testNode) path(dir string) string { return filepath.Join(d.root, dir) }
 
-func (d *driven) mkdir(dir string) {
+func (d *testNode) mkdir(dir string) {
 	d.t.Helper()
 	if err := os.Mkdir(d.path(dir), 0o700); err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d *driven) rename(from, to string) {
+func (d *testNode) rename(from, to string) {
 	d.t.Helper()
 	if err := os.Rename(d.path(from), d.path(to)); err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d *driven) save() {
+func (d *testNode) save() {
 	d.t.Helper()
 	if err := Save(d.path("data"), d.id); err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d *driven) close(s Store) {
+func (d *testNode) close(s Store) {
 	d.t.Helper()
 	if s.Disk == nil {
 		return
@@ -88,7 +88,7 @@ func (d *driven) close(s Store) {
 }
 
 // tryOpen reloads node.json and opens the drives in dirs, as a starting node does.
-func (d *driven) tryOpen(dirs ...string) ([]Store, error) {
+func (d *testNode) tryOpen(dirs ...string) ([]Store, error) {
 	d.t.Helper()
 	for i := range dirs {
 		dirs[i] = d.path(dirs[i])
@@ -110,7 +110,7 @@ func (d *driven) tryOpen(dirs ...string) ([]Store, error) {
 	})
 }
 
-func (d *driven) open(dirs ...string) []Store {
+func (d *testNode) open(dirs ...string) []Store {
 	d.t.Helper()
 	stores, err := d.tryOpen(dirs...)
 	if err != nil {
@@ -122,7 +122,7 @@ func (d *driven) open(dirs ...string) []Store {
 // check opens the drives in dirs and compares the results with want. Each element of want is "directory: drive",
 // or "directory: drive: reason" for a drive that must not open. The drive is given as the name of its original
 // directory, or as "new" or "none". The reason is a substring of the error.
-func (d *driven) check(dirs []string, want ...string) {
+func (d *testNode) check(dirs []string, want ...string) {
 	d.t.Helper()
 	var got []string
 	stores := d.open(dirs...)
@@ -166,64 +166,64 @@ func cutLast(s string) (head, why string, ok bool) {
 
 func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 	for name, tc := range map[string]struct {
-		change func(d *driven)
+		change func(d *testNode)
 		dirs   []string
 		want   []string
 	}{
 		"unchanged": {nil, []string{"a", "b"}, []string{"store: store", "a: a", "b: b"}},
-		"drives that changed places": {func(d *driven) {
+		"drives that changed places": {func(d *testNode) {
 			d.rename("a", "x")
 			d.rename("b", "a")
 			d.rename("x", "b")
 		}, []string{"a", "b"}, []string{"store: store", "a: b", "b: a"}},
-		"a drive in another directory": {func(d *driven) { d.rename("a", "x") }, []string{"x", "b"}, []string{"store: store", "x: a", "b: b"}},
-		"a new drive":                  {func(d *driven) { d.mkdir("c") }, []string{"a", "b", "c"}, []string{"store: store", "a: a", "b: b", "c: new"}},
-		"a new drive with a file system of its own": {func(d *driven) { d.mkdir("c"); d.mkdir("c/lost+found") }, []string{"a", "b", "c"},
+		"a drive in another directory": {func(d *testNode) { d.rename("a", "x") }, []string{"x", "b"}, []string{"store: store", "x: a", "b: b"}},
+		"a new drive":                  {func(d *testNode) { d.mkdir("c") }, []string{"a", "b", "c"}, []string{"store: store", "a: a", "b: b", "c: new"}},
+		"a new drive with a file system of its own": {func(d *testNode) { d.mkdir("c"); d.mkdir("c/lost+found") }, []string{"a", "b", "c"},
 			[]string{"store: store", "a: a", "b: b", "c: new"}},
 		"a drive that is not named": {nil, []string{"a"}, []string{"store: store", "a: a", "b: b: missing"}},
-		"a directory that is gone":  {func(d *driven) { d.rename("b", "x") }, []string{"a", "b"}, []string{"store: store", "a: a", "b: b: missing (is its drive mounted?)"}},
-		"a mount point without its drive": {func(d *driven) { d.rename("b", "x"); d.mkdir("b") }, []string{"a", "b"},
+		"a directory that is gone":  {func(d *testNode) { d.rename("b", "x") }, []string{"a", "b"}, []string{"store: store", "a: a", "b: b: missing (is its drive mounted?)"}},
+		"a mount point without its drive": {func(d *testNode) { d.rename("b", "x"); d.mkdir("b") }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b: missing (is its drive mounted?)"}},
-		"a mount point without its drive, and one with a new drive": {func(d *driven) { d.rename("b", "x"); d.mkdir("b"); d.mkdir("c") }, []string{"a", "b", "c"},
+		"a mount point without its drive, and one with a new drive": {func(d *testNode) { d.rename("b", "x"); d.mkdir("b"); d.mkdir("c") }, []string{"a", "b", "c"},
 			[]string{"store: store", "a: a", "b: b: missing", "c: none: not used as a new drive while drive"}},
-		"a mount point without its drive, its neighbour in its place": {func(d *driven) { d.rename("a", "x"); d.rename("b", "a"); d.mkdir("b") }, []string{"a", "b"},
+		"a mount point without its drive, its neighbour in its place": {func(d *testNode) { d.rename("a", "x"); d.rename("b", "a"); d.mkdir("b") }, []string{"a", "b"},
 			[]string{"store: store", "a: b", "b: none: not used as a new drive while drive", "a: a: missing"}},
 		"a directory that never was": {nil, []string{"a", "b", "c"}, []string{"store: store", "a: a", "b: b", "c: none: no such file"}},
-		"a directory of something else": {func(d *driven) { d.mkdir("c"); d.mkdir("c/music") }, []string{"a", "b", "c"},
+		"a directory of something else": {func(d *testNode) { d.mkdir("c"); d.mkdir("c/music") }, []string{"a", "b", "c"},
 			[]string{"store: store", "a: a", "b: b", `c: none: a new drive must be empty`}},
 		"a directory named twice":      {nil, []string{"a", "b", "a/../a/"}, []string{"store: store", "a: a", "b: b", "a: none: mounted twice"}},
-		"a new directory named twice":  {func(d *driven) { d.mkdir("c") }, []string{"a", "b", "c", "c"}, []string{"store: store", "a: a", "b: b", "c: new", "c: none: mounted twice"}},
-		"two names of a new directory": {func(d *driven) { d.mkdir("c"); d.symlink("c", "d") }, []string{"a", "b", "c", "d"}, []string{"store: store", "a: a", "b: b", "c: new", "d: none: mounted twice"}},
+		"a new directory named twice":  {func(d *testNode) { d.mkdir("c") }, []string{"a", "b", "c", "c"}, []string{"store: store", "a: a", "b: b", "c: new", "c: none: mounted twice"}},
+		"two names of a new directory": {func(d *testNode) { d.mkdir("c"); d.symlink("c", "d") }, []string{"a", "b", "c", "d"}, []string{"store: store", "a: a", "b: b", "c: new", "d: none: mounted twice"}},
 		"the data directory's store named": {nil, []string{"a", "b", "data/store"},
 			[]string{"store: store", "a: a", "b: b", "store: none: mounted twice"}},
 		"the data directory named": {nil, []string{"a", "b", "data"}, []string{"store: store", "a: a", "b: b", "data: none: is a directory"}},
-		"a drive of another node": {func(d *driven) { d.strange("c", d.id.Cluster) }, []string{"a", "b", "c"},
+		"a drive of another node": {func(d *testNode) { d.createForeign("c", d.id.Cluster) }, []string{"a", "b", "c"},
 			[]string{"store: store", "a: a", "b: b", "c: none: it belongs to another node"}},
-		"a drive of another node in the place of one": {func(d *driven) { d.rename("b", "x"); d.strange("b", d.id.Cluster) }, []string{"a", "b"},
+		"a drive of another node in the place of one": {func(d *testNode) { d.rename("b", "x"); d.createForeign("b", d.id.Cluster) }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b: it belongs to another node"}},
-		"a drive of another cluster": {func(d *driven) { d.strange("c", layout.NewClusterID()) }, []string{"a", "b", "c"},
+		"a drive of another cluster": {func(d *testNode) { d.createForeign("c", layout.NewClusterID()) }, []string{"a", "b", "c"},
 			[]string{"store: store", "a: a", "b: b", "c: none: it belongs to another node"}},
-		"a damaged identity": {func(d *driven) { d.write("b/store", "damaged") }, []string{"a", "b"}, []string{"store: store", "a: a", "b: b: cannot identify the drive"}},
-		"a store that does not open": {func(d *driven) { d.mkdir("b/segments/00000009.segment") }, []string{"a", "b"},
+		"a damaged identity": {func(d *testNode) { d.write("b/store", "damaged") }, []string{"a", "b"}, []string{"store: store", "a: a", "b: b: cannot identify the drive"}},
+		"a store that does not open": {func(d *testNode) { d.mkdir("b/segments/00000009.segment") }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b: "}},
-		"a lost store in the data directory": {func(d *driven) { d.rename("data/store", "x") }, []string{"a", "b"},
+		"a lost store in the data directory": {func(d *testNode) { d.rename("data/store", "x") }, []string{"a", "b"},
 			[]string{"store: store: missing (is its drive mounted?)", "a: a", "b: b"}},
-		"a drive that is gone for good, and another in its place": {func(d *driven) {
+		"a missing drive that is marked dead, and another in its place": {func(d *testNode) {
 			d.rename("b", "x")
 			d.mkdir("b")
 			d.remember("b", true)
 		}, []string{"a", "b"}, []string{"store: store", "a: a", "b: new"}},
-		"a drive that is gone for good": {func(d *driven) { d.rename("b", "x"); d.remember("b", true) }, []string{"a"}, []string{"store: store", "a: a"}},
-		"a drive that was given up, and is there": {func(d *driven) { d.remember("b", true) }, []string{"a", "b"},
+		"a missing drive that is marked dead": {func(d *testNode) { d.rename("b", "x"); d.remember("b", true) }, []string{"a"}, []string{"store: store", "a: a"}},
+		"a drive that is marked dead, and is present": {func(d *testNode) { d.remember("b", true) }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b"}},
-		"a drive that was forgotten, and remembered": {func(d *driven) { d.id.Stores = d.id.Stores[:1]; d.remember("b", false) }, []string{"a", "b"},
+		"a drive that was forgotten, and remembered": {func(d *testNode) { d.id.Stores = d.id.Stores[:1]; d.remember("b", false) }, []string{"a", "b"},
 			[]string{"store: store", "a: a", "b: b"}},
-		"a drive that was taken back, and is gone": {func(d *driven) { d.rename("b", "x"); d.mkdir("b"); d.remember("b", true); d.remember("b", false) },
+		"a drive that was taken back, and is gone": {func(d *testNode) { d.rename("b", "x"); d.mkdir("b"); d.remember("b", true); d.remember("b", false) },
 			[]string{"a", "b"}, []string{"store: store", "a: a", "b: b: missing"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := newDriven(t)
+			d := newTestNode(t)
 			if tc.change != nil {
 				tc.change(d)
 			}
@@ -239,7 +239,7 @@ func TestStoresAreOpenedWhereTheyAre(t *testing.T) {
 }
 
 // remember records whether the drive from dir is marked dead, as a running node does.
-func (d *driven) remember(dir string, dead bool) {
+func (d *testNode) remember(dir string, dead bool) {
 	d.t.Helper()
 	if !d.id.Remember(d.had[dir], dead) || d.id.Remember(d.had[dir], dead) {
 		d.t.Errorf("it is no news, or news twice, that the store in %s is lost: %t", dir, dead)
@@ -247,7 +247,7 @@ func (d *driven) remember(dir string, dead bool) {
 	d.save()
 }
 
-func (d *driven) symlink(to, name string) {
+func (d *testNode) symlink(to, name string) {
 	d.t.Helper()
 	if err := os.Symlink(d.path(to), d.path(name)); err != nil {
 		d.t.Fatal(err)
@@ -255,7 +255,7 @@ func (d *driven) symlink(to, name string) {
 }
 
 // createForeign creates a drive in dir that does not belong to the node.
-func (d *driven) strange(dir string, cluster layout.ClusterID) {
+func (d *testNode) createForeign(dir string, cluster layout.ClusterID) {
 	d.t.Helper()
 	disk, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: d.path(dir), Cluster: cluster})
 	if err != nil {
@@ -266,7 +266,7 @@ func (d *driven) strange(dir string, cluster layout.ClusterID) {
 	}
 }
 
-func (d *driven) write(name, text string) {
+func (d *testNode) write(name, text string) {
 	d.t.Helper()
 	if err := os.WriteFile(d.path(name), []byte(text), 0o600); err != nil {
 		d.t.Fatal(err)
@@ -274,7 +274,7 @@ func (d *driven) write(name, text string) {
 }
 
 func TestNoStoreLeftIsAnError(t *testing.T) {
-	d := newDriven(t)
+	d := newTestNode(t)
 	for _, dir := range []string{"data/store", "a", "b"} {
 		d.rename(dir, "x-"+filepath.Base(dir))
 	}
@@ -295,7 +295,7 @@ func TestNoStoreLeftIsAnError(t *testing.T) {
 func TestMakingAStoreSurvivesACrashAtEachStep(t *testing.T) {
 	errCrash := errors.New("crash")
 	for crash := range 2 {
-		d := newDriven(t)
+		d := newTestNode(t)
 		d.mkdir("c")
 		steps := 0
 		d.change = func() error {
@@ -320,8 +320,8 @@ func TestMakingAStoreSurvivesACrashAtEachStep(t *testing.T) {
 }
 
 // A drive that was missing while its node moved to a restored cluster gets the new cluster ID when it returns.
-func TestADriveFollowsIntoASuccessor(t *testing.T) {
-	d := newDriven(t)
+func TestAReturningDriveJoinsTheRestoredCluster(t *testing.T) {
+	d := newTestNode(t)
 	before := d.id.Cluster
 	d.rename("b", "away")
 	for _, cluster := range []layout.ClusterID{layout.NewClusterID(), layout.NewClusterID()} {
@@ -378,7 +378,7 @@ func fileOf(tree, name string) string {
 
 // A drive does not offer all its free space to chunks. It keeps a reserve for the registry and for deletes.
 func TestStoresKeepAReserve(t *testing.T) {
-	d := newDriven(t)
+	d := newTestNode(t)
 	for _, s := range d.open("a", "b") {
 		want, got := int64(-1), int64(0)
 		for try := 0; try < 1000 && want != got; try++ { // retry, because other processes change the free space between the two calls
@@ -390,7 +390,7 @@ func TestStoresKeepAReserve(t *testing.T) {
 			want, got = max(0, space.Free-min(384<<20, space.Capacity/10)), own.FreeBytes
 		}
 		if want != got {
-			t.Errorf("a store has room for %d bytes, want %d", got, want)
+			t.Errorf("a drive has %d free bytes, want %d", got, want)
 		}
 		d.close(s)
 	}

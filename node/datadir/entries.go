@@ -1,0 +1,32 @@
+package datadir
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/partstore/partstore/chunkstore"
+)
+
+// IsOwnFolder reports whether a node may create a folder of this name in its data directory.
+func IsOwnFolder(name string) bool {
+	switch name {
+	case StoreDir, RegistryDir, BackupsDir, DamagedDir, rebuildingDir, rebuiltDir, recoveringDir, newRegistryDir, RestoringDir, RestoredSettingsDir:
+		return true
+	}
+	return strings.HasPrefix(name, ReplacedPrefix) || strings.HasPrefix(name, QuarantinedPrefix)
+}
+
+// IsOwnEntry reports whether a node may create a file or folder of this name in its data directory.
+func IsOwnEntry(name string) bool {
+	name = strings.TrimSuffix(strings.TrimSuffix(name, ".tmp"), copySuffix)
+	return IsOwnFolder(name) || name == lockFile || name == TokenName || name == BackupMountsFile || ownJSON.MatchString(name)
+}
+
+// ownJSON matches the names of the node's JSON files. Some of these files exist once per drive, and have a suffix
+// that identifies the drive.
+var ownJSON = regexp.MustCompile(`^(node|peers|secrets|usage|lost|tasks|(orphans|reencode|scrub)(-[0-9a-z-]+)?)\.json(\.new|\.damaged)?$`)
+
+// IsOwnDriveEntry reports whether a node may create a file or folder of this name on a drive.
+func IsOwnDriveEntry(name string) bool {
+	return chunkstore.IsOwnEntry(name) || name == MirrorDir || name == RestoringDir || strings.HasPrefix(name, ReplacedPrefix)
+}

@@ -1,0 +1,68 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+
+	"github.com/partstore/partstore/internal/vfs"
+)
+
+const lockFile = "LOCK"
+
+// ErrInUse reports a directory that a running process has locked.
+var ErrInUse = errors.New("is in use by another process")
+
+// Lock locks the data directory dir against other processes until the returned file is closed. It rejects a
+// directory whose file system lacks shared mmap, which the Raft log needs (see CheckMmap).
+func Lock(dir string) (*os.File, error) {
+	if runtime.GOOS == "windows" {
+		return nil, fmt.Errorf("open the data directory %s: %w on Windows; use Linux", dir, errors.ErrUnsupported)
+	}
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, explainPermission(dir, err)
+	}
+	if err := checkMmap(dir, f); err != nil {
+		return nil, errors.Join(fmt.Errorf("%w; %s", err, MmapAdvice), f.Close())
+	}
+	if err := vfs.TryLock(f.Fd()); err != nil {
+		return nil, errors.Join(fmt.Errorf("directory %s %w: %w", dir, ErrInUse, err), f.Close())
+	}
+	return f, nil
+}
+
+// ErrCovered reports that the path of a locked data directory now leads to a different directory, usually because
+// a drive was mounted over it.
+var ErrCovered = errors.New("the directory was replaced while in use, probably because a drive was mounted on it")
+
+// Covered returns ErrCovered if dir is no longer the directory that Lock locked. lock is the file that Lock
+// returned. fresh means that this process has neither found nor saved a node.json in dir, so such a file can only
+// belong to a different directory.
+func Covered(dir string, lock *os.File, fresh bool) error {
+	covered := fmt.Errorf("%s: %w", dir, ErrCovered)
+	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {
+		return covered
+	}
+	mine, err := lock.Stat()
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, lockFile)
+	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
+		return nil
+	}
+	// The lock file has a different inode number, but some file systems renumber their files. If it is still the
+	// file that this process has locked, a second attempt to lock it fails.
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	if vfs.TryLock(f.Fd()) != nil {
+		return nil
+	}
+	return covered
+}

@@ -1,0 +1,43 @@
+package datadir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+)
+
+// Notes are small files in the data directory, in which "partd server" records MinIO-compatible settings for later
+// starts. A backup of a node includes them. These are their names.
+const (
+	KMSKeyNote   = ".kms-key"
+	ExpiryNote   = ".upload-expiry"
+	WebhooksNote = ".webhooks"
+)
+
+var notes = []string{KMSKeyNote, ExpiryNote, WebhooksNote}
+
+// LoadNotes returns the contents of the notes in the data directory dir, by file name. It skips notes that it
+// cannot read.
+func LoadNotes(dir string) map[string]string {
+	texts := map[string]string{}
+	for _, name := range notes {
+		if b, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
+			texts[name] = string(b)
+		}
+	}
+	return texts
+}
+
+// SaveNotes writes the notes in texts, a map as returned by LoadNotes, to dir. It ignores empty texts and unknown
+// names.
+func SaveNotes(dir string, texts map[string]string) (err error) {
+	for _, name := range notes {
+		if text := texts[name]; text != "" {
+			err = errors.Join(err, SaveNote(dir, name, text))
+		}
+	}
+	return err
+}
+
+// SaveNote durably replaces a small file in a data directory.
+func SaveNote(dir, name, text string) error { return writeFile(dir, name, []byte(text)) }
