@@ -42,8 +42,8 @@ func (c *Log) Applied() (index uint64, err error) {
 	return l.Index, nil
 }
 
-// checkNotApplied returns ErrOtherHistory if an entry with the index from, or a later entry, has been applied.
-// Raft must not truncate such entries.
+// checkNotApplied returns ErrOtherHistory if any entry at or after the given index has been applied. Raft must
+// not truncate such entries.
 func (c *Log) checkNotApplied(from uint64) error {
 	applied, err := c.Applied()
 	if err != nil || applied < from {

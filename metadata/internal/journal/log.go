@@ -127,6 +127,7 @@ func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
+// missing is the result of GetLog for an index that the log does not have.
 func (c *Log) missing(index uint64, l *raft.Log) error {
 	if !c.down.Load() {
 		return raft.ErrLogNotFound
@@ -135,6 +136,7 @@ func (c *Log) missing(index uint64, l *raft.Log) error {
 	return nil
 }
 
+// invalidEntry returns a placeholder entry whose envelope no server accepts.
 func invalidEntry(index uint64) raft.Log {
 	return raft.Log{Index: index, Type: raft.LogCommand, Extensions: []byte{0}}
 }
@@ -245,8 +247,8 @@ func (c *Log) store(logs []*raft.Log) error {
 	return nil
 }
 
-// accept checks that l may follow the entry with the index last and the given term and checksum, and that
-// Config.Accept allows it. If l has no envelope, accept adds it.
+// accept checks that l may follow the previous entry, whose index, term and checksum are given, and that
+// Config.Accept allows l. If l has no envelope, accept adds it.
 func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, error) {
 	var e envelope
 	if len(l.Extensions) == 0 {
@@ -282,7 +284,7 @@ func (c *Log) DeleteRange(first, last uint64) error {
 	return c.remove(from, to, front)
 }
 
-// remove removes the entries from index from to index to, which must include one end of the log. front is true if
+// remove removes the entries in the range [from, to], which must include one end of the log. front is true if
 // they are removed because a snapshot covers them.
 //
 // remove updates and syncs the witness first. In the opposite order, a crash between the two steps would leave the
@@ -339,6 +341,7 @@ func (c *Log) checkWriteError(err error) error {
 	return err
 }
 
+// markBroken blocks all further changes, reports err to Config.Fail, and returns err.
 func (c *Log) markBroken(err error) error {
 	c.broken = err
 	c.down.Store(true)

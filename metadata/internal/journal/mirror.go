@@ -115,8 +115,8 @@ func (m *mirror) detach(err error) {
 	}
 }
 
-// Mirror brings the journal to up to date with j, and then attaches it as the mirror of j. Where the two logs
-// conflict, j wins.
+// Mirror brings another journal (the parameter to) up to date with j, and then attaches it as the mirror of j.
+// Where the two logs conflict, j wins.
 //
 // If the mirror is detached later, lost is called once with the reason. It is called while j is locked, so it must
 // not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
@@ -233,8 +233,8 @@ func (c *Log) truncateToMatch(primary *Log) error {
 // entries that Raft appends at once.
 const maxBatchEntries = 64
 
-// copyFrom appends to c the entries of from that c lacks, one batch at a time. from may keep growing meanwhile.
-// copyFrom returns after the first batch that reaches the end of from.
+// copyFrom appends to c the entries that c lacks from another log, one batch at a time. The other log may keep
+// growing meanwhile. copyFrom returns after the first batch that reaches its end.
 func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()

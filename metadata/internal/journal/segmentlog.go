@@ -84,6 +84,7 @@ func (l *segmentLog) flock(change func(fd uintptr) error) error {
 	return err
 }
 
+// replay reads all segments to find the entries and the position for the next record.
 func (l *segmentLog) replay() error {
 	segments, err := listSegments(l.fs, l.dir)
 	if err != nil {

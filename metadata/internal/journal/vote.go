@@ -162,6 +162,8 @@ func (s *Votes) InTerm(term uint64, do func()) bool {
 	return true
 }
 
+// change applies a function to the vote, and durably writes the result to the vote file. If the journal has a
+// mirror on another drive, change writes the vote there too.
 func (s *Votes) change(change func(*vote)) error {
 	s.writeMu.lock()
 	defer s.writeMu.unlock()
