@@ -61,8 +61,9 @@ type StateConfig struct {
 	// Fail is called with the reason when the database becomes unusable. It may be called from any goroutine.
 	Fail func(error)
 
-	// Follows validates a restored database, next, before it replaces the current database, now. It returns an
-	// error if next does not include the log up to index, or lacks rows of now that it should still have.
+	// Follows validates a restored database (next) before it replaces the current database (now). It returns an
+	// error if the restored database does not include the log up to index, or if it lacks a row that the current
+	// database has and that cannot have been deleted.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
