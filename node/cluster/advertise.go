@@ -183,8 +183,8 @@ func ipOf(addr string) net.IP {
 	return net.ParseIP(host)
 }
 
-// route returns the local address that the kernel would use to reach to. It finds out by connecting a UDP socket,
-// which sends no packet.
+// route returns the local address that the kernel would use to reach the given address. It finds out by connecting
+// a UDP socket, which sends no packet.
 func route(to net.IP) (net.IP, error) {
 	conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: to, Port: 9})
 	if err != nil {

@@ -32,6 +32,7 @@ func (cfg Config) known() []string {
 // missingFunc returns addresses to join, excluding those in skip. It may return both addresses and an error.
 type missingFunc func(ctx context.Context, skip map[string]bool) ([]string, error)
 
+// missingSeeds is the missingFunc for the configured seeds, which it resolves with DNS.
 func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missing []string, _ error) {
 	var unknown []error
 	for _, seed := range c.seeds {
@@ -44,6 +45,7 @@ func (c *Cluster) missingSeeds(ctx context.Context, skip map[string]bool) (missi
 	return missing, errors.Join(unknown...)
 }
 
+// missingKnown is the missingFunc for the stored addresses of members. It returns a random sample of them.
 func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]string, error) {
 	missing := slices.DeleteFunc(c.known(), func(addr string) bool { return skip[addr] })
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })

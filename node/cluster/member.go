@@ -69,8 +69,7 @@ type Member struct {
 	// Host is the name or IP address at which the node is reached, without a port.
 	Host                            string
 	ClientPort, PeerPort, AdminPort uint16
-	// Stores lists the node's drives. It is empty in an announcement that was received in the compact form (see
-	// compact.go), so use the method StoreState to read it.
+	// Stores lists the node's drives. It is empty in an announcement that was received in the compact form (see compactdrives.go), so use the method StoreState to read it.
 	Stores []StoreInfo
 
 	compact []byte // the drives as received in the compact form, or nil

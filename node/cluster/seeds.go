@@ -24,7 +24,8 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	if err != nil {
 		return nil, err
 	}
-	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() }) // nodes announce IPv4 addresses if they have any, so IPv6 addresses are then skipped
+	// Nodes announce IPv4 addresses if they have any, so skip the IPv6 addresses of a name that has both.
+	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() })
 	for _, i := range rand.Perm(len(ips)) {
 		ip := ips[i].Unmap()
 		if addr := net.JoinHostPort(ip.String(), port); ip.Is4() == hasIPv4 && !known[addr] && len(missing) < joinsPerSeed {
