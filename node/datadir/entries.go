@@ -7,6 +7,9 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
+// The functions in this file recognize the names of the files and folders that a node creates, so that callers can
+// tell them from unrelated files in the same directory.
+
 // IsOwnFolder reports whether a node may create a folder of this name in its data directory.
 func IsOwnFolder(name string) bool {
 	switch name {

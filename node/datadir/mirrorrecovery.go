@@ -22,8 +22,8 @@ import (
 //	2. These entries, except node.json, are moved up into the data directory one at a time.
 //	3. node.json is moved last.
 //
-// A crash before step 3 leaves a directory without an identity, and repeating the command starts again from step
-// 1.
+// A crash before step 3 leaves a directory without an identity. Repeating the command ("partd recover") then starts
+// again from step 1.
 //
 // If the data directory still exists, and only its registry was discarded or is unusable, then only the registry
 // is replaced.
@@ -206,6 +206,7 @@ func clearRegistry(dir string, id Identity) error {
 	return os.Rename(registry, damaged)
 }
 
+// moveIntoPlace performs steps 2 and 3.
 func moveIntoPlace(staging, dir string) error {
 	for _, name := range recoveredEntries {
 		err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name))

@@ -295,8 +295,8 @@ func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error)
 	return &to, d.begin(to)
 }
 
-// Adopt moves the directory from the cluster from into the restored cluster to, whose registry another node has
-// built.
+// Adopt moves the directory into a restored cluster whose registry another node has built. Its arguments are the
+// IDs of the old cluster and of the restored cluster.
 func (d *Directory) Adopt(from, to layout.ClusterID) (*Successor, error) {
 	s := &Successor{Cluster: to, By: ByAdopt, Predecessor: from}
 	if from.IsZero() || to.IsZero() || from == to {
@@ -346,6 +346,7 @@ func (d *Directory) finishIf(same func(Successor) bool) (*Successor, error) {
 	return s, d.finish()
 }
 
+// begin performs step 2, and then the remaining steps.
 func (d *Directory) begin(s Successor) error {
 	s.Generation = d.id.CurrentGeneration() + 1
 	if err := d.crash(); err != nil {
@@ -357,6 +358,7 @@ func (d *Directory) begin(s Successor) error {
 	return d.finish()
 }
 
+// finish performs steps 3 to 6.
 func (d *Directory) finish() error {
 	for _, step := range []func() error{d.relabelStore, d.quarantineRegistry, d.installRegistry, d.commitIdentity} {
 		if err := d.step(step); err != nil {
@@ -450,6 +452,7 @@ func (d *Directory) installRegistry() error {
 	return syncDir(d.path)
 }
 
+// commitIdentity performs step 6.
 func (d *Directory) commitIdentity() error {
 	return d.set(func(id *Identity) {
 		s := id.Successor

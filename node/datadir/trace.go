@@ -91,9 +91,9 @@ func nearestTrace(dir string) (t traceFile, beside string, err error) {
 	return t, "", nil
 }
 
-// traceOf returns the path of the trace file for dir that lies next to the directory at, which is dir or one of
-// its ancestors. For example, if at is /srv/drive and dir is /srv/drive/data, the path is
-// /srv/drive-data.partstore.
+// traceOf returns the path of a trace file for dir. The first argument is dir or one of its ancestors, and the file
+// is placed next to that directory. For example, traceOf("/srv/drive", "/srv/drive/data") returns
+// "/srv/drive-data.partstore".
 func traceOf(at, dir string) string {
 	below := strings.TrimPrefix(dir, at)
 	return at + strings.ReplaceAll(below, string(filepath.Separator), "-") + traceSuffix
