@@ -30,7 +30,7 @@ func TestAFailedDatabaseChangesNoFiles(t *testing.T) {
 		"RemoveAll":     fs.RemoveAll("dir"),
 	} {
 		if !errors.Is(err, errDatabaseFailed) {
-			t.Errorf("%s = %v, want errGaveUp", name, err)
+			t.Errorf("%s = %v, want errDatabaseFailed", name, err)
 		}
 	}
 	if names, err := inner.List(""); err != nil || len(names) != 2 {
