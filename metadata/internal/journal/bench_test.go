@@ -10,11 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// benchLog is a log of n entries of 300 bytes, and its directory.
+// benchLog creates a journal with n entries of about 300 bytes each. It returns the directory, the owner and the
+// open journal.
 func benchLog(b *testing.B, n int) (string, codec.Owner, *opened) {
 	b.Helper()
-	dir, who := newDir(b)
-	o, err := openDir(dir, who)
+	dir, owner := newDir(b)
+	o, err := openDir(dir, owner)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -27,15 +28,15 @@ func benchLog(b *testing.B, n int) (string, codec.Owner, *opened) {
 			b.Fatal(err)
 		}
 	}
-	return dir, who, o
+	return dir, owner, o
 }
 
 func benchEntry(index uint64) *raft.Log {
 	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: make([]byte, 297)}
 }
 
-// What an append costs with bbolt alone, and with envelope, witness and a look
-// at the pages.
+// BenchmarkAppend compares an append to plain bbolt with an append to Log, which also computes a checksum,
+// validates bbolt's pages and updates the witness file.
 func BenchmarkAppend(b *testing.B) {
 	b.Run("bbolt", func(b *testing.B) {
 		store, err := openBolt(filepath.Join(b.TempDir(), LogName))
@@ -60,8 +61,8 @@ func BenchmarkAppend(b *testing.B) {
 	})
 }
 
-// What a look at the path of an append costs alone, in a log of 20,000 entries.
-func BenchmarkLook(b *testing.B) {
+// BenchmarkCheckPath measures the page validation that precedes an append, in a log of 20,000 entries.
+func BenchmarkCheckPath(b *testing.B) {
 	_, _, o := benchLog(b, 20000)
 	defer o.Close()
 	l := o.log.(*boltLog)
@@ -76,14 +77,14 @@ func BenchmarkLook(b *testing.B) {
 	}
 }
 
-// What opening a log of 20,000 entries costs, all of it read.
+// BenchmarkOpenLog measures opening a log of 20,000 entries, which reads and verifies all of them.
 func BenchmarkOpenLog(b *testing.B) {
-	dir, who, o := benchLog(b, 20000)
+	dir, owner, o := benchLog(b, 20000)
 	if err := o.Close(); err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		o, err := openDir(dir, who)
+		o, err := openDir(dir, owner)
 		if err != nil {
 			b.Fatal(err)
 		}

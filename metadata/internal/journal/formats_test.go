@@ -26,14 +26,14 @@ func sampleVote() vote {
 	}
 }
 
-// Property: the bytes of what Raft relies on do not change by accident.
+// The encodings of an entry's envelope, the vote file and the witness file must not change by accident.
 func TestGoldenFilesOfRaft(t *testing.T) {
 	entry := &raft.Log{Index: 300, Term: 7, Type: raft.LogConfiguration, Data: []byte("configuration")}
 	seal(entry, 0x01020304)
 	for name, got := range map[string][]byte{
 		"envelope.golden": entry.Extensions,
 		"vote.golden":     sectorFile(t, sampleVote().encode()),
-		"witness.golden":  sectorFile(t, sighting{last: 300, term: 7, sum: 0x01020304, removed: 40, vote: 6}.encode()),
+		"witness.golden":  sectorFile(t, witnessState{last: 300, term: 7, sum: 0x01020304, removed: 40, vote: 6}.encode()),
 	} {
 		path := filepath.Join("testdata", name)
 		if *update {
@@ -51,7 +51,7 @@ func TestGoldenFilesOfRaft(t *testing.T) {
 	}
 }
 
-// sectorFile is the file that a sector with this payload has.
+// sectorFile returns the contents of a disk.Sector file that holds payload.
 func sectorFile(t *testing.T, payload []byte) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "sector")
@@ -80,9 +80,9 @@ func FuzzVote(f *testing.F) {
 }
 
 func FuzzWitness(f *testing.F) {
-	f.Add(sighting{last: 3, term: 2, sum: 9, removed: 1, vote: 4}.encode())
+	f.Add(witnessState{last: 3, term: 2, sum: 9, removed: 1, vote: 4}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := decodeSighting(b)
+		s, err := decodeWitness(b)
 		if err != nil {
 			return
 		}
@@ -102,15 +102,14 @@ func FuzzEnvelope(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if seal(l, e.before); !bytes.Equal(l.Extensions, ext) {
+		if seal(l, e.prev); !bytes.Equal(l.Extensions, ext) {
 			t.Fatalf("%x is sealed as %x", ext, l.Extensions)
 		}
 	})
 }
 
-// Property: whatever the pages of a log file hold, the look at them ends, and
-// neither panics nor reads outside them. The fuzzer writes one page of a sound
-// file of four.
+// FuzzBoltPage checks that the validation of a bbolt file terminates and does not panic, whatever the pages
+// contain. The fuzzer overwrites one page of a four-page file that has valid meta pages.
 func FuzzBoltPage(f *testing.F) {
 	f.Add(uint8(3), []byte{3, 0, 0, 0, 0, 0, 0, 0, boltLeaf, 0, 1, 0})
 	f.Add(uint8(2), []byte{2, 0, 0, 0, 0, 0, 0, 0, boltBranch, 0, 1, 0, 0, 0, 0, 0, 16, 0, 0, 0, 0, 0, 0, 0, 2})

@@ -18,36 +18,40 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A mirror is a journal on another disk. From Mirror on, all that a journal stores is
-// stored there at the same time, and nobody hears of it before both have it. If the
-// mirror cannot keep up, the journal goes on without it: what it has is true still, and
-// it may be brought up again.
+// A mirror is a second journal on another drive of the same node. After Journal.Mirror has attached it, every
+// append and every change of the term or vote is written to both journals in parallel, and returns only when both
+// writes have finished.
+//
+// If the mirror fails or is too slow, the primary journal detaches it and continues alone. The mirror is then out
+// of date but still valid, and Journal.Mirror can bring it up to date later.
 type mirror struct {
 	*Journal
-	timeout func(idle time.Duration) time.Duration // how long the journal waits for the mirror once it is done itself
+	// how long to wait for the mirror after the primary write, given the time since the mirror's last write
+	timeout func(idle time.Duration) time.Duration
 	lost    func(error)
 
 	abandoned <-chan struct{}
-	written   atomic.Pointer[time.Time] // nil before the first write
+	written   atomic.Pointer[time.Time] // the time of the mirror's last write, or nil before the first
 	gone      atomic.Bool
-	starting  sync.Mutex // keeps a write from starting after end
+	starting  sync.Mutex // prevents a write from starting after end has been called
 	writes    sync.WaitGroup
 }
 
 var (
-	// ErrGap reports a mirror that lacks entries which the log does not have any more:
-	// it needs a snapshot first.
+	// ErrGap reports that the mirror lacks entries which the primary log has already removed. The mirror needs a
+	// snapshot before it can catch up.
 	ErrGap = errors.New("a snapshot is missing between the mirror and the log")
 
-	// ErrOlder reports a journal that is older than its mirror, and cannot go on from there.
+	// ErrOlder reports that the primary journal is older than its mirror, and cannot be reconciled with it
+	// automatically.
 	ErrOlder = errors.New("the registry is older than its mirror")
 
-	// ErrMirrorLate reports a mirror that the journal has stopped waiting for.
+	// ErrMirrorLate reports that the primary journal has stopped waiting for a write to the mirror.
 	ErrMirrorLate = errors.New("the mirror's drive did not respond")
 	errLogCut     = errors.New("the end of the log was removed")
 )
 
-// start runs write in the background, unless the mirror is gone.
+// start runs write in a new goroutine. If the mirror has been detached, it returns false instead.
 func (m *mirror) start(write func()) bool {
 	m.starting.Lock()
 	defer m.starting.Unlock()
@@ -58,7 +62,7 @@ func (m *mirror) start(write func()) bool {
 	return true
 }
 
-// end refuses new writes and waits for the running ones.
+// end prevents new writes to the mirror, and waits for the running writes to finish.
 func (m *mirror) end() {
 	m.starting.Lock()
 	m.gone.Store(true)
@@ -66,8 +70,10 @@ func (m *mirror) end() {
 	m.writes.Wait()
 }
 
-// along runs do while the mirror, if there is one, stores the same.
-func (m *mirror) along(store func(*Journal) error, do func() error) error {
+// writeBoth runs do, which writes to the primary journal, and concurrently runs store on the mirror. If m is nil
+// or detached, it runs only do. It returns the error of do. If either write fails, or the mirror's write takes too
+// long, writeBoth detaches the mirror.
+func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 	if m == nil {
 		return do()
 	}
@@ -89,28 +95,32 @@ func (m *mirror) along(store func(*Journal) error, do func() error) error {
 			errMirror = fmt.Errorf("the mirror has what the journal could not store: %w", err)
 		}
 		m.written.Store(new(time.Now()))
-		m.leave(errMirror)
+		m.detach(errMirror)
 	case <-m.abandoned:
-		m.leave(ErrMirrorLate)
+		m.detach(ErrMirrorLate)
 	case <-late.C:
-		m.leave(fmt.Errorf("%w for %s", ErrMirrorLate, timeout))
+		m.detach(fmt.Errorf("%w for %s", ErrMirrorLate, timeout))
 	}
 	return err
 }
 
-// Abandon makes the journal that is mirrored to j continue without it, even during a write.
+// Abandon is called on the journal of a mirror. It makes the primary journal stop waiting for a current or future
+// write to j, and detach j.
 func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
-// leave has the journal go on without its mirror because of err; nil: it stays.
-func (m *mirror) leave(err error) {
+// detach stops mirroring and reports err as the reason. It does nothing if err is nil.
+func (m *mirror) detach(err error) {
 	if m != nil && err != nil && !m.gone.Swap(true) {
 		m.lost(err)
 	}
 }
 
-// Mirror brings to up to what j has, whose word counts, and makes it the mirror. Lost
-// hears, once, why it is none any more; it must not wait for the journal. End, which is
-// never nil, ends it, and returns when nothing is written there.
+// Mirror brings another journal (the parameter to) up to date with j, and then attaches it as the mirror of j.
+// Where the two logs conflict, j wins.
+//
+// If the mirror is detached later, lost is called once with the reason. It is called while j is locked, so it must
+// not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
+// progress. end is never nil, even if Mirror fails.
 func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
 	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
@@ -118,24 +128,24 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	if to.Log.Last() > 0 && to.Log.term > j.Votes.Term() {
 		return end, fmt.Errorf("%w, which has term %d", ErrOlder, to.Log.term)
 	}
-	if err := to.Log.yield(j.Log); err != nil {
+	if err := to.Log.truncateToMatch(j.Log); err != nil {
 		return end, err
 	}
-	if err := to.Log.follow(ctx, j.Log); err != nil { // while others write
+	if err := to.Log.copyFrom(ctx, j.Log); err != nil { // copy most entries without blocking appends to j
 		return end, err
 	}
-	j.Log.turn.take()
-	defer j.Log.turn.giveUp()
-	j.Votes.turn.take()
-	defer j.Votes.turn.giveUp()
+	j.Log.writeMu.lock()
+	defer j.Log.writeMu.unlock()
+	j.Votes.writeMu.lock()
+	defer j.Votes.writeMu.unlock()
 	if err := errors.Join(j.Log.broken, j.Votes.broken); err != nil {
 		return end, err
 	}
-	_ = m.along(func(to *Journal) error {
-		if err := to.Log.follow(ctx, j.Log); err != nil {
+	_ = m.writeBoth(func(to *Journal) error {
+		if err := to.Log.copyFrom(ctx, j.Log); err != nil {
 			return err
 		}
-		return to.Votes.adopt(j.Votes.now())
+		return to.Votes.adopt(j.Votes.current())
 	}, func() error { return nil })
 	if failed != nil {
 		return end, failed
@@ -145,9 +155,11 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	return end, nil
 }
 
-// Learn takes over what a mirror of j has and j lacks: a crash came between the two
-// writes, or j is an earlier copy of itself. By Raft's rule the log with the later term is
-// the newer one, and of those of one term the longer. It is used before Raft is there.
+// Learn copies to j the entries and the term that mirror has and j lacks. The mirror can be ahead if a crash came
+// between the two parallel writes, or if j is a stale copy, for example from a VM snapshot. The logs are compared
+// as in a Raft election: the log with the higher last term is newer, and for equal terms the longer log is newer.
+// Learn returns ErrOlder if the mirror is newer but does not continue the log of j. It must be called before Raft
+// starts.
 func (j *Journal) Learn(mirror *Journal) error {
 	ours, theirs := j.Log, mirror.Log
 	term, last := ours.term, ours.Last()
@@ -155,33 +167,34 @@ func (j *Journal) Learn(mirror *Journal) error {
 		term, last = j.Votes.Term(), ours.cfg.Covered()
 	}
 	if theirs.Last() > 0 && (theirs.term > term || theirs.term == term && theirs.Last() > last) {
-		met, err := ours.meets(theirs)
+		common, err := ours.lastCommonIndex(theirs)
 		if err != nil {
 			return err
 		}
-		if met != ours.Last() || met == 0 && (last > 0 || theirs.First() > 1) {
+		if common != ours.Last() || common == 0 && (last > 0 || theirs.First() > 1) {
 			return fmt.Errorf("%w: it ends at entry %d of term %d, and the mirror at entry %d of term %d", ErrOlder, last, term, theirs.Last(), theirs.term)
 		}
-		if err := ours.follow(context.Background(), theirs); err != nil {
+		if err := ours.copyFrom(context.Background(), theirs); err != nil {
 			return err
 		}
 	}
-	if now := mirror.Votes.now(); now.term > j.Votes.Term() {
+	if now := mirror.Votes.current(); now.term > j.Votes.Term() {
 		return j.Votes.adopt(now)
 	}
 	return nil
 }
 
-// adopt takes over what another vote of the same server says.
+// adopt stores the term and vote of v, which comes from another journal of the same server.
 func (s *Votes) adopt(v vote) error {
-	if now := s.now(); now.term == v.term && now.votedTerm == v.votedTerm && now.candidate == v.candidate {
+	if now := s.current(); now.term == v.term && now.votedTerm == v.votedTerm && now.candidate == v.candidate {
 		return nil
 	}
 	return s.change(func(now *vote) { now.term, now.votedTerm, now.candidate = v.term, v.votedTerm, v.candidate })
 }
 
-// meets returns the last entry that both logs have; 0: none.
-func (c *Log) meets(other *Log) (uint64, error) {
+// lastCommonIndex returns the index of the last entry that is identical in both logs, or 0 if there is no such
+// entry.
+func (c *Log) lastCommonIndex(other *Log) (uint64, error) {
 	for i := min(c.Last(), other.Last()); i > 0 && i >= max(c.First(), other.First()); i-- {
 		var a, b raft.Log
 		ours, err := c.load(i, &a)
@@ -199,28 +212,30 @@ func (c *Log) meets(other *Log) (uint64, error) {
 	return 0, nil
 }
 
-// yield removes what the other log does not have from the end of c, if that may be of a write
-// that failed there. More is of a time that the other log knows nothing of.
-func (c *Log) yield(to *Log) error {
-	if c.Last() < to.First() {
-		return nil // nobody can tell any more
+// truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. Up to one
+// batch of such entries can result from an append that failed on the primary. If there are more, the primary must
+// have lost entries, and truncateToMatch returns ErrOlder instead.
+func (c *Log) truncateToMatch(primary *Log) error {
+	if c.Last() < primary.First() {
+		return nil // the logs do not overlap, so they cannot be compared
 	}
-	met, err := c.meets(to)
-	if err != nil || met == c.Last() {
+	common, err := c.lastCommonIndex(primary)
+	if err != nil || common == c.Last() {
 		return err
 	}
-	if more := c.Last() - met; more > followBatch {
+	if more := c.Last() - common; more > maxBatchEntries {
 		return fmt.Errorf("%w, which has %d other entries", ErrOlder, more)
 	}
-	return c.DeleteRange(met+1, c.Last())
+	return c.DeleteRange(common+1, c.Last())
 }
 
-// followBatch is how many entries a log takes over together, and Raft stores at most.
-const followBatch = 64
+// maxBatchEntries is the number of entries that copyFrom copies per append. It is also the maximum number of
+// entries that Raft appends at once.
+const maxBatchEntries = 64
 
-// follow copies the entries that from has and c lacks, one batch at a time. It returns after
-// the batch that reaches the end of from, which may keep growing.
-func (c *Log) follow(ctx context.Context, from *Log) error {
+// copyFrom appends to c the entries that c lacks from another log, one batch at a time. The other log may keep
+// growing meanwhile. copyFrom returns after the first batch that reaches its end.
+func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()
 		if next < first {
@@ -230,7 +245,7 @@ func (c *Log) follow(ctx context.Context, from *Log) error {
 			next = first
 		}
 		var entries []*raft.Log
-		for ; next <= last && len(entries) < followBatch; next++ {
+		for ; next <= last && len(entries) < maxBatchEntries; next++ {
 			l := new(raft.Log)
 			if _, err := from.load(next, l); err != nil {
 				return err
@@ -244,28 +259,29 @@ func (c *Log) follow(ctx context.Context, from *Log) error {
 	return ctx.Err()
 }
 
-// restoredTerms is how far the term of a restored journal is ahead of what its mirror knew.
-// The lost one may have gone on without its mirror for a while.
+// restoredTerms is added to the term when a journal is restored from a mirror or rebuilt from a damaged journal.
+// The original journal may have reached later terms than the surviving data shows, and the new term must exceed
+// all of them.
 const restoredTerms = 1 << 20
 
-// Restore fills an empty journal with what a mirror has.
+// Restore fills the empty journal j with the entries and the vote of mirror, and raises the term by restoredTerms.
 func (j *Journal) Restore(mirror *Journal) error {
-	if err := j.Log.follow(context.Background(), mirror.Log); err != nil {
+	if err := j.Log.copyFrom(context.Background(), mirror.Log); err != nil {
 		return err
 	}
-	v := mirror.Votes.now()
+	v := mirror.Votes.current()
 	v.term += restoredTerms
 	return j.Votes.adopt(v)
 }
 
-// Seen is what Look found.
+// Seen summarizes a journal: its owner, its current term, and a lower bound for its last log index.
 type Seen struct {
 	Owner codec.Owner
 	Term  uint64
 	Last  uint64
 }
 
-// Look reads whose journal is in dir, and how far it goes at least.
+// Look returns a summary of the journal in dir. It reads only the vote and witness files.
 func Look(fs vfs.FS, dir string) (s Seen, err error) {
 	b, err := readSector(fs, dir, VoteName)
 	if err != nil {
@@ -278,7 +294,7 @@ func Look(fs vfs.FS, dir string) (s Seen, err error) {
 	if b, err = readSector(fs, dir, WitnessName); err != nil {
 		return s, err
 	}
-	seen, err := decodeSighting(b)
+	seen, err := decodeWitness(b)
 	return Seen{v.owner, v.term, seen.last}, err
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Present returns an error if a file that the journal writes to was deleted. It needs only
-// metadata that the kernel caches.
+// Present returns an error if one of the files that the journal writes to has been deleted. It only calls Stat,
+// which the kernel normally serves from its cache without accessing the drive.
 func (j *Journal) Present() (err error) {
 	cfg, log := j.Log.cfg, ""
 	switch l := j.log.(type) {
@@ -28,17 +28,18 @@ func (j *Journal) Present() (err error) {
 	return err
 }
 
-// tailName is empty before the first record.
+// tailName returns the file name of the segment that is being written, or "" if the log has no record yet.
 func (l *segmentLog) tailName() string {
-	l.turn.take()
-	defer l.turn.giveUp()
+	l.mu.lock()
+	defer l.mu.unlock()
 	if l.tail.file == nil {
 		return ""
 	}
 	return l.tail.segment.name()
 }
 
-// Verify reads the whole journal. Entries may be appended meanwhile, but not removed.
+// Verify reads the whole journal from disk and verifies its checksums. Entries may be appended concurrently, but
+// must not be removed.
 func (j *Journal) Verify(ctx context.Context) error {
 	if err := j.verifySectors(); err != nil {
 		return err
@@ -47,9 +48,9 @@ func (j *Journal) Verify(ctx context.Context) error {
 		return l.verify(ctx)
 	}
 	for index, last := max(j.Log.First(), 1), j.Log.Last(); index <= last && ctx.Err() == nil; index++ {
-		j.Log.turn.take()
+		j.Log.writeMu.lock()
 		err := j.Log.Read(index, new(raft.Log))
-		j.Log.turn.giveUp()
+		j.Log.writeMu.unlock()
 		if err != nil {
 			return err
 		}
@@ -58,19 +59,20 @@ func (j *Journal) Verify(ctx context.Context) error {
 }
 
 func (j *Journal) verifySectors() error {
-	j.Log.turn.take()
-	defer j.Log.turn.giveUp()
-	j.Votes.turn.take()
-	defer j.Votes.turn.giveUp()
+	j.Log.writeMu.lock()
+	defer j.Log.writeMu.unlock()
+	j.Votes.writeMu.lock()
+	defer j.Votes.writeMu.unlock()
 	_, err := Look(j.Log.cfg.FS, j.Log.cfg.Dir)
 	return err
 }
 
-// verify checks that a replay would find every entry. It does not delay appends.
+// verify checks that every entry is in an intact record at its expected location, so that reopening the log would
+// find it. It does not block appends while it reads.
 func (l *segmentLog) verify(ctx context.Context) error {
-	l.turn.take()
+	l.mu.lock()
 	missing := maps.Clone(l.locations)
-	l.turn.giveUp()
+	l.mu.unlock()
 	segments, err := listSegments(l.fs, l.dir)
 	if err != nil {
 		return err

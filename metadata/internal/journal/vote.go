@@ -13,24 +13,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The file "vote" holds what this generation of the node must never forget: its
-// term and its vote. It is a sector, so a full disk does not keep a node from
-// voting:
+// vote is the content of the file "vote": the server's current Raft term and its last vote. The file is a
+// disk.Sector, a single checksummed sector that is overwritten in place, so a server can vote even if its disk is
+// full. The generation is part of the server's identity, and increases whenever the node discards its Raft state.
 //
 //	offset  size  field
 //	0       4     magic "PSRV"
 //	4       1     version, 1
-//	5       16    cluster
-//	21      16    node
+//	5       16    cluster ID
+//	21      16    node ID
 //	37      4     generation
-//	41      8     sequence number of this writing
+//	41      8     sequence number, incremented by each write
 //	49      8     current term
 //	57      8     term of the last vote
 //	65      1     size of the candidate's server ID
 //	66      ...   the candidate's server ID, then zeros
 //
-// Numbers are little-endian. A missing or damaged file is ErrDamaged, never
-// taken for a term of 0: a node that forgot its vote could vote twice.
+// Numbers are little-endian. A missing or corrupt file is reported as disk.ErrDamaged. It is never treated as term
+// 0, because a server that has forgotten its vote could vote twice in one term.
 type vote struct {
 	owner     codec.Owner
 	sequence  uint64
@@ -43,7 +43,7 @@ const (
 	voteMagic     = "PSRV"
 	voteVersion   = 1
 	candidateAt   = 66
-	candidateSize = 128 // at most
+	candidateSize = 128 // the maximum size of a candidate's server ID
 )
 
 func (v vote) encode() []byte {
@@ -74,39 +74,39 @@ func decodeVote(b []byte) (v vote, err error) {
 	return v, nil
 }
 
-// Votes is Raft's stable store. Each change is on stable storage, in the
-// vote's own file, before it returns; then the witness hears of it.
+// Votes implements raft.StableStore. Each change is synced to the vote file before the call returns. Its sequence
+// number is then recorded in the witness file (see witness.go), so that an outdated vote file can be detected.
 type Votes struct {
 	file    *disk.Sector
 	witness *witness
 	fail    func(error)
 
-	stays  turn // taken while the term changes, or must not
-	turn   turn // one change at a time
-	mu     sync.Mutex
-	vote   vote  // guarded by mu; changed in turn only
-	broken error // in turn only
-	mirror *mirror
+	termMu  chanMutex // held while the term changes, and by InTerm to prevent such a change
+	writeMu chanMutex // serializes changes
+	mu      sync.Mutex
+	vote    vote  // guarded by mu; writers also hold writeMu
+	broken  error // the error that blocks further changes; guarded by writeMu
+	mirror  *mirror
 }
 
 var _ raft.StableStore = (*Votes)(nil)
 
-// The keys Raft uses. It has no others; one it does not know must not be
-// forgotten silently.
+// The keys that Raft uses. Any other key causes an error, so that a value which a future version of the library
+// stores is not silently dropped.
 const (
 	keyTerm      = "CurrentTerm"
 	keyVotedTerm = "LastVoteTerm"
 	keyCandidate = "LastVoteCand"
 )
 
-// openVote reads the vote and compares it with what the witness saw.
+// openVote reads the vote file, and checks that it is not older than the witness has recorded.
 func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 	b, err := file.Read()
 	if err != nil {
 		return nil, err
 	}
 	v, err := decodeVote(b)
-	switch seen := w.saw(); {
+	switch seen := w.current(); {
 	case errors.Is(err, codec.ErrMalformed):
 		return nil, disk.Damaged("vote", err)
 	case err != nil:
@@ -116,7 +116,7 @@ func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 	case v.votedTerm > v.term:
 		return nil, disk.Damagef("vote", "voted in term %d, in term %d", v.votedTerm, v.term)
 	}
-	return &Votes{file: file, witness: w, fail: fail, stays: newTurn(), turn: newTurn(), vote: v}, nil
+	return &Votes{file: file, witness: w, fail: fail, termMu: newChanMutex(), writeMu: newChanMutex(), vote: v}, nil
 }
 
 // Set implements raft.StableStore.
@@ -127,19 +127,20 @@ func (s *Votes) Set(key, value []byte) error {
 	return s.change(func(v *vote) { v.candidate = string(value) })
 }
 
-// SetUint64 implements raft.StableStore. Raft ends the process if its term
-// cannot be saved; then only Raft ends, and this node's registry with it.
+// SetUint64 implements raft.StableStore. Raft panics if it cannot save its term. To keep the process alive,
+// SetUint64 ends the calling goroutine in that case instead of returning the error. The failure has already been
+// reported to Config.Fail, which takes this server out of service.
 func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	switch string(key) {
 	case keyTerm:
-		if value == s.now().term {
-			return nil // it stays, and InTerm may see to that
+		if value == s.current().term {
+			return nil // avoid termMu, because InTerm may hold it while Raft stores the unchanged term
 		}
-		s.stays.take()
+		s.termMu.lock()
 		err = s.change(func(v *vote) { v.term = value })
-		s.stays.giveUp()
+		s.termMu.unlock()
 		if err != nil {
-			runtime.Goexit() // Raft's goroutine, which runs its deferred calls: Shutdown still ends
+			runtime.Goexit() // runs the deferred calls of Raft's goroutine, so that Raft's Shutdown can still finish
 		}
 	case keyVotedTerm:
 		err = s.change(func(v *vote) { v.votedTerm = value })
@@ -149,27 +150,30 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	return err
 }
 
-// InTerm does what the stored term allows, if that is term; meanwhile it stays.
+// InTerm calls do if the stored term equals term, and reports whether it did. The term cannot change while do
+// runs.
 func (s *Votes) InTerm(term uint64, do func()) bool {
-	s.stays.take()
-	defer s.stays.giveUp()
-	if s.now().term != term {
+	s.termMu.lock()
+	defer s.termMu.unlock()
+	if s.current().term != term {
 		return false
 	}
 	do()
 	return true
 }
 
+// change applies a function to the vote, and durably writes the result to the vote file. If the journal has a
+// mirror on another drive, change writes the vote there too.
 func (s *Votes) change(change func(*vote)) error {
-	s.turn.take()
-	defer s.turn.giveUp()
+	s.writeMu.lock()
+	defer s.writeMu.unlock()
 	if s.broken != nil {
 		return s.broken
 	}
-	next := s.now()
+	next := s.current()
 	next.sequence++
 	change(&next)
-	err := s.mirror.along(func(to *Journal) error { return to.Votes.adopt(next) }, func() error { return s.file.Write(next.encode(), true) })
+	err := s.mirror.writeBoth(func(to *Journal) error { return to.Votes.adopt(next) }, func() error { return s.file.Write(next.encode(), true) })
 	if err == nil {
 		s.mu.Lock()
 		s.vote = next
@@ -177,19 +181,19 @@ func (s *Votes) change(change func(*vote)) error {
 		err = s.witness.voted(next.sequence)
 	}
 	if err != nil {
-		// What is on disk now is not known, and the next node to ask must not
-		// be told something else.
+		// The contents of the file are now unknown. Refuse all further changes, so that no later response can
+		// contradict what may be on disk.
 		s.broken = err
 		s.fail(err)
 	}
 	return err
 }
 
-// Term is the term that is stored.
-func (s *Votes) Term() uint64 { return s.now().term }
+// Term returns the stored term.
+func (s *Votes) Term() uint64 { return s.current().term }
 
-// now is the vote as it is on disk.
-func (s *Votes) now() vote {
+// current returns the vote that was last written to disk.
+func (s *Votes) current() vote {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.vote
@@ -200,7 +204,7 @@ func (s *Votes) Get(key []byte) ([]byte, error) {
 	if string(key) != keyCandidate {
 		return nil, fmt.Errorf("stable record %q", key)
 	}
-	if candidate := s.now().candidate; candidate != "" {
+	if candidate := s.current().candidate; candidate != "" {
 		return []byte(candidate), nil
 	}
 	return nil, nil
@@ -208,7 +212,7 @@ func (s *Votes) Get(key []byte) ([]byte, error) {
 
 // GetUint64 implements raft.StableStore.
 func (s *Votes) GetUint64(key []byte) (uint64, error) {
-	switch now := s.now(); string(key) {
+	switch now := s.current(); string(key) {
 	case keyTerm:
 		return now.term, nil
 	case keyVotedTerm:

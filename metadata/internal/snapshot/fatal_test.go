@@ -8,12 +8,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What is left of a database that gave up changes nothing in a directory that
-// another may have by now.
-func TestADatabaseThatGaveUpChangesNothing(t *testing.T) {
+// After a fatal error, the abandoned database must not modify its directory, because a new database may be using
+// it.
+func TestAFailedDatabaseChangesNoFiles(t *testing.T) {
 	inner := vfs.NewMem()
 	var dead atomic.Bool
-	fs := mortalFS{inner, &dead}
+	fs := guardedFS{inner, &dead}
 	f, err := fs.Create("there", vfs.WriteCategoryUnspecified)
 	if err := errors.Join(err, f.Close(), fs.MkdirAll("dir", 0o700)); err != nil {
 		t.Fatal(err)
@@ -29,8 +29,8 @@ func TestADatabaseThatGaveUpChangesNothing(t *testing.T) {
 		"Remove":        fs.Remove("there"),
 		"RemoveAll":     fs.RemoveAll("dir"),
 	} {
-		if !errors.Is(err, errGaveUp) {
-			t.Errorf("%s = %v, want errGaveUp", name, err)
+		if !errors.Is(err, errDatabaseFailed) {
+			t.Errorf("%s = %v, want errDatabaseFailed", name, err)
 		}
 	}
 	if names, err := inner.List(""); err != nil || len(names) != 2 {

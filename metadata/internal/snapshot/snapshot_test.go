@@ -28,18 +28,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// shelf is the rows and the snapshots of one node, on a disk in memory. The rows have no
-// meaning, but for the last entry that they include.
-type shelf struct {
+// testNode is the database and the snapshot store of one node, on an in-memory file system. The rows of the
+// database are arbitrary, except for indexRow.
+type testNode struct {
 	t         testing.TB
 	fs        vfs.FS
 	state     *State
 	snapshots *Store
 }
 
-func newShelf(t testing.TB, fs vfs.FS) *shelf {
+func newTestNode(t testing.TB, fs vfs.FS) *testNode {
 	t.Helper()
-	s := &shelf{t: t, fs: fs}
+	s := &testNode{t: t, fs: fs}
 	err := disk.MakeDir(fs, "/registry")
 	if err != nil {
 		t.Fatal(err)
@@ -62,29 +62,29 @@ func newShelf(t testing.TB, fs vfs.FS) *shelf {
 	return s
 }
 
-func (s *shelf) reopenSnapshots() {
+func (s *testNode) reopenSnapshots() {
 	s.t.Helper()
 	s.reopenWith(time.Hour, func() {})
 }
 
-func (s *shelf) reopenWith(patience time.Duration, stalled func()) {
+func (s *testNode) reopenWith(timeout time.Duration, stalled func()) {
 	s.t.Helper()
 	var err error
 	s.snapshots, err = OpenStore(StoreConfig{
-		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), Patience: patience, Stalled: stalled,
+		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), Patience: timeout, Stalled: stalled,
 	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *shelf) close() {
+func (s *testNode) close() {
 	if err := s.state.Close(); err != nil {
 		s.t.Errorf("close state: %v", err)
 	}
 }
 
-// indexRow says which entry is the last that the rows include.
+// indexRow is the key of the row that holds the index of the last applied entry.
 var indexRow = []byte("index")
 
 func indexOf(rows pebble.Reader) (uint64, error) {
@@ -98,8 +98,8 @@ func indexOf(rows pebble.Reader) (uint64, error) {
 	return binary.BigEndian.Uint64(value), closer.Close()
 }
 
-// index is the last entry that the rows include.
-func (s *shelf) index() uint64 {
+// index returns the index of the last applied entry.
+func (s *testNode) index() uint64 {
 	s.t.Helper()
 	index, err := indexOf(s.state.DB())
 	if err != nil {
@@ -108,8 +108,8 @@ func (s *shelf) index() uint64 {
 	return index
 }
 
-// hash is one over all rows.
-func (s *shelf) hash() (sum [32]byte) {
+// hash returns a hash of all rows.
+func (s *testNode) hash() (sum [32]byte) {
 	s.t.Helper()
 	it, err := s.state.DB().NewIter(nil)
 	if err != nil {
@@ -125,8 +125,8 @@ func (s *shelf) hash() (sum [32]byte) {
 	return [32]byte(h.Sum(nil))
 }
 
-// fill applies an entry of n more rows, and returns its index.
-func (s *shelf) fill(n int) uint64 {
+// fill simulates applying a log entry that adds n rows, and returns the entry's index.
+func (s *testNode) fill(n int) uint64 {
 	s.t.Helper()
 	index := s.index() + 1
 	batch := s.state.DB().NewBatch()
@@ -142,16 +142,16 @@ func (s *shelf) fill(n int) uint64 {
 	return index
 }
 
-// testServers is a configuration for snapshots of rows without a Raft.
+// testServers is the Raft configuration of the snapshots in these tests.
 var testServers = raft.Configuration{Servers: []raft.Server{{ID: codec.Server{Node: layout.NodeID{1}, Generation: 1}.ID(), Address: codec.Server{Node: layout.NodeID{1}, Generation: 1}.Address()}}}
 
-// take makes a snapshot of the rows.
-func (s *shelf) take(index uint64) error {
+// take takes a snapshot of the database.
+func (s *testNode) take(index uint64) error {
 	return s.snapshots.Make(s.t.Context(), s.state, index, 1, testServers)
 }
 
 // newest opens the newest snapshot.
-func (s *shelf) newest() (*raft.SnapshotMeta, *Reader, error) {
+func (s *testNode) newest() (*raft.SnapshotMeta, *Reader, error) {
 	list, err := s.snapshots.List()
 	if err != nil {
 		return nil, nil, err
@@ -166,9 +166,9 @@ func (s *shelf) newest() (*raft.SnapshotMeta, *Reader, error) {
 	return list[0], r.(*Reader), nil
 }
 
-// send streams the newest snapshot into another store, as Raft does; damage
-// may change what is on its way.
-func (s *shelf) send(to *shelf, damage func([]byte)) error {
+// send streams the newest snapshot to another node, as Raft does. If damage is not nil, it is called to modify the
+// stream in transit.
+func (s *testNode) send(to *testNode, damage func([]byte)) error {
 	meta, r, err := s.newest()
 	if err != nil {
 		return err
@@ -194,8 +194,8 @@ func (s *shelf) send(to *shelf, damage func([]byte)) error {
 	return sink.Close()
 }
 
-// restore makes the newest snapshot the rows.
-func (s *shelf) restore() error {
+// restore replaces the database with the newest snapshot.
+func (s *testNode) restore() error {
 	_, r, err := s.newest()
 	if err != nil {
 		return err
@@ -203,10 +203,10 @@ func (s *shelf) restore() error {
 	return errors.Join(s.state.Restore(r), r.Close())
 }
 
-// What a snapshot holds is what the rows held, on the node that made it and on
-// one that got it; what is written later is not in it, or is as a whole.
+// Restoring a snapshot reproduces the rows as they were when it was taken, both on the node that took it and on a
+// node that received it. Rows that were written afterwards are not included.
 func TestSnapshotIsTheRows(t *testing.T) {
-	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+	a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 	for round := range 4 {
 		index := a.fill(300)
 		hash := a.hash()
@@ -217,7 +217,7 @@ func TestSnapshotIsTheRows(t *testing.T) {
 		if err := a.send(b, nil); err != nil {
 			t.Fatalf("round %d: send: %v", round, err)
 		}
-		for name, s := range map[string]*shelf{"receiver": b, "sender": a} {
+		for name, s := range map[string]*testNode{"receiver": b, "sender": a} {
 			if err := s.restore(); err != nil {
 				t.Fatalf("round %d: restore on the %s: %v", round, name, err)
 			}
@@ -235,9 +235,9 @@ func TestSnapshotIsTheRows(t *testing.T) {
 	}
 }
 
-// A snapshot in use outlives those that replace it.
+// A snapshot that newer snapshots have replaced is not deleted until its reader is closed.
 func TestSnapshotIsKeptForItsReaders(t *testing.T) {
-	a := newShelf(t, vfs.NewMem())
+	a := newTestNode(t, vfs.NewMem())
 	if err := a.take(a.fill(1)); err != nil {
 		t.Fatal(err)
 	}
@@ -265,16 +265,16 @@ func TestSnapshotIsKeptForItsReaders(t *testing.T) {
 	}
 }
 
-// A bit flipped in a snapshot, at rest or on its way, is found before any row
-// of it counts, and a snapshot that was found damaged is not offered again.
+// A flipped bit in a snapshot, on disk or in transit, is detected before the snapshot is used. A snapshot that was
+// found to be damaged is no longer listed.
 func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
-	const flips = 250 // of each kind
+	const flips = 250 // on disk, and as many again in transit
 	fs := vfs.NewMem()
-	a, r := newShelf(t, fs), testrand.New(t)
+	a, r := newTestNode(t, fs), testrand.New(t)
 	if err := a.take(a.fill(2000)); err != nil {
 		t.Fatal(err)
 	}
-	before := newShelf(t, vfs.NewMem())
+	before := newTestNode(t, vfs.NewMem())
 	before.fill(5)
 	rows := before.hash()
 	list, err := a.snapshots.List()
@@ -336,10 +336,10 @@ func TestFlippedBitsInASnapshotAreFound(t *testing.T) {
 	}
 }
 
-// What Raft says about a snapshot has no checksum. A snapshot that says
-// otherwise of itself is refused, and so is half of one, or more than one.
+// Raft's metadata for a snapshot transfer has no checksum, so the receiver rejects a snapshot whose manifest
+// differs from that metadata. It also rejects a stream that is too short or too long.
 func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
-	a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+	a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 	if err := a.take(a.fill(20)); err != nil {
 		t.Fatal(err)
 	}
@@ -391,10 +391,11 @@ func TestSnapshotMustBeTheOneAnnounced(t *testing.T) {
 	}
 }
 
-// Damage that was there before the snapshot is not certified by it.
+// Taking a snapshot fails if a table is already corrupt. Otherwise the snapshot's checksums would make the corrupt
+// data look valid.
 func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
-	a := newShelf(t, fs)
+	a := newTestNode(t, fs)
 	index := a.fill(2000)
 	if err := a.state.DB().Flush(); err != nil {
 		t.Fatal(err)
@@ -422,12 +423,11 @@ func TestSnapshotOfDamagedRowsIsRefused(t *testing.T) {
 	}
 }
 
-// A table is read for its sum once, not for every snapshot and not after a
-// restart: the rows may be large. So a table that rots is found by the sum it
-// had, wherever the next snapshot is made.
-func TestTablesKeepTheirSums(t *testing.T) {
+// The database may be large, so the checksum of a table is computed only once, and is reused for later snapshots,
+// even after a restart. Later corruption of the table is then detected by the original checksum.
+func TestTablesKeepTheirChecksums(t *testing.T) {
 	fs := vfs.NewMem()
-	a := newShelf(t, fs)
+	a := newTestNode(t, fs)
 	if err := a.take(a.fill(500)); err != nil {
 		t.Fatal(err)
 	}
@@ -438,12 +438,12 @@ func TestTablesKeepTheirSums(t *testing.T) {
 	if err := a.state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b := newShelf(t, fs)
+	b := newTestNode(t, fs)
 	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
 	if !maps.Equal(b.state.current.sums, first) {
 		t.Errorf("after a restart: sums %v, want %v", b.state.current.sums, first)
 	}
-	a.state = b.state // closed once
+	a.state = b.state // the old State is already closed, and must not be closed again in the cleanup
 	b.state.current.number++
 	b.state.current.sums = nil
 	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
@@ -475,15 +475,15 @@ func FuzzManifest(f *testing.F) {
 	})
 }
 
-// While a node takes a snapshot over, it cannot vote. A sender that stops in
-// the middle must not keep it so.
-func TestStalledSnapshotIsGivenUp(t *testing.T) {
+// A node cannot vote while it receives a snapshot, so it must detect a sender that stops in the middle of the
+// transfer.
+func TestAStalledSnapshotTransferTimesOut(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		a, b := newShelf(t, vfs.NewMem()), newShelf(t, vfs.NewMem())
+		a, b := newTestNode(t, vfs.NewMem()), newTestNode(t, vfs.NewMem())
 		stalled := make(chan time.Duration, 1)
 		start := time.Now()
-		const patience = 3 * time.Second
-		b.reopenWith(patience, func() { stalled <- time.Since(start) })
+		const timeout = 3 * time.Second
+		b.reopenWith(timeout, func() { stalled <- time.Since(start) })
 		if err := errors.Join(a.take(a.fill(5)), a.send(b, nil)); err != nil {
 			t.Fatal(err)
 		}
@@ -497,8 +497,8 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		piece := make([]byte, 100)
-		for range 5 { // slowly, but it goes on
-			time.Sleep(patience - time.Millisecond)
+		for range 5 { // a slow sender that keeps making progress does not count as stalled
+			time.Sleep(timeout - time.Millisecond)
 			if _, err := r.Read(piece); err != nil {
 				t.Fatal(err)
 			}
@@ -507,8 +507,8 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 			}
 		}
 		last := time.Since(start)
-		if got := <-stalled - last; got != patience {
-			t.Errorf("given up %v after the last bytes, want %v", got, patience)
+		if got := <-stalled - last; got != timeout {
+			t.Errorf("timed out %v after the last bytes, want %v", got, timeout)
 		}
 		if err := sink.Cancel(); err != nil {
 			t.Error(err)
@@ -516,8 +516,9 @@ func TestStalledSnapshotIsGivenUp(t *testing.T) {
 	})
 }
 
-// Whatever a crash takes, the disk holds a whole snapshot no older than the
-// last that was finished, rows no older than it, and nothing in between states.
+// After a crash at any point, all listed snapshots are intact, and the newest is at least as new as the last
+// completed snapshot. The database is consistent, and either is at least as new as that snapshot or can be
+// restored from it.
 func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 	r := testrand.New(t)
 	mem := vfs.NewCrashableMem()
@@ -535,8 +536,8 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && r.IntN(3) == 0 {
-			// All that was not synced, or nothing: Pebble relies on a directory
-			// keeping the order of its changes, as journals of file systems do.
+			// Keep either all unsynced data or none. Pebble relies on changes to a directory becoming durable in
+			// order, as they do on a journaling file system.
 			cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: 100 * r.IntN(2), RNG: r}
 			crashes = append(crashes, crash{mem.CrashClone(cfg), promised})
 		}
@@ -547,8 +548,8 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		defer mu.Unlock()
 		promised = index
 	}
-	a, leader := newShelf(t, fs), newShelf(t, vfs.NewMem())
-	grow := func(s *shelf) uint64 {
+	a, leader := newTestNode(t, fs), newTestNode(t, vfs.NewMem())
+	grow := func(s *testNode) uint64 {
 		for range 4 {
 			hashes[s.fill(1)] = s.hash()
 		}
@@ -584,11 +585,11 @@ func TestSnapshotsSurviveAnyCrash(t *testing.T) {
 		t.Errorf("%d crashes are too few to show anything", len(seen))
 	}
 	for i, crash := range seen {
-		checkCrash(t, i, newShelf(t, crash.fs), crash.promised, hashes)
+		checkCrash(t, i, newTestNode(t, crash.fs), crash.promised, hashes)
 	}
 }
 
-func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint64][32]byte) {
+func checkCrash(t *testing.T, i int, s *testNode, promised uint64, hashes map[uint64][32]byte) {
 	t.Helper()
 	if want, known := hashes[s.index()]; s.index() != 0 && known && s.hash() != want {
 		t.Fatalf("crash %d: rows of entry %d differ", i, s.index())
@@ -600,11 +601,11 @@ func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint6
 	newest := uint64(0)
 	if len(list) > 0 {
 		newest = list[0].Index
-		if newest > s.index() { // a crash between the two steps of taking one over
+		if newest > s.index() { // the crash came after the snapshot was received, but before it was restored
 			if err := s.restore(); err != nil {
 				t.Fatalf("crash %d: %v", i, err)
 			}
-		} else if err := s.send(newShelf(t, vfs.NewMem()), nil); err != nil {
+		} else if err := s.send(newTestNode(t, vfs.NewMem()), nil); err != nil {
 			t.Fatalf("crash %d: %v", i, err)
 		}
 	}
@@ -613,7 +614,7 @@ func checkCrash(t *testing.T, i int, s *shelf, promised uint64, hashes map[uint6
 	}
 }
 
-// A manifest is the same to an earlier release.
+// An earlier release decodes a manifest and encodes it to the same bytes.
 func TestReleaseReadsAManifest(t *testing.T) {
 	m := newManifest(7, 3, raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "b"}}}, 2)
 	m.files = []fileSum{{"000004.sst", 100, 5}, {"CURRENT", 0, 0}}

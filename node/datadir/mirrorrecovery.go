@@ -1,0 +1,221 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
+)
+
+// This file recovers a lost data directory from its mirror, which is a copy of the registry (the metadata store)
+// and of a few small files on another drive of the node. Each step is durable before the next begins:
+//
+//	1. The subdirectory recovering/ is created in the empty data directory. It receives the
+//	   registry, the mirrored files, and a new, empty drive if the lost directory had a drive.
+//	2. These entries, except node.json, are moved up into the data directory one at a time.
+//	3. node.json is moved last.
+//
+// A crash before step 3 leaves a directory without an identity. Repeating the command ("partd recover") then starts
+// again from step 1.
+//
+// If the data directory still exists, and only its registry was discarded or is unusable, then only the registry
+// is replaced.
+
+const recoveringDir = "recovering"
+
+// ErrNoMirror reports that no drive has a mirror of a data directory.
+var ErrNoMirror = errors.New("no mirror of the data directory was found")
+
+// Mirror describes a mirror from which a data directory can be recovered.
+type Mirror struct {
+	Dir string
+	metadata.MirrorInfo
+	Identity Identity
+}
+
+// FindMirror searches the drive directories dirs, and returns the mirror with the most up-to-date Raft log.
+func FindMirror(dirs []string) (newest Mirror, err error) {
+	var errs []error
+	for _, dir := range dirs {
+		m := Mirror{Dir: filepath.Join(dir, MirrorDir)}
+		if _, err := os.Stat(m.Dir); errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if m.MirrorInfo, err = metadata.LookAtMirror(m.Dir); err == nil {
+			m.Identity, err = read(m.Dir)
+		}
+		switch {
+		case err != nil:
+			errs = append(errs, err)
+		case newest.Dir == "" || m.Term > newest.Term || m.Term == newest.Term && m.Last > newest.Last:
+			newest = m
+		}
+	}
+	if newest.Dir != "" {
+		return newest, nil
+	}
+	return newest, errors.Join(append(errs, fmt.Errorf("%w on the drives %q; check store_dirs and that the drives are mounted, or restore a backup", ErrNoMirror, dirs))...)
+}
+
+// Recovered is the result of Mirror.Recover.
+type Recovered struct {
+	Registry metadata.SurvivorReport
+	Lost     layout.StoreID // the drive that was lost with the data directory, or zero
+	Store    layout.StoreID // the new, empty drive that replaces Lost, or zero
+}
+
+// Recover recreates the data directory from m in dir, which must be empty. As an exception, dir may hold the same
+// node with a discarded or unusable registry. Recover then replaces only the registry.
+func (m Mirror) Recover(ctx context.Context, dir string) (r Recovered, err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return r, err
+	}
+	lock, err := Lock(dir)
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, vfs.LockedFile{File: lock}.Close()) }()
+	staging := filepath.Join(dir, recoveringDir)
+	if id, err := read(dir); err == nil && id.Node == m.Node && (id.Damage != "" || id.Unusable != "") {
+		return m.replaceRegistry(ctx, dir, staging, id)
+	}
+	if err := clearRecovery(dir); err != nil {
+		return r, err
+	}
+	if err := os.Mkdir(staging, 0o700); err != nil {
+		return r, err
+	}
+	if r, err = m.build(ctx, dir, staging); err != nil {
+		return r, errors.Join(err, os.RemoveAll(staging))
+	}
+	return r, moveIntoPlace(staging, dir)
+}
+
+// recoveredEntries lists the entries of a recovered data directory, in the order in which they are moved into
+// place. node.json must be last.
+var recoveredEntries = append([]string{RegistryDir, StoreDir, BackupMountsFile}, mirrored...)
+
+// clearRecovery removes the files that an interrupted recovery left in dir. It returns an error if dir contains
+// anything else.
+func clearRecovery(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); err == nil {
+		return fmt.Errorf("%s already holds a node (%s exists); recover into an empty directory", dir, IdentityFile)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	begun := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == recoveringDir })
+	for _, e := range entries {
+		switch name := e.Name(); {
+		case name == lockFile, vfs.IsSystemEntry(name), name == recoveringDir:
+		case !begun || !slices.Contains(recoveredEntries, name):
+			return fmt.Errorf("%s is not empty: it contains %q; recover into an empty directory", dir, name)
+		}
+	}
+	if !begun {
+		return nil
+	}
+	for _, name := range append(slices.Clone(recoveredEntries), recoveringDir) { // remove recoveringDir last: it marks the other entries as leftovers
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+		if err := syncDir(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// build performs step 1. It creates the future contents of the data directory dir in the directory staging.
+func (m Mirror) build(ctx context.Context, dir, staging string) (r Recovered, err error) {
+	id := m.Identity
+	r.Lost = id.Store
+	if r.Registry, err = m.restore(ctx, staging); err != nil {
+		return r, err
+	}
+	if err := MirrorFiles(m.Dir, staging); err != nil {
+		return r, err
+	}
+	if id.lacksOwnStore() {
+		return r, Save(staging, m.recoveredIdentity(id))
+	}
+	store, err := chunkstore.OpenDisk(chunkstore.DiskConfig{Dir: filepath.Join(staging, StoreDir), Cluster: m.Cluster})
+	if err != nil {
+		return r, err
+	}
+	if r.Store, err = store.ID(), store.Close(); err != nil {
+		return r, err
+	}
+	id.Stores = append(slices.Clone(id.Stores), KnownStore{Store: id.Store, Dir: filepath.Join(dir, StoreDir)})
+	id.Store = r.Store
+	return r, errors.Join(Save(staging, m.recoveredIdentity(id)), syncDir(staging))
+}
+
+func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorReport, error) {
+	return metadata.RestoreMirror(ctx, m.Dir, metadata.Config{
+		Dir: filepath.Join(staging, RegistryDir), Node: m.Node, Generation: m.Generation, Cluster: m.Cluster,
+	})
+}
+
+// recoveredIdentity returns id, updated for a node whose registry was recovered from m. The mirror may be stale,
+// so the node pauses its change feeds, and frees no chunks until an operator releases the hold.
+func (m Mirror) recoveredIdentity(id Identity) Identity {
+	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
+	id.RestoreHold, id.PauseFeeds = true, true
+	return id
+}
+
+// replaceRegistry replaces the registry in dir with the registry from the mirror. It updates node.json last, so
+// after a crash the same command repeats the replacement.
+func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Identity) (r Recovered, err error) {
+	if err := os.RemoveAll(staging); err != nil {
+		return r, err
+	}
+	if r.Registry, err = m.restore(ctx, staging); err != nil {
+		return r, errors.Join(err, os.RemoveAll(staging))
+	}
+	registry := filepath.Join(dir, RegistryDir)
+	if err := errors.Join(syncDir(staging), clearRegistry(dir, id)); err != nil {
+		return r, err
+	}
+	if err := os.Rename(filepath.Join(staging, RegistryDir), registry); err != nil {
+		return r, err
+	}
+	return r, errors.Join(syncDir(dir), Save(dir, m.recoveredIdentity(id)), os.Remove(staging))
+}
+
+// clearRegistry frees the path of the registry in dir. If the node discarded its registry, the path holds only the
+// empty replacement, which is deleted. An unusable registry is moved to DamagedDir instead, because it may have
+// entries that the mirror lacks.
+func clearRegistry(dir string, id Identity) error {
+	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
+	if _, err := os.Stat(registry); err != nil || id.Unusable == "" {
+		return os.RemoveAll(registry)
+	}
+	if err := os.RemoveAll(damaged); err != nil {
+		return err
+	}
+	return os.Rename(registry, damaged)
+}
+
+// moveIntoPlace performs steps 2 and 3.
+func moveIntoPlace(staging, dir string) error {
+	for _, name := range recoveredEntries {
+		err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		if err := syncDir(dir); err != nil {
+			return err
+		}
+	}
+	return os.Remove(staging)
+}
