@@ -7,13 +7,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AddStore registers a store of a running node. Unlike StartNode, it leaves the node's attempts valid.
-// A store that the node has already registered stays as it is, so the command can be repeated.
+// AddStore registers a drive of a running node. Unlike StartNode, it does not invalidate the node's uploads in
+// progress. If the node has already registered the drive, nothing changes, so the command can be repeated.
 func (r *Catalog) AddStore(ctx context.Context, s Store) error {
 	return r.db.Do(ctx, &AddStore{Store: s})
 }
 
-// AddStore is the command for a Store, which gets the zone of its node.
+// AddStore is the command that registers a drive. The drive gets the zone of its node.
 type AddStore struct{ Store Store }
 
 func (*AddStore) CommandKind() txn.Kind { return txn.KindAddStore }
@@ -32,6 +32,6 @@ func (x *AddStore) Apply(m *Machine) (txn.Result, error) {
 	s.Zone = member.Zone
 	m.Stores[s.ID] = s
 	m.Meta.TopologyVersion++
-	m.MembersChanged = true // the node may have had no drive in service, and so no vote
+	m.MembersChanged = true // a node that gains a drive in service may become a voter again
 	return txn.Result{}, m.Put(StoreKey(s.ID), s.Code)
 }

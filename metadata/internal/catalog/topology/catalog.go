@@ -1,4 +1,5 @@
-// Package topology holds the registry's nodes, drives, placement groups, slots and events.
+// Package topology stores the cluster's nodes, drives, placement groups, slots and events in the registry, the
+// metadata store that Raft replicates.
 package topology
 
 import (
@@ -7,17 +8,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Source has the topology of a replica.
+// Source provides the topology from this node's copy of the registry. Topology is a linearizable read.
+// LocalTopology may lag, and also returns the topology's version.
 type Source interface {
 	Topology(context.Context) (Topology, error)
 	LocalTopology() (Topology, uint64)
 }
 
-// Catalog has the commands and queries of this package.
+// Catalog proposes the commands and runs the queries of this package.
 type Catalog struct {
 	db     *txn.Client
 	source Source
 }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db.
 func New(db *txn.Client, source Source) *Catalog { return &Catalog{db, source} }

@@ -13,15 +13,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A cluster of which nobody changed the scheme has no row of a class, and groups that are
-// for all that the cluster was made for have none of a purpose. Both rows are of Version3.
-
-// SetClass decides where new parts go, if c.Version is still that of the class, else it
-// returns ErrClassChanged. There must be groups of its scheme. Since is given by the registry.
+// A class (layout.Class) selects the erasure coding scheme for new parts. The purpose of a placement group
+// (layout.Purpose) is the class, scheme and fault tolerance that the group provides.
 //
-// It also returns ErrClassChanged if the groups of the scheme have ended: they count as old until
-// this call, so the leader may end them at any time. Apply cannot report that, because its result
-// is stored and must be the same in every release.
+// Both are stored in rows that were added in cluster version 3. A class has no row until it is first changed. A
+// group has no purpose row while it uses the values that the cluster was created with.
+
+// SetClass changes a class, and with it the scheme of new parts. It returns ErrClassChanged if c.Version is not
+// the current version of the class. Placement groups with the scheme must already exist. The registry sets Since
+// and ignores c.Since.
+//
+// SetClass also returns ErrClassChanged if the groups with that scheme have ended, that is, released their slots.
+// Until this call succeeds the class does not use those groups, so the leader may end them at any time. The
+// command's Apply method reports this case as ErrInvalid. That cannot be changed, because the result is stored and
+// must be the same in every release.
 func (r *Catalog) SetClass(ctx context.Context, c layout.Class) error {
 	refusal := r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
 	if !errors.Is(refusal, txn.ErrInvalid) {
@@ -55,7 +60,7 @@ func (x *SetClass) Apply(m *Machine) (txn.Result, error) {
 		switch {
 		case is.Version != to.Version:
 			return txn.Refuse(txn.ErrClassChanged), nil
-		case to.Name != layout.StandardClass || !slices.ContainsFunc(m.Groups, served): // there is no other class yet
+		case to.Name != layout.StandardClass || !slices.ContainsFunc(m.Groups, served): // only the standard class exists so far
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
 		if to.Since = is.Since; to.Scheme != is.Scheme {
@@ -65,7 +70,7 @@ func (x *SetClass) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// PutClass writes the next version of a class.
+// PutClass stores a class and increments its version.
 func (m *Machine) PutClass(x layout.Class) error {
 	x.Version++
 	m.Classes[x.Name] = x
@@ -111,7 +116,7 @@ func codePurpose(p *layout.Purpose, c *codec.Coder) {
 	}
 }
 
-// The flags of a purpose. The bits are part of formats.
+// These are the flags in an encoded purpose. The values are stored and must not change.
 const (
 	flagEnded = 1 << iota
 	flagBySize
@@ -119,8 +124,8 @@ const (
 
 func codeLevel(l *layout.Level, c *codec.Coder) { codec.Uint(c, l, layout.LevelZone) }
 
-// Class returns what a class is: of the one that every cluster has, what the cluster was
-// made for, if nobody changed it.
+// Class returns the class with the given name. If the standard class has never been changed, it has the scheme
+// that the cluster was created with.
 func (m *Machine) Class(name string) layout.Class {
 	if c, changed := m.Classes[name]; changed || name != layout.StandardClass {
 		return c
@@ -128,22 +133,23 @@ func (m *Machine) Class(name string) layout.Class {
 	return layout.Class{Name: layout.StandardClass, Scheme: m.Meta.Scheme}
 }
 
-// purpose is that of groups without a row for it.
+// defaultPurpose returns the purpose of groups that have no purpose row.
 func (m *Machine) purpose() layout.Purpose {
 	return layout.Purpose{Class: layout.StandardClass, Scheme: m.Meta.Scheme, Survives: layout.LevelNode}
 }
 
-// IsOld reports whether new parts go to other groups.
+// IsOld reports whether g no longer accepts new parts, because it has ended or because its class now uses another
+// scheme.
 func (m *Machine) IsOld(g layout.Group) bool { return g.Ended || g.Scheme != m.Class(g.Class).Scheme }
 
-// allClasses are the classes by name.
+// allClasses returns all classes, sorted by name.
 func (m *Machine) allClasses() []layout.Class {
 	all := map[string]layout.Class{layout.StandardClass: m.Class(layout.StandardClass)}
 	maps.Copy(all, m.Classes)
 	return slices.SortedFunc(maps.Values(all), func(a, b layout.Class) int { return bytes.Compare([]byte(a.Name), []byte(b.Name)) })
 }
 
-// loadPurposes reads what the groups, which are loaded, are for.
+// loadPurposes loads the classes and the purposes of the groups. The groups must be loaded first.
 func (m *Machine) loadPurposes() error {
 	return errors.Join(
 		txn.Each(m.DB, txn.RowClass, CodeClass, func(x layout.Class) { m.Classes[x.Name] = x }),

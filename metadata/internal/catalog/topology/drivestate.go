@@ -9,19 +9,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// DutyState is what a store is for.
+// DutyState is the state of a drive: in, draining, out or dead. The state decides whether the drive may hold
+// slots, which are the positions in a placement group.
 type DutyState uint8
 
-// Duties are part of the state format and of commands. A store without a duty
-// is in.
+// These are the drive states. The values are stored in rows and commands, and must not change. A drive whose state
+// was never set is in.
 const (
-	DutyIn       DutyState = 0 // holds slots, and may be given more
-	DutyDraining DutyState = 1 // serves what it has while its slots go to others
-	DutyOut      DutyState = 2 // counted as lost, though it may come back; its slots go to others
-	DutyDead     DutyState = 3 // lost for good: it never is in again by itself
+	DutyIn       DutyState = 0 // holds slots and may receive more
+	DutyDraining DutyState = 1 // serves its chunks while its slots move to other drives
+	DutyOut      DutyState = 2 // treated as lost, but may return; its slots move to other drives
+	DutyDead     DutyState = 3 // permanently lost; never marked in again automatically
 )
 
-// String returns the operator's word.
+// String returns the name of the state as operators see it.
 func (s DutyState) String() string {
 	switch s {
 	case DutyIn:
@@ -36,14 +37,14 @@ func (s DutyState) String() string {
 	return "unknown"
 }
 
-// Duty is what was decided about a store.
+// Duty is the state of a drive, together with when and why it was set.
 type Duty struct {
 	Store   layout.StoreID
 	State   DutyState
-	Version uint64              // grows by one with every decision; 0 before the first
-	Auto    bool                // decided by the controller, which may take it back
-	Reason  string              // for people
-	Since   layout.RegistryTime // given by the registry
+	Version uint64              // incremented by every SetDuty; 0 if the state was never set
+	Auto    bool                // the leader set the state automatically, and may also revert it
+	Reason  string              // human-readable explanation
+	Since   layout.RegistryTime // when the state was set; filled in by the registry
 }
 
 func (d *Duty) Code(c *codec.Coder) {
@@ -55,7 +56,7 @@ func (d *Duty) Code(c *codec.Coder) {
 	c.Uint((*uint64)(&d.Since))
 }
 
-// Duty returns what was decided about a store; the zero version if nothing was.
+// Duty returns the state of a drive. If the state was never set, the result is DutyIn with version 0.
 func (t Topology) Duty(id layout.StoreID) Duty {
 	for _, d := range t.Duties {
 		if d.Store == id {
@@ -65,7 +66,7 @@ func (t Topology) Duty(id layout.StoreID) Duty {
 	return Duty{Store: id}
 }
 
-// Store returns the registered store of an ID, if there is one.
+// Store returns the registered drive with the given ID, and whether it exists.
 func (t Topology) Store(id layout.StoreID) (Store, bool) {
 	for _, s := range t.Stores {
 		if s.ID == id {
@@ -75,8 +76,8 @@ func (t Topology) Store(id layout.StoreID) (Store, bool) {
 	return Store{}, false
 }
 
-// LeavingNodes are the nodes with stores none of which is in: they are being
-// emptied, or counted as lost. Their votes are better held by others.
+// LeavingNodes maps each node that has drives to whether all of them are draining, out or dead. The leader prefers
+// other nodes as Raft voters.
 func LeavingNodes(t Topology) map[layout.NodeID]bool {
 	leaving := map[layout.NodeID]bool{}
 	for _, s := range t.Stores {
@@ -86,17 +87,18 @@ func LeavingNodes(t Topology) map[layout.NodeID]bool {
 	return leaving
 }
 
-// SetDuty decides about a store, if d.Version is still that of its duty, else it
-// returns ErrDutyChanged.
+// SetDuty sets the state of a drive. It returns ErrDutyChanged if d.Version is not the current version of that
+// state.
 func (r *Catalog) SetDuty(ctx context.Context, d Duty) error {
 	return r.db.Do(ctx, &SetDuty{Request: layout.NewRequestID(), Duty: d, At: EventTime(r.db)})
 }
 
-// SetDuty carries the version it expects and no registry time.
+// SetDuty is the command that sets the state of a drive. Duty.Version is the version that the caller expects, and
+// Duty.Since is ignored.
 type SetDuty struct {
 	Request layout.RequestID
 	Duty    Duty
-	At      time.Time // of the event
+	At      time.Time // wall-clock time for the event that the command records
 }
 
 func (*SetDuty) CommandKind() txn.Kind { return txn.KindSetDuty }
@@ -119,7 +121,7 @@ func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 		d.Since = m.Meta.Time
 		m.Duties[d.Store] = d
 		m.Meta.TopologyVersion++
-		m.MembersChanged = true // the node's vote may have to go
+		m.MembersChanged = true // the new state may change whether the node should be a voter
 		if err := m.Put(dutyKey(d.Store), d.Code); err != nil {
 			return txn.Result{}, err
 		}
@@ -129,7 +131,7 @@ func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 
 func dutyKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDuty, id[:]) }
 
-// Departures returns the stores that are not in, and so are to give up their slots.
+// Departures returns the drives that are draining, out or dead. Their slots must move to other drives.
 func (t Topology) Departures() map[layout.StoreID]layout.Departure {
 	departures := map[layout.StoreID]layout.Departure{}
 	for _, d := range t.Duties {

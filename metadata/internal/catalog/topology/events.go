@@ -13,57 +13,57 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Event is something an operator may want to know of afterwards: a decision, or
-// a change of state. The registry keeps the last MaxEvents.
+// Event is an entry in the cluster's event log. It records a decision or a state change that an operator may want
+// to look up later. The registry keeps the last MaxEvents events.
 type Event struct {
-	Sequence uint64              // given by the registry, one more for each
-	Time     layout.RegistryTime // given by the registry
-	Kind     string              // one of the Event constants, or of those that decide
-	Node     layout.NodeID       // it is about, or that saw it; may be zero
-	Store    layout.StoreID      // it is about; may be zero
-	Reason   string              // for people
+	Sequence uint64              // consecutive number, assigned by the registry
+	Time     layout.RegistryTime // assigned by the registry
+	Kind     string              // one of the constants below, or a kind that another package defines
+	Node     layout.NodeID       // the node that the event concerns or that observed it; may be zero
+	Store    layout.StoreID      // the drive that the event concerns; may be zero
+	Reason   string              // human-readable description
 
-	// At is when it happened, by the wall clock of the node that proposed the command.
-	// It is zero for events recorded before Version7.
+	// At is when the event happened, according to the wall clock of the node that proposed the command. It is zero
+	// for events recorded before cluster version 7.
 	At time.Time
 }
 
-// Kinds of events. They are for filters and alerts, and do not change.
+// These are the kinds of events. Filters and alerts depend on the values, so they must not change.
 const (
-	EventDuty          = "store-duty"     // a store is for something else from here on
-	EventSlotsMove     = "slots-move"     // the controller begins to give slots to other stores
-	EventSlotsWait     = "slots-wait"     // slots of a store should go to others, and none may have them or has room
-	EventStoreFenced   = "store-fenced"   // a store takes no more writes, for good
-	EventStoreMissing  = "store-missing"  // a node started without a store, or left a directory for one alone
-	EventHealBlocked   = "heal-blocked"   // a node found chunks it cannot heal now
-	EventHealClear     = "heal-clear"     // it could, since
-	EventRebuilt       = "chunks-rebuilt" // a pass of a node's healer rebuilt some
-	EventWidened       = "parts-widened"  // a pass of a node's healer gave narrow parts the full scheme
-	EventScrubDamage   = "scrub-damage"   // a pass of a node's scrub found some damaged
-	EventGarbageNamed  = "garbage-named"  // a record names what is in the garbage queue, against all rules
-	EventMember        = "member-changed" // an operator decided about the membership
-	EventScheme        = "scheme-raised"  // more stores made the cluster choose a wider scheme
+	EventDuty          = "store-duty"     // a drive was marked in, draining, out or dead
+	EventSlotsMove     = "slots-move"     // the leader began to reassign placement group slots to other drives
+	EventSlotsWait     = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
+	EventStoreFenced   = "store-fenced"   // a drive permanently stopped accepting writes
+	EventStoreMissing  = "store-missing"  // a node could not open a drive, or stopped using one
+	EventHealBlocked   = "heal-blocked"   // a node found chunks that it cannot rebuild now
+	EventHealClear     = "heal-clear"     // healing is no longer blocked on a node
+	EventRebuilt       = "chunks-rebuilt" // a healing pass rebuilt chunks
+	EventWidened       = "parts-widened"  // a healing pass re-encoded parts with the full erasure coding scheme
+	EventScrubDamage   = "scrub-damage"   // a scrub pass found corrupt chunks
+	EventGarbageNamed  = "garbage-named"  // chunks queued for deletion are still referenced, which must never happen
+	EventMember        = "member-changed" // an operator changed the membership
+	EventScheme        = "scheme-raised"  // the cluster chose a wider erasure coding scheme because drives were added
 	EventRepairChanged = "repair-changed" // an operator paused, resumed or throttled healing
-	EventFindingBegins = "finding-begins" // something is wrong for a while; the reason begins with its code and a colon
-	EventFindingEnds   = "finding-ends"   // it is no more; the reason is its code
+	EventFindingBegins = "finding-begins" // a health problem has persisted; Reason starts with its code and a colon
+	EventFindingEnds   = "finding-ends"   // a health problem has cleared; Reason is its code
 
 	EventRegistryRebuilt = "registry-rebuilt"   // the only voter rebuilt its damaged registry without loss
-	EventGroupsSplit     = "groups-split"       // the controller doubled the placement groups
+	EventGroupsSplit     = "groups-split"       // the leader doubled the number of placement groups
 	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
-	EventBucketClock     = "bucket-clock-reset" // the clock moved back, and a versioned bucket follows it
+	EventBucketClock     = "bucket-clock-reset" // the clock moved back, and a versioned bucket reset its timestamps to match
 
-	// Of these, and of EventMember, the reason ends with who did it.
-	EventUser     = "user-changed"     // an operator made or deleted a user
-	EventKey      = "key-changed"      // an operator made, disabled, enabled, deleted or resealed access keys
-	EventLayout   = "layout-changed"   // an operator decided about a store or the scheme
-	EventSettings = "settings-changed" // a client changed a setting of a bucket, or an operator one of the cluster
+	// For the following kinds and for EventMember, Reason ends with the user or token that made the change.
+	EventUser     = "user-changed"     // an operator created or deleted a user
+	EventKey      = "key-changed"      // an operator created, disabled, enabled, deleted or re-encrypted access keys
+	EventLayout   = "layout-changed"   // an operator changed a drive's state or the erasure coding scheme
+	EventSettings = "settings-changed" // a client changed a bucket setting, or an operator changed a cluster setting
 )
 
-// Bounds of events.
+// These are the limits on events.
 const (
-	MaxEvents       = 1000 // kept
-	MaxEventsAtOnce = 64   // recorded by one command
-	MaxEventReason  = 1024 // bytes
+	MaxEvents       = 1000 // events that the registry keeps
+	MaxEventsAtOnce = 64   // events in one command
+	MaxEventReason  = 1024 // bytes in Reason
 )
 
 func (e *Event) Code(c *codec.Coder) {
@@ -72,7 +72,7 @@ func (e *Event) Code(c *codec.Coder) {
 	codeEventTime(c, &e.At)
 }
 
-// codeEventTime codes the optional wall-clock time at the end of a command or a row.
+// codeEventTime encodes or decodes the optional wall-clock time at the end of a command or row.
 func codeEventTime(c *codec.Coder, at *time.Time) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && at.IsZero() {
 		return
@@ -83,8 +83,8 @@ func codeEventTime(c *codec.Coder, at *time.Time) {
 	}
 }
 
-// EventTime returns the time to propose for an event that happens now. It is zero until the
-// cluster can store times.
+// EventTime returns the wall-clock time to put in a command that records an event. It returns zero below cluster
+// version 7, which cannot store the time.
 func EventTime(db *txn.Client) time.Time {
 	if !db.Replica.Knows(txn.Version7) {
 		return time.Time{}
@@ -92,7 +92,7 @@ func EventTime(db *txn.Client) time.Time {
 	return time.Now()
 }
 
-// codeNews codes what the registry does not give.
+// codeProposed encodes or decodes the fields that the proposer supplies, except for At.
 func (e *Event) codeNews(c *codec.Coder) {
 	c.String(&e.Kind, txn.MaxNameSize)
 	c.Fixed(e.Node[:])
@@ -102,11 +102,11 @@ func (e *Event) codeNews(c *codec.Coder) {
 
 func EventRowKey(sequence uint64) []byte { return txn.Be64([]byte{txn.RowEvent}, sequence) }
 
-// lastEventKey is the row that has the sequence number of the last event. It
-// comes before all of them.
+// lastEventKey returns the key of the row that stores the sequence number of the last event. The key sorts before
+// the keys of all events.
 func lastEventKey() []byte { return []byte{txn.RowEvent} }
 
-// Note appends an event and lets go of the one that is too old for the ring.
+// Note appends an event to the log, and deletes the oldest event if there are more than MaxEvents.
 func (m *Machine) Note(e Event) error {
 	var last uint64
 	code := func(c *codec.Coder) { c.Uint(&last) }
@@ -125,7 +125,7 @@ func (m *Machine) Note(e Event) error {
 	return err
 }
 
-// RecordEvents appends events that somebody saw.
+// RecordEvents is the command that appends events that a node has observed.
 type RecordEvents struct {
 	Request layout.RequestID
 	Events  []Event
@@ -135,7 +135,7 @@ func (*RecordEvents) CommandKind() txn.Kind { return txn.KindRecordEvents }
 func (x *RecordEvents) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	codec.List(c, &x.Events, MaxEventsAtOnce, (*Event).codeNews)
-	for i := range x.Events { // all have a time, or none
+	for i := range x.Events { // either all events have a time, or none does
 		codeEventTime(c, &x.Events[i].At)
 	}
 }
@@ -156,9 +156,10 @@ func (x *RecordEvents) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// RecordEvents appends up to MaxEventsAtOnce events, once however often it is
-// called with the same request. It is for changes, not for counts: what comes
-// often belongs into a metric. An event whose At is zero gets the current time.
+// RecordEvents appends up to MaxEventsAtOnce events. Repeated calls with the same request ID append them only
+// once. An event whose At is zero gets the current time.
+//
+// Use events for state changes. Anything that happens frequently belongs in a metric.
 func (r *Catalog) RecordEvents(ctx context.Context, request layout.RequestID, events []Event) error {
 	events = slices.Clone(events)
 	now := EventTime(r.db)
@@ -170,8 +171,8 @@ func (r *Catalog) RecordEvents(ctx context.Context, request layout.RequestID, ev
 	return r.db.Do(ctx, &RecordEvents{Request: request, Events: events})
 }
 
-// Events returns the last events of this node's copy, at most limit, oldest
-// first, and the time of the registry to hold theirs against.
+// Events returns up to limit of the most recent events in this node's copy of the registry, oldest first. It also
+// returns the current registry time, from which the caller can compute their age.
 func (r *Catalog) Events(limit int) (events []Event, now layout.RegistryTime, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		events, now, err = LastEvents(rows, limit)
@@ -196,7 +197,7 @@ func LastEvents(rows pebble.Reader, limit int) (events []Event, now layout.Regis
 		if err != nil {
 			return nil, 0, err
 		}
-		if found { // else it left the ring between two looks
+		if found { // a newer event may have evicted this one since last was read
 			events = append(events, e)
 		}
 	}

@@ -7,16 +7,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// AttemptMayCommit is the fence: past it, no record can ever name the attempt.
+// AttemptMayCommit reports whether a part record that references the attempt may be committed now.
+//
+// An attempt is one try to upload a part. Its ID contains the registry time at which it began and the incarnation
+// of its node, a number that the node obtains at each start. The attempt is fenced once that node restarts or
+// txn.AttemptLifetime has passed. A fenced attempt can never be committed, so its chunks are safe to delete unless
+// a record already references them. See "Fenced attempts" in DESIGN.md.
 func (m *Machine) AttemptMayCommit(a layout.AttemptID) bool {
 	began := a.Began()
 	return m.Live[a.Incarnation()] && began <= m.Meta.Time && m.Meta.Time-began <= txn.AttemptLifetime
 }
 
-// fence says which attempts may still be committed, as of some rows.
+// fence holds what is needed to decide which attempts may still be committed, as read from one snapshot of the
+// registry.
 type fence struct {
 	time  layout.RegistryTime
-	given layout.Incarnation // the highest given to a node
+	given layout.Incarnation // the highest incarnation assigned to any node
 	live  map[layout.Incarnation]bool
 }
 
@@ -30,25 +36,26 @@ func ReadFence(rows pebble.Reader) (fence, error) {
 	return f, txn.Each(rows, txn.RowMember, (*Member).Code, func(n Member) { f.live[n.Incarnation] = true })
 }
 
-// MayEverCommit reports whether the fence is still to come: the attempt may be
-// committed now or later. Once false it is false for ever, on every node, for
-// incarnations only end and registry time only grows.
+// MayEverCommit reports whether the attempt may be committed now or in the future. Once the result is false, it
+// stays false on every node, because an incarnation never becomes live again and registry time never decreases.
 func (f fence) MayEverCommit(a layout.AttemptID) bool {
 	began := a.Began()
 	return !f.Ended(a.Incarnation()) && (began > f.time || f.time-began <= txn.AttemptLifetime)
 }
 
-// Ended reports whether the node of an incarnation has restarted or left.
+// Ended reports whether the node that had this incarnation has restarted or left the cluster.
 func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.given && !f.live[inc] }
 
-// IsClosed reports whether no attempt gets into an old group of a class any more.
+// IsClosed reports whether a class is closed, which means that no attempt can be committed to a placement group
+// with one of the class's previous erasure coding schemes. The CloseClass command closes a class by setting Since
+// to 0.
 func (m *Machine) IsClosed(class string) bool {
 	c := m.Class(class)
 	return m.Meta.Version() >= txn.Version4 && c.Version > 0 && c.Since == 0
 }
 
-// isLate reports whether an attempt cannot have been placed in its group by anybody who
-// knew of the class what was known when it began.
+// isLate reports whether an attempt must be rejected because its placement group no longer accepts new parts. An
+// attempt that began before the class changed its scheme may still use such a group, unless the class is closed.
 func (m *Machine) isLate(l *layout.Layout) bool {
 	g := *m.GroupOf(*l)
 	return m.IsOld(g) && (m.IsClosed(g.Class) || l.Attempt.Began() > m.Class(g.Class).Since)

@@ -11,6 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// CodeGroup encodes or decodes the ID, epoch and slots of a placement group. A placement group is
+// an ordered list of drives that parts are stored on. Each position is a slot, and the epoch
+// increases whenever a slot is assigned to another drive.
 func CodeGroup(g *layout.Group, c *codec.Coder) {
 	c.Uint32((*uint32)(&g.ID))
 	c.Uint32(&g.Epoch)
@@ -54,8 +57,8 @@ func (x *CreateGroups) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// isValid wants IDs dense from 0 and, in every group, as many different and
-// registered stores as the scheme has shards.
+// isValid reports whether the group IDs are consecutive from 0, and every group consists of distinct registered
+// drives, at least as many as the scheme has shards.
 func (x *CreateGroups) isValid(m *Machine) bool {
 	if x.Scheme.Validate() != nil || len(x.Groups) == 0 {
 		return false
@@ -75,14 +78,18 @@ func (x *CreateGroups) isValid(m *Machine) bool {
 	return true
 }
 
-// CreateGroups records the scheme and the groups of a new cluster, once.
+// CreateGroups stores the erasure coding scheme and the placement groups of a new cluster. It returns
+// ErrGroupsExist if the cluster already has groups.
 func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups []layout.Group) error {
 	return r.db.Do(ctx, &CreateGroups{Request: layout.NewRequestID(), Scheme: scheme, Groups: groups})
 }
 
-// AddGroups adds groups that are for what their purposes say, and numbers them. It returns
-// ErrGroupsExist if somebody else added some meanwhile; of many, the first may be there then.
-// From Version9 on, it sets BySize for the schemes to which that makes a difference.
+// AddGroups assigns the next free IDs to groups and adds them. The Purpose of each group gives its scheme and
+// fault tolerance. AddGroups returns ErrGroupsExist if another caller has added groups concurrently. It proposes
+// one command for every MaxAdded groups, so the first groups may have been added even if it fails.
+//
+// From cluster version 9 on, it sets BySize, which gives smaller parts fewer data chunks, if the scheme is wide
+// enough for that to have an effect.
 func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	t, _ := r.source.LocalTopology()
 	groups = slices.Clone(groups)
@@ -98,7 +105,8 @@ func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	return nil
 }
 
-// MaxAdded is how many groups one command adds or changes. Of the widest scheme they fit.
+// MaxAdded is the maximum number of groups that one command adds or changes. That many groups fit in a command
+// even with the widest scheme.
 const MaxAdded = 800
 
 type AddGroups struct {
@@ -133,9 +141,9 @@ func (x *AddGroups) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// takes reports whether groups may be added: with dense IDs, as many slots as their scheme
-// has shards, and a registered store of its own for each. In a group of copies the first may
-// be the only one that has a store.
+// canAddGroups reports whether groups are valid additions. They need consecutive IDs, one slot for each shard of
+// their scheme, and a distinct registered drive in each slot. As an exception, a group whose scheme has one data
+// shard, and so stores plain copies, may have a drive in its first slot only.
 func (m *Machine) takes(groups []layout.Group) bool {
 	for i, g := range groups {
 		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
@@ -158,7 +166,8 @@ func (m *Machine) takes(groups []layout.Group) bool {
 	return true
 }
 
-// level is what a group survives by where the stores of its slots are.
+// level returns the largest failure domain (drive, node, rack or zone) whose loss g tolerates, given where its
+// drives are.
 func (m *Machine) level(g layout.Group) layout.Level {
 	return g.Level(func(id layout.StoreID) layout.Candidate {
 		s := m.Stores[id]
@@ -170,15 +179,16 @@ func (m *Machine) putPurpose(g layout.Group) error {
 	return m.Put(purposeKey(g.ID), CodePurposeRow(&g, len(m.Groups)))
 }
 
-// GroupChange says what a group survives from now on.
+// GroupChange sets the recorded fault tolerance of a group.
 type GroupChange struct {
 	Group    layout.GroupID
-	Epoch    uint32 // the group's as the caller knows it
+	Epoch    uint32 // the epoch that the caller expects the group to have
 	Survives layout.Level
 }
 
-// ChangeGroups changes what groups survive, of all or of none. It returns ErrSlotChanged if
-// one has another epoch, or its slots do not hold it.
+// ChangeGroups changes the recorded fault tolerance of groups. It returns ErrSlotChanged if a group has another
+// epoch, has been split, or has drives that do not provide the requested tolerance. Each batch of MaxAdded changes
+// is applied atomically.
 func (r *Catalog) ChangeGroups(ctx context.Context, changes []GroupChange) error {
 	for piece := range slices.Chunk(changes, MaxAdded) {
 		if _, err := r.db.Propose(ctx, &ChangeGroups{Request: layout.NewRequestID(), Changes: piece}); err != nil {

@@ -10,20 +10,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Machine adds copies of the topology's rows to the state machine.
+// Machine extends the registry's state machine with in-memory copies of the rows for nodes, drives and placement
+// groups.
 type Machine struct {
 	*txn.Machine
 	Members map[layout.NodeID]Member
 	Stores  map[layout.StoreID]Store
-	Groups  []layout.Group // slices in them are never written again: others hold them
+	Groups  []layout.Group // slices inside a group are shared with readers; clone them before a change
 	Classes map[string]layout.Class
 	Duties  map[layout.StoreID]Duty
 	Live    map[layout.Incarnation]bool
 
-	MembersChanged bool // since the last TakeChanges
+	// MembersChanged is set by changes that may affect which nodes should be Raft voters.
+	// catalog.Machine.TakeChanges clears it.
+	MembersChanged bool
 }
 
-// OpenMachine reads the topology that db holds.
+// OpenMachine returns a Machine with the topology that is stored in db.
 func OpenMachine(db *pebble.DB) (*Machine, error) {
 	below, err := txn.OpenMachine(db)
 	if err != nil {

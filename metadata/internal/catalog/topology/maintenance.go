@@ -10,10 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MaxMaintenance is the longest maintenance that one request can announce.
+// MaxMaintenance is the longest maintenance that one request can announce. Maintenance is a planned outage of a
+// node. Until it ends, the cluster does not rebuild the node's data on other drives.
 const MaxMaintenance = 72 * time.Hour
 
-// maintenanceSkew is how far the clock that set the end of a maintenance may have been ahead.
+// maintenanceSkew is the tolerated clock difference between the node that set the end of a maintenance and the
+// node that checks it.
 const maintenanceSkew = time.Hour
 
 // InMaintenance reports whether the node is in maintenance at a wall-clock time. An end that is too
@@ -35,18 +37,19 @@ func (t Topology) NodesInMaintenance(now time.Time) (nodes []layout.NodeID) {
 // Maintenance starts, changes or ends the maintenance of a node.
 type Maintenance struct {
 	Node   layout.NodeID
-	Now    time.Time       // the proposer's wall clock
-	Others []layout.NodeID // the nodes that the proposer counted as stopped too
-	Until  time.Time       // zero ends the maintenance
+	Now    time.Time       // the wall-clock time of the node that proposes the command
+	Others []layout.NodeID // nodes that the proposer assumed to be down when it checked that Node can stop
+	Until  time.Time       // when the maintenance ends; zero ends it now
 }
 
-// SetMaintenance records x. It returns ErrMembersChanged if x starts or changes a maintenance while a
-// node that is not in x.Others is in maintenance, so two concurrent requests cannot overlook each other.
+// SetMaintenance starts, changes or ends the maintenance of a node. Unless it ends one, it returns
+// ErrMembersChanged if another node is in maintenance and is not listed in x.Others. This keeps two concurrent
+// requests from each assuming that the other node stays up.
 func (r *Catalog) SetMaintenance(ctx context.Context, x Maintenance) error {
 	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x})
 }
 
-// SetMaintenance is the command for a Maintenance.
+// SetMaintenance is the command that applies a Maintenance.
 type SetMaintenance struct {
 	Request layout.RequestID
 	Maintenance

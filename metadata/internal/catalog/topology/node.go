@@ -9,23 +9,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Member is a node the registry knows.
+// Member is a node that is registered in the cluster.
 type Member struct {
 	ID          layout.NodeID
 	Name        string
 	Zone        string
-	Incarnation layout.Incarnation // of its latest start
+	Incarnation layout.Incarnation // the number that StartNode assigned at the node's latest start
 
 	// MaintenanceUntil is the end of the node's last maintenance, which may have passed. Use InMaintenance.
 	MaintenanceUntil time.Time
 }
 
-// Store is a registered store.
+// Store is a registered drive.
 type Store struct {
 	ID   layout.StoreID
 	Node layout.NodeID
 	Zone string
-	// CapacityBytes as the node reported it when it registered, or in ResizeStore.
+	// CapacityBytes is the size that the node reported when it registered the drive, or later with ResizeStore.
 	CapacityBytes int64
 }
 
@@ -47,13 +47,13 @@ func (s *Store) Code(c *codec.Coder) {
 func memberKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowMember, id[:]) }
 func StoreKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowStore, id[:]) }
 
-// StartNode registers one start of a node and asks for its incarnation.
+// StartNode is the request with which a starting node registers itself and its drives.
 type StartNode struct {
 	Request layout.RequestID
 	Node    layout.NodeID
 	Name    string
 	Zone    string
-	Stores  []Store // Node and Zone are those of the node
+	Stores  []Store // their Node and Zone fields are overwritten with the values above
 }
 
 type StartNodeCommand struct{ StartNode }
@@ -78,7 +78,7 @@ func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
 		return txn.Result{}, err
 	}
 	if m.Members[x.Node].Incarnation != given {
-		return txn.Refuse(txn.ErrIncarnationStale), nil // a repeat that comes after a later start
+		return txn.Refuse(txn.ErrIncarnationStale), nil // a delayed duplicate; the node has started again since
 	}
 	return r, nil
 }
@@ -113,8 +113,9 @@ func (x *StartNodeCommand) start(m *Machine) (txn.Result, error) {
 	return txn.Result{Payload: payload}, err
 }
 
-// StartNode gives the node a new incarnation and fences all attempts of its earlier
-// ones.
+// StartNode registers a starting node and returns its new incarnation, a number that is unique to this start.
+// Uploads that the node began under an earlier incarnation can no longer be committed; see
+// Machine.AttemptMayCommit.
 func (r *Catalog) StartNode(ctx context.Context, s StartNode) (inc layout.Incarnation, err error) {
 	err = r.db.ProposeFor(ctx, &StartNodeCommand{s}, func(c *codec.Coder) { c.Uint32((*uint32)(&inc)) })
 	return inc, err

@@ -12,18 +12,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// RepairPolicy is what an operator wants of healing in the whole cluster.
+// RepairPolicy holds an operator's cluster-wide settings for healing, the background work that rebuilds and moves
+// chunks.
 type RepairPolicy struct {
-	Paused    bool   // nothing is rebuilt or moved
-	Bandwidth uint64 // bytes a second on each node; 0: what each is configured for
-	Total     uint64 // bytes a second on all nodes together; 0: no bound
-	AtOnce    uint64 // chunks made at a time on all nodes together; 0: no bound
-	Hurries   bool   // healing, moves and re-encoding do not yield to clients; from Version6 on
+	Paused    bool   // no chunks are rebuilt or moved
+	Bandwidth uint64 // bytes per second on each node; 0 uses each node's own setting
+	Total     uint64 // bytes per second on all nodes together; 0 means no limit
+	AtOnce    uint64 // chunks rebuilt concurrently on all nodes together; 0 means no limit
+	Hurries   bool   // high priority: healing, moves and re-encoding do not yield to clients; needs Version6
 }
 
-// BandwidthOr is the bandwidth of one node, of so many that hold slots: that of the
-// policy, or its own where the policy has none, and no more than its share of the
-// total. 0 means no limit, for own too.
+// BandwidthOr returns the bandwidth limit of one node, in bytes per second. This is p.Bandwidth if set, and
+// otherwise own, the node's configured limit. The result is capped at an equal share of p.Total among nodes, the
+// number of nodes that store data. For both own and the result, 0 means no limit.
 func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	if p.Bandwidth > 0 {
 		own = int64(p.Bandwidth)
@@ -36,9 +37,9 @@ func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	return own
 }
 
-// AtOnceOf is how many chunks one node, of so many that hold slots, makes at a time:
-// its share of AtOnce, rounded down, but one at least, so that no store is left
-// unhealed; 0 if there is no bound.
+// AtOnceOf returns how many chunks one node may rebuild concurrently, or 0 if there is no limit. This is an equal
+// share of p.AtOnce among nodes, the number of nodes that store data. The share is rounded down, but is at least 1
+// so that every drive gets healed.
 func (p RepairPolicy) AtOnceOf(nodes int) int {
 	if p.AtOnce == 0 {
 		return 0
@@ -46,7 +47,8 @@ func (p RepairPolicy) AtOnceOf(nodes int) int {
 	return max(1, int(p.AtOnce)/max(1, nodes))
 }
 
-// Code leaves out what is not set at the end: rows from before there was a field have none.
+// Code encodes or decodes the policy. Trailing optional fields are omitted if they are zero, which matches the
+// rows that were written before those fields existed.
 func (p *RepairPolicy) Code(c *codec.Coder) {
 	c.Bool(&p.Paused)
 	c.Uint(&p.Bandwidth)
@@ -60,7 +62,8 @@ func (p *RepairPolicy) Code(c *codec.Coder) {
 	}
 }
 
-// laterFields counts those that may be left out, up to the last that is set.
+// optionalFields returns how many of the optional fields Total, AtOnce and Hurries are encoded: all up to the last
+// nonzero one.
 func (p *RepairPolicy) laterFields() int {
 	switch {
 	case p.Hurries:
@@ -73,21 +76,22 @@ func (p *RepairPolicy) laterFields() int {
 	return 0
 }
 
-// RepairVerb is what an operator does to healing.
+// RepairVerb selects which setting of the RepairPolicy a RepairChange modifies.
 type RepairVerb uint8
 
-// Verbs are part of commands and must not change.
+// These values are stored in commands and must not change. RepairHurry sets RepairPolicy.Hurries, and RepairYield
+// clears it.
 const (
 	RepairPause         RepairVerb = 1
 	RepairResume        RepairVerb = 2
-	RepairThrottle      RepairVerb = 3 // each node
-	RepairThrottleTotal RepairVerb = 4 // all nodes together
-	RepairAtOnce        RepairVerb = 5 // chunks made at a time on all nodes together
+	RepairThrottle      RepairVerb = 3 // sets RepairPolicy.Bandwidth
+	RepairThrottleTotal RepairVerb = 4 // sets RepairPolicy.Total
+	RepairAtOnce        RepairVerb = 5 // sets RepairPolicy.AtOnce
 	RepairHurry         RepairVerb = 6
 	RepairYield         RepairVerb = 7
 )
 
-// String returns the operator's word.
+// String returns the name of the verb as operators see it.
 func (v RepairVerb) String() string {
 	switch v {
 	case RepairPause:
@@ -120,23 +124,23 @@ func (v RepairVerb) maxLimit() uint64 {
 	return MaxRepairBandwidth
 }
 
-// Bounds of what is not 0. A bandwidth below the least, which is a block a second, is
-// more likely a number whose unit was forgotten.
+// These are the bounds for a nonzero limit. The minimum bandwidth is one block per second. A lower value most
+// likely means that the operator forgot the unit.
 const (
-	MinRepairBandwidth = 64 << 10 // bytes a second
+	MinRepairBandwidth = 64 << 10 // bytes per second
 	MaxRepairBandwidth = 1 << 40
 	MaxRepairAtOnce    = 1 << 20 // chunks
 )
 
-// RepairChange is one decision about healing.
+// RepairChange is a change to one setting of the RepairPolicy.
 type RepairChange struct {
 	Verb  RepairVerb
-	Limit uint64        // of a verb that takes one: bytes a second, or chunks; 0 takes it back
-	Node  layout.NodeID // that the operator asked
+	Limit uint64        // bytes per second or chunks, if the verb takes a limit; 0 removes the limit
+	Node  layout.NodeID // the node that received the operator's request
 }
 
-// Check reports, as ErrInvalid, a limit that no cluster should have, and one that
-// so many nodes that hold slots cannot keep.
+// Check returns ErrInvalid if the limit is out of bounds, or if a concurrency limit is less than nodes, the number
+// of nodes that store data.
 func (c RepairChange) Check(nodes int) error {
 	switch {
 	case !c.Verb.Throttles() || c.Limit == 0:
@@ -150,11 +154,11 @@ func (c RepairChange) Check(nodes int) error {
 	return nil
 }
 
-// ChangeRepair changes one thing and leaves the rest of the policy alone.
+// ChangeRepair is the command that applies a RepairChange.
 type ChangeRepair struct {
 	Request layout.RequestID
 	Change  RepairChange
-	At      time.Time // of the event
+	At      time.Time // wall-clock time for the event that the command records
 }
 
 func (*ChangeRepair) CommandKind() txn.Kind { return txn.KindChangeRepair }
@@ -169,8 +173,9 @@ func (x *ChangeRepair) Code(c *codec.Coder) {
 	codeEventTime(c, &x.At)
 }
 
-// Apply takes a bandwidth below the least, as nodes did before there was one: all
-// copies must come to the same. ChangeRepair proposes none.
+// Apply accepts a bandwidth below MinRepairBandwidth. Releases without that minimum accepted it, and all copies of
+// the registry must reach the same result. Catalog.ChangeRepair enforces the minimum before it proposes the
+// command.
 func (x *ChangeRepair) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		if x.Change.Verb.Throttles() && x.Change.Limit > x.Change.Verb.maxLimit() {
@@ -220,8 +225,8 @@ func (x *ChangeRepair) Apply(m *Machine) (txn.Result, error) {
 
 func RepairKey() []byte { return []byte{txn.RowRepair} }
 
-// ChangeRepair records a decision of an operator; every node follows it as soon
-// as its copy of the registry has it. A limit that Check reports is refused.
+// ChangeRepair changes the repair policy. Each node follows the new policy as soon as it has applied the command.
+// ChangeRepair returns the error from c.Check if the limit is invalid.
 func (r *Catalog) ChangeRepair(ctx context.Context, c RepairChange) error {
 	t, _ := r.source.LocalTopology()
 	nodes := make(map[layout.StoreID]layout.NodeID, len(t.Stores))
@@ -234,7 +239,7 @@ func (r *Catalog) ChangeRepair(ctx context.Context, c RepairChange) error {
 	return r.db.Do(ctx, &ChangeRepair{Request: layout.NewRequestID(), Change: c, At: EventTime(r.db)})
 }
 
-// RepairPolicy returns the policy as this node's copy has it.
+// RepairPolicy returns the policy from this node's copy of the registry, which may lag.
 func (r *Catalog) RepairPolicy() (p RepairPolicy, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		_, err := txn.GetRow(rows, RepairKey(), p.Code)

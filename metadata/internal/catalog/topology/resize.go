@@ -8,12 +8,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ResizeStore changes the capacity of a store, in bytes. It does nothing unless the capacity is still from.
+// ResizeStore changes the registered capacity of a drive, in bytes. It does nothing if the current capacity
+// differs from the argument from.
 func (r *Catalog) ResizeStore(ctx context.Context, store layout.StoreID, from, to int64) error {
 	return r.db.Do(ctx, &ResizeStore{Store: store, From: from, To: to})
 }
 
-// ResizeStore needs no request ID: From keeps a late duplicate from undoing a later change.
+// ResizeStore is the command that changes a drive's capacity. It needs no request ID to detect duplicates, because
+// the comparison with From keeps a delayed duplicate from undoing a later change.
 type ResizeStore struct {
 	Store    layout.StoreID
 	From, To int64

@@ -12,23 +12,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Wish is what operators want of a member. It is recorded in the registry, and
-// whoever leads moves Raft's configuration towards it (metadata/promoter.go).
+// Wish is the desired role of a member: whether an operator wants it to be a Raft voter. Desired roles are stored
+// in the registry, and the leader changes Raft's configuration to match them. See "Desired roles" in
+// metadata/DESIGN.md.
 type Wish uint8
 
-// The values of Wish. They are part of the state format and must not change.
+// These are the desired roles. The values are stored and must not change.
 const (
-	WishNone   Wish = 0 // it votes if a voter is needed
-	WishVote   Wish = 1 // it votes before those without a wish do
-	WishNoVote Wish = 2 // it keeps a copy and does not vote
-	WishGone   Wish = 3 // it is no member, and does not become one again
+	WishNone   Wish = 0 // no preference; the member votes if a voter is needed
+	WishVote   Wish = 1 // preferred as a voter over members with WishNone
+	WishNoVote Wish = 2 // keeps a copy of the registry but does not vote
+	WishGone   Wish = 3 // removed from the cluster, and cannot rejoin
 )
 
 func (w Wish) String() string {
 	return [...]string{"none", "vote", "no-vote", "gone"}[min(w, WishGone)]
 }
 
-// MemberWish is one member's row of wishes.
+// MemberWish is the desired role of one member.
 type MemberWish struct {
 	Node layout.NodeID
 	Wish Wish
@@ -43,7 +44,8 @@ func (w *Wish) Code(c *codec.Coder) {
 	codec.Uint(c, w, WishGone)
 }
 
-// WishList is all rows of wishes together.
+// DesiredRoles holds the desired roles of all members. Version is the membership version, which increases with
+// every change of the desired roles or of Raft's configuration.
 type WishList struct {
 	Version uint64
 	Of      map[layout.NodeID]Wish
@@ -52,7 +54,7 @@ type WishList struct {
 func WishesKey() []byte               { return []byte{txn.RowWish} }
 func wishKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowWish, id[:]) }
 
-// ReadWishes reads all wishes.
+// ReadDesiredRoles reads all desired roles and the membership version.
 func ReadWishes(rows pebble.Reader) (w WishList, err error) {
 	w.Of = map[layout.NodeID]Wish{}
 	err = txn.Scan(rows, []byte{txn.RowWish}, func(k, v []byte) error {
@@ -72,7 +74,7 @@ func ReadWishes(rows pebble.Reader) (w WishList, err error) {
 	return w, err
 }
 
-// SetWishes records what operators want of members, if Version is current.
+// SetDesiredRoles is the command that sets the desired roles of members.
 type SetWishes struct {
 	Request layout.RequestID
 	Version uint64
@@ -86,7 +88,8 @@ func (x *SetWishes) Code(c *codec.Coder) {
 	codec.List(c, &x.Wishes, txn.MaxWishes, (*MemberWish).Code)
 }
 
-// Apply records the wishes of an operator, if nobody was faster.
+// Apply stores the desired roles. It rejects the command with ErrMembersChanged if x.Version is not the current
+// membership version.
 func (x *SetWishes) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		var version uint64
@@ -109,7 +112,7 @@ func (x *SetWishes) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// SetServers records Raft's configuration.
+// SetServers stores Raft's encoded configuration and increments the membership version.
 func (m *Machine) SetServers(configuration []byte) error {
 	if err := m.Set(serversKey(), configuration); err != nil {
 		return err
@@ -119,7 +122,7 @@ func (m *Machine) SetServers(configuration []byte) error {
 
 func serversKey() []byte { return []byte{txn.RowServers} }
 
-// ServersRow returns Raft's encoded configuration as last applied, or nil.
+// ServersRow returns the encoded Raft configuration that was last applied, or nil if there is none.
 func ServersRow(rows pebble.Reader) ([]byte, error) {
 	value, closer, err := rows.Get(serversKey())
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -132,7 +135,7 @@ func ServersRow(rows pebble.Reader) ([]byte, error) {
 	return bytes.Clone(value), nil
 }
 
-// Decided reports whether the rows have the result of a request.
+// Decided reports whether a command with this request ID has been applied and its result is still stored.
 func Decided(rows pebble.Reader, id layout.RequestID) (bool, error) {
 	return txn.GetRow(rows, txn.RequestKey(id), nil)
 }

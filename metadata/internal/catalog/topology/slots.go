@@ -11,26 +11,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MoveSlot gives a slot of a group another store.
+// MoveSlot is a request to assign a slot to another drive.
+//
+// A slot is a position in a placement group, and its holder is the drive that is assigned to it. After a move the
+// slot is unsettled: its chunks may still be on former holders, until the new holder has copied or rebuilt them
+// and calls SettleSlot. The group's epoch increases with every move. See "Reassigned slots" in DESIGN.md.
 type MoveSlot struct {
 	Group  layout.GroupID
 	Slot   uint8
-	Epoch  uint32 // the group's as the caller knows it
+	Epoch  uint32 // the epoch that the caller expects the group to have
 	To     layout.StoreID
-	Reason string // for people
+	Reason string // human-readable explanation
 }
 
-// MoveSlot gives a slot to a store that is in and not in the group yet. It
-// returns ErrSlotChanged if the group has another epoch, and ErrDutyChanged if
-// the store is not in. Until the slot is settled its chunks may be with those
-// that held it before.
+// MoveSlot assigns a slot to the drive s.To. It returns ErrSlotChanged if the group has another epoch or already
+// contains that drive, and ErrDutyChanged if the drive is draining, out or dead.
 func (r *Catalog) MoveSlot(ctx context.Context, s MoveSlot) error {
 	t, _ := r.source.LocalTopology()
 	return r.db.Do(ctx, &MoveSlotCommand{Request: layout.NewRequestID(), MoveSlot: s, One: t.Settled(s)})
 }
 
-// Settled reports whether the slot is settled for as long as the group has the epoch
-// that is expected.
+// Settled reports whether the group has the epoch that s expects and the slot that s moves is settled.
 func (t Topology) Settled(s MoveSlot) bool {
 	if int64(s.Group) >= int64(len(t.Groups)) {
 		return false
@@ -39,33 +40,34 @@ func (t Topology) Settled(s MoveSlot) bool {
 	return g.Epoch == s.Epoch && !g.Unsettled(s.Slot)
 }
 
-// SettledSlot is a slot whose holder has all the chunks that records name in it, but
-// for those that no former holder has got either.
+// SettledSlot identifies a slot whose holder has every chunk that part records place in the slot. Chunks that no
+// former holder has either are exempt.
 type SettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
-	Epoch uint32 // of the slot's Move
+	Epoch uint32 // the epoch of the slot's last move
 }
 
-// SettleSlot records that the former holders of a slot are needed no more. It
-// returns ErrSlotChanged if the slot changed hands again, or its group was split.
+// SettleSlot records that the former holders of a slot are no longer needed. It returns ErrSlotChanged if the slot
+// has moved again or its group was split.
 func (r *Catalog) SettleSlot(ctx context.Context, s SettledSlot) error {
 	return r.db.Do(ctx, &SettleSlot{s})
 }
 
-// UnsettledSlot is a slot whose holder lacks a chunk that another store has.
+// UnsettledSlot identifies a slot whose holder lacks a chunk that the drive With has.
 type UnsettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
-	Epoch uint32 // the group's as the caller knows it
+	Epoch uint32 // the epoch that the caller expects the group to have
 	With  layout.StoreID
 }
 
-// UnsettleSlot records that chunks of a slot are with another store than its
-// holder, though nothing here says how they got there: a registry that was made of
-// a backup does not know of later moves. Until the slot is settled that store is a
-// former holder. It returns ErrSlotChanged if the group has another epoch, or the
-// slot a former holder that serves.
+// UnsettleSlot makes the drive s.With a former holder of a slot until the slot is settled again. It is used when
+// that drive has chunks of the slot although no move is recorded, as happens after the registry is restored from a
+// backup that predates the move.
+//
+// It returns ErrSlotChanged if the group has another epoch, or if the slot already has a former holder that is
+// neither out nor dead.
 func (r *Catalog) UnsettleSlot(ctx context.Context, s UnsettledSlot) error {
 	return r.db.Do(ctx, &UnsettleSlot{layout.NewRequestID(), s})
 }
@@ -74,8 +76,9 @@ type MoveSlotCommand struct {
 	Request layout.RequestID
 	MoveSlot
 
-	// One has one former holder remembered. That is all there is of a slot that was
-	// settled, and earlier binaries know nothing else; in their logs it is so of any.
+	// One selects the older command kind, which records only one former holder. That is enough for a settled slot,
+	// and older releases can apply it. Those releases used it for unsettled slots too, so their logs may contain
+	// such commands.
 	One bool
 }
 
@@ -132,8 +135,8 @@ func (x *MoveSlotCommand) move(m *Machine) (txn.Result, error) {
 	return txn.Result{}, m.putGroup(g)
 }
 
-// fill gives a store a slot that nobody had: it counts as its own former holder until it
-// has made the chunks.
+// fill assigns a drive to an empty slot. The drive is recorded as its own former holder, which keeps the slot
+// unsettled until the drive has built the slot's chunks.
 func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 	g.Slots[x.Slot] = x.To
 	g.Moves[x.Slot] = layout.Move{Former: x.To, Epoch: g.Epoch, At: m.Meta.Time}
@@ -144,18 +147,20 @@ func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 	return errors.Join(m.putGroup(g), m.putPurpose(g))
 }
 
-// MaxPast is how many past holders a group has at most. Later ones are forgotten
-// rather than the first, which had all chunks.
+// MaxPast is the maximum length of Group.Past, which lists the former holders of a group's slots other than each
+// slot's latest. When the list is full, new entries are dropped, because the first holder of a slot had all of its
+// chunks.
 const MaxPast = 64
 
-// past is what a group's past holders are once a slot has another former holder. If
-// the slot was not settled, its chunks are scattered: those that were there when it
-// first moved are with the first holder, later ones with whoever held it then. A store
-// that is out may come back with them, one that is dead does not; and one that is
-// something else now is no past holder.
+// pastHolders returns the new value of g.Past for a slot that is about to get a new former holder. The argument
+// now is the drive that becomes the slot's holder or latest former holder.
 //
-// From Version9 on, the first holder always stays the first entry, so that Group.Origin is right
-// even after the slot has returned to it.
+// If the slot is unsettled, its chunks are scattered. The first holder has those written before the first move,
+// and each later holder has those written while it held the slot. All these drives therefore stay in the list,
+// including drives that are out, because they may return. Dead drives and the drive now are removed.
+//
+// From cluster version 9 on, the first holder is never removed and stays the slot's first entry, so that
+// Group.Origin is correct even after the slot has returned to that drive.
 func (m *Machine) past(g layout.Group, slot uint8, now layout.StoreID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
@@ -178,9 +183,9 @@ func (m *Machine) past(g layout.Group, slot uint8, now layout.StoreID) (past []l
 	return past
 }
 
-// oneFormer is the store to look for the slot's chunks besides the new holder. If
-// the slot was not settled, that is the one before its holder, unless that has
-// nothing to give, or is the new one.
+// oneFormer chooses the single former holder to record when x.One is set. For a settled slot, this is the current
+// holder. An unsettled slot keeps its existing former holder, unless that drive is out, dead or the target of the
+// move.
 func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.StoreID {
 	holder, before := g.Slots[x.Slot], g.Moves[x.Slot].Former
 	if before.IsZero() || before == x.To || m.Duties[before].State >= DutyOut {
@@ -198,8 +203,7 @@ func (x *SettleSlot) Code(c *codec.Coder) {
 	c.Uint32(&x.Epoch)
 }
 
-// Apply needs no memory of having been done: a slot that is settled has no
-// former holder.
+// Apply is idempotent without a request ID. A settled slot has no former holder, so a duplicate changes nothing.
 func (x *SettleSlot) Apply(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
@@ -241,8 +245,8 @@ func (x *UnsettleSlot) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) { return x.unsettle(m) })
 }
 
-// unsettle leaves the epoch and the time of the last move as they are: the holder
-// is the same, and so is what it may be given and may record.
+// unsettle does not change the epoch or the time of the last move. The holder stays the same, so chunks that
+// uploads and healing are writing to it remain valid.
 func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
@@ -263,7 +267,7 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	return txn.Result{}, m.putGroup(g)
 }
 
-// putGroup writes a group that has Moves.
+// putGroup stores a group and its moves. g.Moves must not be nil.
 func (m *Machine) putGroup(g layout.Group) error {
 	m.Groups[g.ID] = g
 	m.Meta.TopologyVersion++
@@ -273,8 +277,8 @@ func (m *Machine) putGroup(g layout.Group) error {
 	)
 }
 
-// CodeMoves codes what a group has besides its slots. It leaves the past holders out
-// if there are none, as rows from before there were any do.
+// CodeMoves returns a function that encodes or decodes g.Moves and g.Past. An empty Past is omitted, which matches
+// the rows that were written before that field existed.
 func CodeMoves(g *layout.Group) func(*codec.Coder) {
 	return func(c *codec.Coder) {
 		codec.List(c, &g.Moves, txn.MaxSlots, func(v *layout.Move, c *codec.Coder) {
@@ -296,7 +300,7 @@ func CodeMoves(g *layout.Group) func(*codec.Coder) {
 	}
 }
 
-// loadMoves reads what the rows say beside stores and groups, which are loaded.
+// loadMoves loads the drive states and the moves of the groups. The groups must be loaded first.
 func (m *Machine) loadMoves() error {
 	return errors.Join(
 		txn.Each(m.DB, txn.RowDuty, (*Duty).Code, func(d Duty) { m.Duties[d.Store] = d }),
@@ -309,10 +313,9 @@ func (m *Machine) loadMoves() error {
 	)
 }
 
-// ForgetMoved takes the chunks off a layout that may not be where they belong,
-// because their slot changed hands when the attempt had begun, and all of them off one in a
-// group that new parts went to no more by then. It reports whether
-// a write quorum is left.
+// ForgetMoved clears the bits in l.Durable for chunks that may be on the wrong drive, because their slot moved
+// after the upload attempt began. It clears all bits if the group no longer accepts the attempt after a scheme
+// change (see isLate). It reports whether enough durable chunks remain to commit the part.
 func (m *Machine) ForgetMoved(l *layout.Layout) bool {
 	if len(l.Slots) == 0 {
 		return true // an empty part has no chunks
@@ -333,7 +336,7 @@ func movesKey(id layout.GroupID) []byte {
 	return binary.BigEndian.AppendUint32([]byte{txn.RowMoves}, uint32(id))
 }
 
-// MovedSince reports whether a slot changed hands when an attempt had begun.
+// MovedSince reports whether a slot moved at or after the time at which an upload attempt began.
 func MovedSince(g *layout.Group, slot uint8, attempt layout.AttemptID) bool {
 	move := g.Move(slot)
 	return move.Epoch > 0 && attempt.Began() <= move.At

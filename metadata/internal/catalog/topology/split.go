@@ -10,10 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SplitGroups replaces each group that accepts new parts with two groups that have the same slots.
-// It changes no part record and moves no data. The decision must be based on the topology t:
-// it returns ErrClassChanged if the class has changed since, and ErrGroupsExist if groups were
-// added or split. It needs Version7.
+// SplitGroups replaces each placement group that accepts new parts with two groups that have the same drives. It
+// changes no part record and moves no data. It needs cluster version 7.
+//
+// t is the topology on which the caller based its decision. SplitGroups returns ErrClassChanged if the class,
+// which selects the erasure coding scheme, has changed since t was read. It returns ErrGroupsExist if groups were
+// added or split since then.
 func (r *Catalog) SplitGroups(ctx context.Context, t Topology) error {
 	class := t.Class(layout.StandardClass)
 	return r.db.Do(ctx, &SplitGroups{layout.NewRequestID(), class.Name, class.Version, layout.GroupID(len(t.Groups))})
@@ -22,8 +24,8 @@ func (r *Catalog) SplitGroups(ctx context.Context, t Topology) error {
 type SplitGroups struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64         // of the class
-	First   layout.GroupID // of the new groups
+	Version uint64         // the expected version of the class
+	First   layout.GroupID // the expected ID of the first new group
 }
 
 func (*SplitGroups) CommandKind() txn.Kind { return txn.KindSplitGroups }
@@ -38,8 +40,9 @@ func (x *SplitGroups) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) { return x.split(m) })
 }
 
-// split leaves old groups alone. EndGroups depends on that: a group that it found empty cannot
-// be split unless the class changes, and then its command is refused.
+// split skips old groups, which no longer accept new parts. The EndGroups command in package maintenance relies on
+// this when it releases old groups that it found empty. Such a group can be split only after the class changes
+// back to its scheme, and that change makes the EndGroups command fail.
 func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
 	current := slices.DeleteFunc(slices.Clone(m.Groups), func(g layout.Group) bool { return g.Class != x.Class || m.IsOld(g) })
 	switch {
@@ -70,8 +73,8 @@ func (m *Machine) PutGroupRows(g layout.Group) error {
 	return errors.Join(err, m.Put(movesKey(g.ID), CodeMoves(&g)))
 }
 
-// CodePurposeRow codes the purpose of a group and, if it was split, the ID of its first half.
-// There are count groups.
+// CodePurposeRow returns a function that encodes or decodes g.Purpose and, if g was split, the ID of the first of
+// its two halves. count is the total number of groups.
 func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 	return func(c *codec.Coder) {
 		codePurpose(&g.Purpose, c)
@@ -79,19 +82,19 @@ func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 			return
 		}
 		c.Uint32((*uint32)(&g.Halves))
-		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // so following splits always ends at a group
+		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // guarantees that a chain of splits ends at an existing group
 			c.Fail("group %d cannot be split into groups %d and %d", g.ID, g.Halves, g.Halves+1)
 		}
 	}
 }
 
-// GroupOf returns the group that has a part now. The group in its layout must exist.
+// GroupOf returns the group that a part now belongs to, following any splits of the group in its layout. l.Group
+// must exist.
 func (m *Machine) GroupOf(l layout.Layout) *layout.Group {
 	return &m.Groups[layout.Resolve(m.Groups, l)]
 }
 
-// checkSlot refuses a command about a slot that does not exist, or whose group was split after
-// the command was decided.
+// checkSlot returns an error if a slot does not exist or its group has been split.
 func (m *Machine) checkSlot(group layout.GroupID, slot uint8) error {
 	switch {
 	case int64(group) >= int64(len(m.Groups)):

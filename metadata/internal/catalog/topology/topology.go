@@ -8,22 +8,22 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Topology is what the registry knows of nodes, stores and groups.
+// Topology is a snapshot of the cluster's nodes, drives and placement groups.
 type Topology struct {
 	Cluster layout.ClusterID
-	Classes []layout.Class // by name
-	Members []Member       // by ID
-	Stores  []Store        // by ID
+	Classes []layout.Class // sorted by name; a class selects the erasure coding scheme for new parts
+	Members []Member       // the nodes, sorted by ID
+	Stores  []Store        // the drives, sorted by ID
 	Groups  []layout.Group
-	Duties  []Duty // by store; of those without one the duty is to be in
+	Duties  []Duty // drive states, sorted by drive ID; a drive without an entry is DutyIn
 }
 
-// Scheme is that of new parts; zero until there are groups, or somebody chose it.
+// Scheme returns the erasure coding scheme for new parts. It is zero until the placement groups have been created.
 func (t Topology) Scheme() layout.Scheme {
 	return t.Class(layout.StandardClass).Scheme
 }
 
-// Class returns a class; the zero Class if there is none of that name.
+// Class returns the class with the given name, or the zero Class if there is none.
 func (t Topology) Class(name string) layout.Class {
 	for _, c := range t.Classes {
 		if c.Name == name {
@@ -33,10 +33,10 @@ func (t Topology) Class(name string) layout.Class {
 	return layout.Class{}
 }
 
-// TopologyVersion grows with every change of the topology.
+// TopologyVersion returns a counter that increases with every change of the topology.
 func (m *Machine) TopologyVersion() uint64 { return m.Meta.TopologyVersion }
 
-// Topology returns a copy of the topology in the rows.
+// Topology returns a copy of the current topology.
 func (m *Machine) Topology(cluster layout.ClusterID) Topology {
 	groups := slices.Clone(m.Groups)
 	for i, g := range groups {
