@@ -14,24 +14,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MaxAdvanceKeys limits the sum of Put and Done in one Advance.
+// MaxAdvanceKeys limits len(Put)+len(Done) in one Advance.
 const MaxAdvanceKeys = 256
 
-// Advance records the progress of a consumer.
+// Advance records the progress of a consumer, which delivers a bucket's change feed to one target. The consumer's
+// cursor is the number of the last change that it has handled. So that a slow or failing object key does not hold
+// back the cursor, the consumer can store the key in a Retry row and return to it later.
 type Advance struct {
 	ID       objects.ConsumerID
-	Epoch    uint64           // must be the consumer's
+	Epoch    uint64           // must equal the consumer's epoch
 	From, To uint64           // the cursor must be From, and becomes To
-	Lost     uint64           // is added to the consumer's
-	Error    string           // replaces the consumer's
-	Put      []objects.Retry  // are added or replaced, after Done
-	Done     []string         // the keys of Retry rows to remove
-	Scan     *objects.Scan    // replaces the consumer's, unless it is nil
-	Receipt  *objects.Receipt // likewise, if it is of the same destination
+	Lost     uint64           // undelivered changes to add to the consumer's Lost count
+	Error    string           // replaces the consumer's last error
+	Put      []objects.Retry  // Retry rows to add or replace; applied after Done
+	Done     []string         // object keys whose Retry rows are removed
+	Scan     *objects.Scan    // if not nil, replaces the state of the consumer's bucket scan
+	Receipt  *objects.Receipt // if not nil, replaces the consumer's receipt, provided that both describe the same destination
 }
 
-// AdvanceCommand leaves no RowRequest. It names the previous advance of its consumer instead, so a delayed
-// duplicate is refused even if the cursor has not moved.
+// AdvanceCommand is the command that applies an Advance. Unlike most commands, it does not store its result under
+// its request ID. It carries the ID of the consumer's previous advance instead, so a delayed duplicate is rejected
+// even if the cursor has not moved.
 type AdvanceCommand struct {
 	Request, Previous layout.RequestID
 	Advance
@@ -98,7 +101,7 @@ func (x *AdvanceCommand) Apply(m *objects.Machine) (txn.Result, error) {
 	if x.Scan != nil {
 		c.Scan = *x.Scan
 	}
-	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // else a Rescan came first
+	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // otherwise Rescan has replaced the receipt
 		c.Receipt = *r
 	}
 	if err := x.changeRetries(m, &c); err != nil {
@@ -107,7 +110,7 @@ func (x *AdvanceCommand) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, PutConsumer(m, &c)
 }
 
-// changeRetries applies Done and Put, and keeps the summary of c exact.
+// changeRetries applies Done and Put, and updates c.Retries to match.
 func (x *AdvanceCommand) changeRetries(m *objects.Machine, c *ConsumerRow) error {
 	sum, oldestGone := &c.Retries, false
 	set := func(key string, next *objects.Retry) error {
@@ -141,7 +144,7 @@ func (x *AdvanceCommand) changeRetries(m *objects.Machine, c *ConsumerRow) error
 	}
 	var rest RetrySummary
 	err = eachRetry(m.Batch, c.ConsumerID, "", func(r objects.Retry) error {
-		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // no row is older
+		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // no row can be older than the previous minimum
 			return txn.ErrStop
 		}
 		return nil
@@ -153,7 +156,7 @@ func (x *AdvanceCommand) changeRetries(m *objects.Machine, c *ConsumerRow) error
 // RetrySummary describes the Retry rows of a consumer, so that its status need not read them.
 type RetrySummary struct {
 	Count, Failed int64
-	Oldest        time.Time // the earliest Since; zero without rows
+	Oldest        time.Time // the earliest Retry.Since; zero if there are no rows
 }
 
 func (s *RetrySummary) Code(c *codec.Coder) {
@@ -172,14 +175,14 @@ func (s *RetrySummary) Add(r *objects.Retry) {
 	}
 }
 
-// remove may leave oldest too early.
+// remove subtracts r from the counts. It does not update Oldest, which the caller must recompute.
 func (s *RetrySummary) remove(r *objects.Retry) {
 	if s.Count--; r.Error != "" {
 		s.Failed--
 	}
 }
 
-// eachRetry visits a consumer's Retry rows in key order, starting after a key.
+// eachRetry visits a consumer's Retry rows in key order, starting with the first key greater than after.
 func eachRetry(rows pebble.Reader, id objects.ConsumerID, after string, visit func(objects.Retry) error) error {
 	prefix := id.RetryKey("")
 	return txn.ScanRange(rows, id.RetryKey(after+"\x00"), txn.Successor(prefix), func(key, value []byte) error {
@@ -191,10 +194,11 @@ func eachRetry(rows pebble.Reader, id objects.ConsumerID, after string, visit fu
 	})
 }
 
-// Advance moves a consumer's cursor and edits its Retry rows, all or nothing. It returns
-// ErrConsumerChanged if the consumer is gone, paused, or has another Epoch or cursor; read it again
-// then. Errors are truncated to 512 bytes, and a Retry without Since gets the current time.
-// Below Version8, the receipt and Retry.Deleted are not stored, and below Version9 Retry.Rename is not.
+// Advance atomically moves a consumer's cursor and edits its Retry rows. It returns ErrConsumerChanged if the
+// consumer was removed or paused, or has another epoch or cursor. The caller should then read the consumer again.
+//
+// Error texts are truncated to 512 bytes, and a Retry with a zero Since gets the current time. The receipt and
+// Retry.Deleted are not stored below cluster version 8, and Retry.Rename is not stored below version 9.
 func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	var c ConsumerRow
 	err := r.db.Read(ctx, func(rows pebble.Reader) error {
@@ -219,12 +223,13 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	return r.db.Do(ctx, &AdvanceCommand{layout.NewRequestID(), c.Advanced, a})
 }
 
-// Retries returns up to limit of a consumer's Retry rows after a key, in key order, from this node's copy.
+// Retries returns up to limit of a consumer's Retry rows whose keys are greater than after, in key order. It reads
+// this node's copy of the registry, which may lag.
 func (r *Catalog) Retries(id objects.ConsumerID, after string, limit int) (page []objects.Retry, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		var c ConsumerRow
 		if _, err := txn.GetRow(rows, id.Key(txn.RowConsumer), c.Code); err != nil || c.Retries.Count == 0 || limit <= 0 {
-			return err // without stepping over tombstones
+			return err // skipping the scan avoids iterating over Pebble's tombstones
 		}
 		return eachRetry(rows, id, after, func(retry objects.Retry) error {
 			if page = append(page, retry); len(page) == limit {
@@ -236,7 +241,7 @@ func (r *Catalog) Retries(id objects.ConsumerID, after string, limit int) (page 
 	return page, err
 }
 
-// RetryOf returns a consumer's Retry row for a key, from this node's copy.
+// RetryOf returns a consumer's Retry row for a key. It reads this node's copy of the registry, which may lag.
 func (r *Catalog) RetryOf(id objects.ConsumerID, key string) (retry objects.Retry, found bool, err error) {
 	if err := r.db.Replica.InService(); err != nil {
 		return retry, false, err

@@ -1,4 +1,6 @@
-// Package feeds manages the consumers of change feeds: it subscribes, advances, pauses and trims them.
+// Package feeds manages the consumers of change feeds. A change feed is the ordered list of a bucket's undelivered
+// changes, and a consumer delivers it to one notification or replication target. The package adds, advances and
+// pauses consumers, and deletes the entries that they have delivered.
 package feeds
 
 import (
@@ -6,11 +8,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Catalog has the commands and queries of this package.
+// Catalog proposes the commands and runs the queries of this package.
 type Catalog struct {
 	db      *txn.Client
 	objects *objects.Catalog
 }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db, and looks up buckets in below.
 func New(db *txn.Client, below *objects.Catalog) *Catalog { return &Catalog{db, below} }

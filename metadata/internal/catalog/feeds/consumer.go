@@ -13,11 +13,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ConsumerRow is a consumer as it is stored. Its ID is in the key. Owner and Deleted are in the
-// RowFeed, and Rules have their own row because they are large and rarely change.
+// ConsumerRow is the stored form of a consumer, which delivers a bucket's change feed to one target. The row's
+// value omits some fields of Consumer. The ID is in the row's key, and Owner and Deleted are in the feed's row.
+// Rules have their own row, because they are large and rarely change.
 type ConsumerRow struct {
 	objects.Consumer
-	Advanced layout.RequestID // the last Advance
+	Advanced layout.RequestID // the request ID of the last Advance command
 	Retries  RetrySummary
 }
 
@@ -35,7 +36,8 @@ func (x *ConsumerRow) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &x.Receipt, (*objects.Receipt).Code)
 }
 
-// DecodeConsumer decodes a RowConsumer. The key lacks its first byte.
+// DecodeConsumer decodes a consumer's row. The caller must strip the first byte of the key, which is the kind of
+// row.
 func DecodeConsumer(key, value []byte) (c ConsumerRow, err error) {
 	ref, target, err := objects.SplitFeedKey(key)
 	c.ConsumerID = objects.ConsumerID{Bucket: ref.Bucket, Feed: ref.ID, Target: string(target)}
@@ -43,7 +45,7 @@ func DecodeConsumer(key, value []byte) (c ConsumerRow, err error) {
 	return c, err
 }
 
-// ReadConsumers returns the rows of the consumers with a key prefix.
+// ReadConsumers returns the consumers whose row keys start with prefix.
 func ReadConsumers(rows pebble.Reader, prefix []byte) (all []ConsumerRow, err error) {
 	err = txn.Scan(rows, prefix, func(key, value []byte) error {
 		c, err := DecodeConsumer(key[1:], value)
@@ -53,7 +55,7 @@ func ReadConsumers(rows pebble.Reader, prefix []byte) (all []ConsumerRow, err er
 	return all, err
 }
 
-// complete reads the fields that are stored in other rows, and returns the state of the feed.
+// complete fills in the fields of x that are stored in other rows, and returns the feed's row.
 func (x *ConsumerRow) complete(rows pebble.Reader) (objects.FeedRow, error) {
 	feed, err := objects.ReadFeed(rows, x.FeedRef())
 	x.Owner, x.Deleted = feed.Owner, feed.Deleted
@@ -69,8 +71,8 @@ func PutConsumer(m *objects.Machine, c *ConsumerRow) error {
 	return m.Put(c.Key(txn.RowConsumer), c.Code)
 }
 
-// resetConsumer stores a consumer with a new Epoch, which makes every pending Advance fail. Epochs
-// are never reused, not even for a consumer that is removed and added again.
+// resetConsumer stores a consumer with a new Epoch. Every Advance command that is in flight then fails, because it
+// carries the old epoch. Epochs are never reused, not even for a consumer that is removed and added again.
 func resetConsumer(m *objects.Machine, c *ConsumerRow) error {
 	c.Epoch = m.NextSequence()
 	return PutConsumer(m, c)
@@ -85,11 +87,11 @@ func removeConsumer(m *objects.Machine, c *ConsumerRow) error {
 	return errors.Join(err, deleteRange(m, prefix, txn.Successor(prefix)))
 }
 
-// FewRows is the largest number of rows that deleteRange deletes one by one. Each range tombstone
-// slows down all reads of the registry until it is compacted, so small deletes must not leave one.
+// FewRows is the largest number of rows that deleteRange deletes one by one. Each Pebble range tombstone slows
+// down all reads of the registry until it is compacted, so small deletes must not leave one.
 const FewRows = 256
 
-// deleteRange deletes the rows from one key up to, but not including, another of the same kind.
+// deleteRange deletes the rows with keys in [from, to). Both keys must start with the same byte, the kind of row.
 func deleteRange(m *objects.Machine, from, to []byte) error {
 	var keys [][]byte
 	err := txn.ScanRange(m.Batch, from, to, func(key, _ []byte) error {
@@ -107,14 +109,14 @@ func deleteRange(m *objects.Machine, from, to []byte) error {
 	return err
 }
 
-// Consumers returns the consumers of all feeds in this node's copy, which may lag. They are sorted
-// by bucket, and include those of deleted buckets.
+// Consumers returns the consumers of all feeds in this node's copy of the registry, which may lag. They are sorted
+// by bucket, and include the consumers of deleted buckets.
 func (r *Catalog) Consumers() ([]objects.Consumer, error) {
 	return r.consumers([]byte{txn.RowConsumer})
 }
 
-// BucketConsumers returns the consumers of a bucket in this node's copy, which may lag. Without
-// consumers it costs one cache lookup.
+// BucketConsumers returns the consumers of a bucket in this node's copy of the registry, which may lag. For a
+// bucket without consumers, it costs only one cache lookup.
 func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {
 	b, err := r.objects.LocalBucketRights(bucket)
 	if errors.Is(err, txn.ErrBucketNotFound) || err == nil && b.Feed == 0 {

@@ -22,7 +22,7 @@ const (
 	feedClearLost
 )
 
-// changes reports whether the action has an effect on c.
+// changes reports whether the action would modify c.
 func (a feedAction) changes(c ConsumerRow) bool {
 	if a == feedClearLost {
 		return c.LostSeen != c.Lost
@@ -30,10 +30,11 @@ func (a feedAction) changes(c ConsumerRow) bool {
 	return c.Paused == (a == FeedResume)
 }
 
-// ControlFeeds changes the consumers of all feeds of a bucket, or of all buckets.
+// ControlFeeds is the command that pauses or resumes consumers, or acknowledges the changes that they failed to
+// deliver. A consumer delivers a bucket's change feed to one notification or replication target.
 type ControlFeeds struct {
 	Request layout.RequestID
-	Bucket  string // "" for all
+	Bucket  string // empty for all buckets
 	Action  feedAction
 }
 
@@ -58,7 +59,7 @@ func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
 			err = PutConsumer(m, c)
 		default:
 			if c.Paused = action == FeedPause; !c.Paused && c.Kind == objects.ConsumerReplication {
-				c.Scan.BeginCatchUp(c.Cursor, m.Now) // the destination may have changes that the restore undid
+				c.Scan.BeginCatchUp(c.Cursor, m.Now) // the destination may have changes that a registry restore undid here
 			}
 			err = resetConsumer(m, c)
 		}
@@ -66,19 +67,21 @@ func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
 	return err
 }
 
-// Rescan starts a catch-up scan for each replication consumer, after changes that have no entries.
+// Rescan starts a catch-up scan for each replication consumer of a bucket. Such a scan compares the bucket with
+// the destination. It is needed after changes that wrote no feed entries, such as the imports of a migration.
 func Rescan(b *objects.BucketState) error {
 	consumers, err := ReadConsumers(b.M.Batch, b.FeedRef().Key(txn.RowConsumer))
 	for i := range consumers {
 		if c := &consumers[i]; c.Kind == objects.ConsumerReplication {
-			c.Scan.BeginCatchUp(0, b.M.Now) // imported versions have no Changed
+			c.Scan.BeginCatchUp(0, b.M.Now) // 0 selects all versions; imported ones have no change number in Object.Changed
 			err = errors.Join(err, resetConsumer(b.M, c))
 		}
 	}
 	return err
 }
 
-// controlFeeds proposes nothing if no consumer would change, so it works at every cluster version.
+// controlFeeds applies an action to the consumers of a bucket, or of all buckets if bucket is empty. It proposes
+// no command if no consumer would change, so it also succeeds at cluster versions that predate feeds.
 func (r *Catalog) controlFeeds(ctx context.Context, bucket string, action feedAction) error {
 	due, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
 		consumers, err := ReadConsumers(rows, objects.FeedsPrefix(txn.RowConsumer, bucket))
@@ -93,26 +96,28 @@ func (r *Catalog) controlFeeds(ctx context.Context, bucket string, action feedAc
 	return r.db.Do(ctx, &ControlFeeds{layout.NewRequestID(), bucket, action})
 }
 
-// PauseFeeds pauses all consumers, as a registry restore does. Replication would otherwise delete
-// from the destination what the restored registry lacks.
+// PauseFeeds pauses all consumers. Restoring the registry from a backup does the same, because replication would
+// otherwise delete objects from the destination that the backup lacks.
 func (r *Catalog) PauseFeeds(ctx context.Context) error { return r.controlFeeds(ctx, "", FeedPause) }
 
-// ResumeFeed resumes the paused consumers of a bucket, or of all buckets for "". Replication
-// starts with a catch-up scan.
+// ResumeFeed resumes the paused consumers of a bucket, or of all buckets if bucket is empty. Replication consumers
+// start with a catch-up scan.
 func (r *Catalog) ResumeFeed(ctx context.Context, bucket string) error {
 	return r.controlFeeds(ctx, bucket, FeedResume)
 }
 
-// ClearLost sets LostSeen to Lost for the consumers of a bucket, or of all buckets for "".
+// ClearLost acknowledges the changes that consumers failed to deliver, by setting LostSeen to Lost. It applies to
+// the consumers of a bucket, or of all buckets if bucket is empty.
 func (r *Catalog) ClearLost(ctx context.Context, bucket string) error {
 	return r.controlFeeds(ctx, bucket, feedClearLost)
 }
 
-// RestartConsumer makes a replication consumer drop its work in progress.
+// RestartConsumer is the command that gives a replication consumer a new epoch, which makes its worker drop the
+// work in progress and start again.
 type RestartConsumer struct {
 	Request layout.RequestID
 	ID      objects.ConsumerID
-	Receipt *objects.Receipt // if set, it is stored, and a catch-up scan of everything begins
+	Receipt *objects.Receipt // if not nil, it is stored and a catch-up scan of all keys begins
 }
 
 func (*RestartConsumer) CommandKind() txn.Kind { return txn.KindRestartConsumer }
@@ -141,13 +146,14 @@ func (x *RestartConsumer) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// Rescan gives a replication consumer a new receipt, and starts a catch-up scan of all keys.
+// Rescan replaces the receipt of a replication consumer, and starts a catch-up scan of all keys. The receipt
+// identifies the destination and records what the destination has confirmed.
 func (r *Catalog) Rescan(ctx context.Context, id objects.ConsumerID, receipt objects.Receipt) error {
 	return r.db.Do(ctx, &RestartConsumer{layout.NewRequestID(), id, &receipt})
 }
 
-// RetryNow makes a replication consumer try its failed keys again without waiting. Below Version8
-// it does nothing.
+// RetryNow makes a replication consumer retry its failed keys immediately. It does nothing below cluster version
+// 8.
 func (r *Catalog) RetryNow(ctx context.Context, id objects.ConsumerID) error {
 	if !r.db.Replica.Knows(txn.Version8) {
 		return nil

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ChangeSetting sets a bucket's document, or removes it if it is empty.
+// ChangeSetting is the command that stores the document of a bucket setting, such as a policy or a notification
+// configuration. An empty Document removes the setting. The first byte of a document identifies its format.
 type ChangeSetting struct {
 	Request  layout.RequestID
 	Bucket   string
@@ -40,7 +41,7 @@ func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {
 		if x.Setting == "" {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		if kind := slices.Index(SubscribedSettings[:], x.Setting); kind > 0 { // its consumers must not outlive their document
+		if kind := slices.Index(SubscribedSettings[:], x.Setting); kind > 0 { // remove the feed consumers that the old document defined
 			return (&Subscribe{Bucket: x.Bucket, Kind: objects.ConsumerKind(kind), Document: x.Document}).store(m)
 		}
 		if found, err := m.Has(txn.BucketKey(x.Bucket)); err != nil || !found {
@@ -50,13 +51,15 @@ func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// ChangeSetting sets a document of a bucket, or removes it if it is empty. For the notification and
-// replication settings it also removes their consumers; see Subscribe.
+// ChangeSetting stores the document of a bucket setting, or removes the setting if the document is empty. For the
+// notification and replication settings, it also removes the consumers that deliver the bucket's change feed. Use
+// Subscribe to store those settings together with their consumers.
 func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s objects.Setting, document []byte) error {
 	return r.db.Do(ctx, &ChangeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
 }
 
-// PutDocument stores a provisioned setting together with its consumers. A refusal writes nothing.
+// PutDocument stores a bucket setting that comes from a provisioning file, together with its feed consumers. It
+// writes nothing if it rejects the document.
 func PutDocument(m *objects.Machine, d *objects.BucketDocument) (txn.Result, error) {
 	var b objects.Bucket
 	if found, err := m.Get(txn.BucketKey(d.Bucket), b.Code); err != nil || !found || b.Owner != d.Owner {

@@ -12,28 +12,28 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ConsumerStatus says how far a consumer is behind.
+// ConsumerStatus reports how far a consumer is behind in delivering a bucket's change feed to its target.
 type ConsumerStatus struct {
 	objects.Consumer
 	Head           uint64 // the change number of the feed's last entry
-	BacklogEntries int64  // above the cursor
+	BacklogEntries int64  // entries that the consumer has not handled yet
 	BacklogBytes   int64
-	Retries        int64 // keys that are set aside
-	Failed         int64 // those of them with an Error
+	Retries        int64 // object keys that were deferred for a later attempt
+	Failed         int64 // deferred keys whose last attempt failed
 
-	// Oldest is the time of the oldest change that is not delivered, including those that a Retry or
-	// a catch-up scan covers. It is zero if there is none.
+	// Oldest is the time of the oldest undelivered change, or zero if there is none. It includes changes that wait
+	// for a retry, or for a catch-up scan that compares the bucket with the destination.
 	Oldest time.Time
 
-	FeedBytes int64 // of all stored entries of the feed, including delivered ones
+	FeedBytes int64 // size of all stored entries of the feed, including delivered ones
 	FeedFull  bool
 	Waiting   bool // the bucket is being migrated or restored
 
-	Versioning objects.VersioningState // of the bucket
+	Versioning objects.VersioningState // the bucket's versioning state
 }
 
-// FeedStatus returns the status of every consumer in this node's copy, which may lag. It reads a
-// few rows for each consumer, whatever its backlog is.
+// FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. It reads
+// only a few rows for each consumer, regardless of the size of the backlog.
 func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
 		all, err = FeedStatus(rows)
@@ -73,21 +73,22 @@ func (x *ConsumerRow) status(rows pebble.Reader) (ConsumerStatus, error) {
 	return s, errors.Join(err, err2)
 }
 
-// Include accounts for an undelivered change, unless its time is zero.
+// Include lowers s.Oldest to t, the time of an undelivered change, if t is earlier. It ignores a zero t.
 func (s *ConsumerStatus) Include(t time.Time) {
 	if !t.IsZero() && (s.Oldest.IsZero() || t.Before(s.Oldest)) {
 		s.Oldest = t
 	}
 }
 
-// InactiveSetting is a document that an earlier release stored. It has no effect until it is put again.
+// InactiveSetting identifies a bucket setting that an older release stored without acting on it. The setting has
+// no effect until a client stores it again.
 type InactiveSetting struct {
 	Bucket  string
 	Setting objects.Setting
 }
 
-// InactiveSettings returns the notification, replication, mirror and logging documents that do not
-// begin with SubscriptionForm, from this node's copy.
+// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive, because
+// their documents do not begin with the byte SubscriptionForm. It reads this node's copy of the registry.
 func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {

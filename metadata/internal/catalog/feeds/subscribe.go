@@ -16,24 +16,25 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SubscriptionForm begins a notification, replication, mirror or logging document that takes
-// effect. It needs Version7. Documents from earlier releases lack it, and stay inactive.
+// SubscriptionForm is the first byte of an active notification, replication, mirror or logging document. It needs
+// cluster version 7. Documents that older releases stored lack this byte, and stay inactive.
 const SubscriptionForm = 8
 
 // MaxSubscriptions limits the targets of one bucket setting.
 const MaxSubscriptions = objects.MaxSubscriptions
 
-// SubscribedSettings has the setting that defines the consumers of each kind.
+// SubscribedSettings maps each kind of consumer to the bucket setting that defines it.
 var SubscribedSettings = [...]objects.Setting{objects.ConsumerNotification: objects.SettingNotification, objects.ConsumerReplication: objects.SettingReplication}
 
-// Subscribe stores a setting together with its consumers.
+// Subscribe is the command that stores a bucket's notification or replication setting together with its consumers.
+// Each subscription gets one consumer, which delivers the bucket's change feed to one target.
 type Subscribe struct {
 	Request       layout.RequestID
 	Bucket        string
 	Kind          objects.ConsumerKind
 	Document      []byte
 	Subscriptions []objects.Subscription
-	Replaces      [sha256.Size]byte // since Version8: if set, the digest that the stored document must have
+	Replaces      [sha256.Size]byte // if set, the digest that the stored document must have; needs Version8
 }
 
 func (*Subscribe) CommandKind() txn.Kind { return txn.KindSubscribe }
@@ -88,7 +89,8 @@ func (x *Subscribe) store(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, m.PutSetting(x.Bucket, SubscribedSettings[x.Kind], x.Document)
 }
 
-// replaceConsumers also starts the feed for the first consumer, and removes it with the last one.
+// replaceConsumers replaces the bucket's consumers of kind x.Kind with those in x.Subscriptions. It creates the
+// feed for the first consumer, and removes the feed with the last one.
 func (x *Subscribe) replaceConsumers(b *objects.BucketState) (txn.Result, error) {
 	m := b.M
 	old, err := ReadConsumers(m.Batch, b.FeedRef().Key(txn.RowConsumer))
@@ -118,7 +120,7 @@ func (x *Subscribe) replaceConsumers(b *objects.BucketState) (txn.Result, error)
 	if x.Kind == objects.ConsumerReplication {
 		b.Replicated = len(x.Subscriptions) > 0
 	} else if len(x.Subscriptions) == 0 {
-		b.FeedFull = false // only notifications block
+		b.FeedFull = false // only notification consumers can block writes to the bucket
 	}
 	if left == 0 {
 		err = errors.Join(err, removeFeed(m, b.FeedRef(), &feed))
@@ -127,7 +129,8 @@ func (x *Subscribe) replaceConsumers(b *objects.BucketState) (txn.Result, error)
 	return txn.Result{}, errors.Join(err, b.SaveBucket())
 }
 
-// setConsumer adds a consumer at the head of the feed, or changes its rules.
+// setConsumer adds a consumer that starts after the feed's last entry, or updates the rules of an existing
+// consumer.
 func (x *Subscribe) setConsumer(b *objects.BucketState, s objects.Subscription, feed *objects.FeedRow) error {
 	m := b.M
 	c := ConsumerRow{Consumer: objects.Consumer{ConsumerID: objects.ConsumerID{Bucket: b.Name, Feed: b.Feed, Target: s.Target}, Kind: x.Kind, Cursor: feed.Head}}
@@ -141,8 +144,9 @@ func (x *Subscribe) setConsumer(b *objects.BucketState, s objects.Subscription, 
 	return errors.Join(resetConsumer(m, &c), m.Put(c.Key(txn.RowRules), objects.CodeSetting(&s.Rules)))
 }
 
-// lastFeedSeqKey is the row with the highest change number of any feed that has lost its bucket.
-// New feeds start above it, so the numbers of a re-created bucket rise even if clocks are wrong.
+// lastFeedSeqKey returns the key of the row that stores the highest change number of any feed that was removed or
+// whose bucket was deleted. New feeds start above that number, so the numbers of a re-created bucket keep
+// increasing even if clocks are wrong.
 func lastFeedSeqKey() []byte { return []byte{txn.RowFeed} }
 
 func retireSeq(m *objects.Machine, seq uint64) error {
@@ -153,8 +157,9 @@ func retireSeq(m *objects.Machine, seq uint64) error {
 	return m.Put(lastFeedSeqKey(), objects.CodeSeq(&seq))
 }
 
-// startFeed gives the bucket an empty feed, and change numbers if it has none yet. The ID is
-// derived from the bucket, because a replica stays bound to it when the consumers change.
+// startFeed creates an empty feed for the bucket, and raises b.Seq to the change number after which the feed
+// starts. The feed ID is derived from the bucket's name, owner and creation time. A replica in another cluster is
+// bound to the ID, so the ID must stay the same if the feed is removed and created again.
 func startFeed(b *objects.BucketState) error {
 	var last uint64
 	if _, err := b.M.Get(lastFeedSeqKey(), objects.CodeSeq(&last)); err != nil {
@@ -182,25 +187,26 @@ func removeFeed(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow) 
 	return errors.Join(retireSeq(m, feed.Head), deleteEntries(m, ref, feed, feed.Head), m.Delete(ref.Key(txn.RowFeed)))
 }
 
-// Subscribe stores a bucket's notification or replication setting, or deletes it if the document is
-// empty, and replaces the consumers of that kind in the same step.
+// Subscribe stores a bucket's notification or replication setting, or deletes it if the document is empty. The
+// same command replaces the consumers of that kind.
 //
-// A consumer that stays keeps its cursor and backlog, and a new one starts at the head. A
-// replication consumer that is new or has new rules gets a catch-up scan. The targets must be
-// distinct, at most MaxSubscriptions, and not in use for the other kind.
+// An existing consumer keeps its position and backlog, and a new one starts at the end of the feed. A replication
+// consumer that is new or has new rules gets a catch-up scan, which compares the bucket with the destination.
+// There can be at most MaxSubscriptions targets. They must be distinct, and not in use by the other kind of
+// consumer.
 func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, document []byte, subs []objects.Subscription) error {
 	if len(document) == 0 && len(subs) == 0 && kind != 0 && kind <= objects.ConsumerReplication && !r.db.Replica.Knows(txn.Version7) {
-		return r.ChangeSetting(ctx, bucket, SubscribedSettings[kind], nil) // deleting works at every version
+		return r.ChangeSetting(ctx, bucket, SubscribedSettings[kind], nil) // ChangeSetting works at every cluster version
 	}
 	err := r.db.Do(ctx, &Subscribe{Request: layout.NewRequestID(), Bucket: bucket, Kind: kind, Document: document, Subscriptions: subs})
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // as in ConfigureBucket
+		_ = r.db.Replica.Sync(ctx) // best effort: the client's next request must not see the old cached bucket
 	}
 	return err
 }
 
-// Resubscribe is Subscribe on condition that the stored document is still was. Otherwise it returns
-// ErrConsumerChanged. It needs Version8.
+// Resubscribe is like Subscribe, but returns ErrConsumerChanged unless the stored document equals the argument
+// was. It needs cluster version 8.
 func (r *Catalog) Resubscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, was, document []byte, subs []objects.Subscription) error {
 	return r.db.Do(ctx, &Subscribe{layout.NewRequestID(), bucket, kind, document, subs, sha256.Sum256(was)})
 }

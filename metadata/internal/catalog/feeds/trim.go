@@ -16,16 +16,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// EventFeedOverflow is the kind of event for undelivered entries that are dropped from a feed.
+// EventFeedOverflow is the kind of event that is recorded when undelivered entries are dropped from a bucket's
+// change feed.
 const EventFeedOverflow = "feed-overflow"
 
 // deletedFeedLifetime is how long a feed may outlive its bucket.
 const deletedFeedLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
-// TrimFeed deletes the entries that every consumer has passed. A repeat does no harm.
+// TrimFeed is the command that deletes the feed entries that every consumer has handled. A consumer delivers the
+// feed to one notification or replication target. The command is idempotent.
 type TrimFeed struct {
 	Feed    objects.FeedRef
-	Through uint64 // entries up to this one are deleted even if they were not delivered
+	Through uint64 // entries up to this change number are deleted even if they were not delivered
 }
 
 func (*TrimFeed) CommandKind() txn.Kind { return txn.KindTrimFeed }
@@ -42,7 +44,8 @@ func (x *TrimFeed) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, trim(m, x.Feed, &feed, min(x.Through, feed.Head))
 }
 
-// trim stores the feed, or removes it if its bucket is deleted and it is drained or expired.
+// trim deletes the entries that every consumer has handled, and all entries up to through. If the bucket was
+// deleted, trim removes the whole feed once everything is delivered or the feed has expired.
 func trim(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	consumers, err := ReadConsumers(m.Batch, ref.Key(txn.RowConsumer))
 	expired := feed.Expires != 0 && feed.Expires <= m.Meta.Time
@@ -78,7 +81,8 @@ func lowestCursor(consumers []ConsumerRow, feed *objects.FeedRow) uint64 {
 	return lowest
 }
 
-// deleteEntries starts at the previous trim. Overlapping range tombstones are expensive to read.
+// deleteEntries deletes the entries up to and including through. The range starts where the previous trim ended,
+// because overlapping Pebble range tombstones make reads expensive.
 func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	if through <= feed.Trimmed {
 		return nil
@@ -86,8 +90,9 @@ func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRo
 	return deleteRange(m, ref.EntryKey(feed.Trimmed+1), ref.EntryKey(through+1))
 }
 
-// skipEntries moves a consumer past entries that it has not delivered. Notifications are lost, and
-// replication falls back to a scan. Only the start of such a period is recorded as an event.
+// skipEntries moves a consumer's cursor past undelivered entries, up to through. A notification consumer counts
+// them as lost. A replication consumer starts a catch-up scan, which compares the bucket with the destination. No
+// event is recorded if the consumer already has unacknowledged losses or a catch-up scan.
 func skipEntries(m *objects.Machine, c *ConsumerRow, feed *objects.FeedRow, through uint64, why string) error {
 	if c.Cursor >= through {
 		return nil
@@ -119,7 +124,8 @@ func skipEntries(m *objects.Machine, c *ConsumerRow, feed *objects.FeedRow, thro
 	return errors.Join(err, resetConsumer(m, c))
 }
 
-// OrphanFeed keeps the feed of a bucket that is being deleted until it is drained.
+// OrphanFeed marks the feed of a bucket that is being deleted. The feed remains until all its entries are
+// delivered, but no longer than deletedFeedLifetime.
 func OrphanFeed(b *objects.BucketState) error {
 	if b.Feed == 0 {
 		return nil
@@ -132,12 +138,12 @@ func OrphanFeed(b *objects.BucketState) error {
 	return errors.Join(retireSeq(b.M, feed.Head), trim(b.M, b.FeedRef(), &feed, 0))
 }
 
-// TrimFeed deletes the entries that every consumer has passed. Unless keepBytes is negative, it also
-// drops the oldest entries until the rest takes at most keepBytes, but none above notAfter. A
-// notification consumer counts them as Lost, and a replication consumer gets a catch-up scan.
+// TrimFeed deletes the entries that every consumer has handled. Unless keepBytes is negative, it also drops the
+// oldest undelivered entries until the feed takes at most keepBytes, but never an entry with a change number above
+// notAfter. See skipEntries for the effect on consumers.
 //
-// It removes the feed of a deleted bucket once that is drained, or after 24 hours. It proposes
-// nothing if there is nothing to do.
+// TrimFeed removes the feed of a deleted bucket once everything is delivered, or after 24 hours. For a bucket that
+// exists, it proposes no command if there is nothing to delete.
 func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID, keepBytes int64, notAfter uint64) error {
 	x := &TrimFeed{Feed: objects.FeedRef{Bucket: bucket, ID: id}}
 	due, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
@@ -149,7 +155,7 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID
 		if err == nil {
 			x.Through, err = feed.Excess(rows, x.Feed, keepBytes)
 		}
-		if err == nil { // without its copy, the delete of a move would look like any other
+		if err == nil { // a rename is a copy entry and a delete entry; never keep only the delete
 			x.Through, err = feed.EndOfMove(rows, x.Feed, x.Through)
 		}
 		x.Through = min(x.Through, notAfter)
@@ -161,7 +167,7 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID
 	return r.db.Do(ctx, x)
 }
 
-// SetFeedFull closes or reopens a bucket for writes.
+// SetFeedFull is the command that blocks or unblocks writes to a bucket whose feed has reached its size limit.
 type SetFeedFull struct {
 	Request layout.RequestID
 	Bucket  string
