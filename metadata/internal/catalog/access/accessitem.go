@@ -14,22 +14,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of the access rows. Sizes are in bytes.
+// These are the limits on users, keys, policies, user groups and providers. Sizes are in bytes.
 const (
 	MaxAccessNameSize  = 128      // name of a policy, user group or provider
-	MaxNames           = 100      // policies of a user or group; groups of a user
-	MaxAttached        = 10       // that limit below Version9
-	MaxPolicySize      = 20 << 10 // a named policy, or the scope of a key
-	MaxDescriptionSize = 1024     // of a key
-	MaxTrustRules      = 32       // of a role
-	MaxTrustClaims     = 16       // of a trust rule
-	MaxTrustRuleSize   = 2048     // claim names and patterns of a trust rule together
-	MaxProviderValues  = 16       // audiences, and exposed claims
+	MaxNames           = 100      // policies attached to a user or group, and groups that a user is in
+	MaxAttached        = 10       // replaces MaxNames below cluster version 9
+	MaxPolicySize      = 20 << 10 // a named policy, or the policy that limits an access key
+	MaxDescriptionSize = 1024     // description of an access key
+	MaxTrustRules      = 32       // rules that say which OIDC tokens may assume a role
+	MaxTrustClaims     = 16       // claims in one such rule
+	MaxTrustRuleSize   = 2048     // total size of the claim names and patterns in one such rule
+	MaxProviderValues  = 16       // audiences, claims or scopes of a provider
 	MaxProviderText    = 2048     // an issuer, audience, claim name or file name
 	MaxProviderKeys    = 128 << 10
 )
 
-// ItemKind is the second byte of the key of a RowItem. The values are part of the formats.
+// ItemKind identifies the type of an Item. It is the second byte of the item's row key, so the values must not
+// change.
 type ItemKind uint8
 
 const (
@@ -39,13 +40,14 @@ const (
 	ItemTarget   ItemKind = 't'
 )
 
-// Item is a named policy, a user group, a provider or a target.
+// Item is a named policy, a user group, an OIDC provider, or a notification or replication target. All four share
+// the commands in this file.
 type Item interface {
 	ItemID() (ItemKind, string)
 	Code(*codec.Coder)
-	// Validate checks what can be checked without other rows.
+	// Validate performs the checks that need no other rows.
 	Validate() error
-	// check refuses an item that contradicts other rows.
+	// check returns a rejection if the item conflicts with other rows.
 	check(pebble.Reader, txn.Version) (txn.Result, error)
 }
 
@@ -57,14 +59,14 @@ var ItemKinds = map[ItemKind]struct {
 	ItemGroup:    {"group", func() Item { return &UserGroup{} }, txn.ErrUserGroupNotFound, txn.ErrUserGroupExists, txn.ErrUserGroupInUse},
 	ItemProvider: {"provider", func() Item { return &Provider{} }, txn.ErrProviderNotFound, txn.ErrProviderExists, txn.ErrProviderInUse},
 	ItemPolicy:   {"policy", func() Item { return &NamedPolicy{} }, txn.ErrPolicyNotFound, txn.ErrPolicyExists, txn.ErrPolicyInUse},
-	ItemTarget:   {"target", func() Item { return &Target{} }, txn.ErrTargetNotFound, txn.ErrTargetExists, nil}, // usedBy finds nothing
+	ItemTarget:   {"target", func() Item { return &Target{} }, txn.ErrTargetNotFound, txn.ErrTargetExists, nil}, // a target can be deleted while in use
 }
 
 func ItemKey(kind ItemKind, name string) []byte {
 	return append([]byte{txn.RowItem, byte(kind)}, name...)
 }
 
-// codeKind reports whether the kind is known.
+// codeKind encodes or decodes an ItemKind, and reports whether the kind is known.
 func codeKind(c *codec.Coder, kind *ItemKind) bool {
 	c.Byte((*uint8)(kind))
 	_, known := ItemKinds[*kind]
@@ -74,7 +76,7 @@ func codeKind(c *codec.Coder, kind *ItemKind) bool {
 	return known
 }
 
-// codeItem codes an item of any kind in a command.
+// codeItem encodes or decodes an item of any kind, preceded by its kind.
 func codeItem(c *codec.Coder, it *Item) {
 	var kind ItemKind
 	if *it != nil {
@@ -122,14 +124,15 @@ func validateAttached(noun string, names Names) error {
 	return nil
 }
 
-// RefuseAbout is Refuse with the name of the row that is missing or in the way.
+// RefuseAbout is like txn.Refuse, but the result also carries the name of the row that is missing or conflicting.
 func RefuseAbout(err error, name string) txn.Result {
 	r := txn.Refuse(err)
 	r.Payload = []byte(name)
 	return r
 }
 
-// DoAbout is Do for a command that uses RefuseAbout.
+// DoAbout proposes a command that may be rejected with RefuseAbout, and adds the name from such a rejection to the
+// error.
 func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	name, err := db.Propose(ctx, cmd)
 	if err != nil && len(name) > 0 {
@@ -138,7 +141,8 @@ func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	return err
 }
 
-// OnceSince is Once for a command that must not write below version v.
+// OnceSince is like Once, which runs decide only for the first command with a request ID. Below cluster version v,
+// it rejects the command with ErrNotYet and writes nothing.
 func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (txn.Result, error)) (txn.Result, error) {
 	if m.Meta.Version() < v {
 		return txn.Refuse(txn.ErrNotYet), nil
@@ -146,10 +150,10 @@ func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (t
 	return m.Once(id, decide)
 }
 
-// Refused reports whether a step of a command ended it.
+// Refused reports whether a step of a command failed or was rejected.
 func Refused(r txn.Result, err error) bool { return err != nil || r.Code != txn.CodeOK }
 
-// requireItems refuses a name that is neither stored nor built in.
+// requireItems returns a rejection if one of the named items is neither stored nor built in.
 func requireItems(rows pebble.Reader, kind ItemKind, names ...string) (txn.Result, error) {
 	for _, name := range names {
 		if kind == ItemPolicy && IsBuiltinPolicy(name) {
@@ -162,7 +166,7 @@ func requireItems(rows pebble.Reader, kind ItemKind, names ...string) (txn.Resul
 	return txn.Result{}, nil
 }
 
-// PutItem creates or replaces an item. A refusal writes nothing.
+// PutItem creates or replaces an item. It writes nothing if it rejects the item.
 func (m *Machine) PutItem(it Item) (txn.Result, error) {
 	if it.Validate() != nil {
 		return txn.Refuse(txn.ErrInvalid), nil //nolint:nilerr // a refusal is a result
@@ -199,10 +203,11 @@ func (x *CreateItem) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// ChangeItem replaces an item that is still as the caller saw it.
+// ChangeItem is the command that replaces an item, provided that the item has not changed since the caller read
+// it.
 type ChangeItem struct {
 	Request layout.RequestID
-	Was     [16]byte // digest of the row
+	Was     [16]byte // digest of the row as the caller read it
 	Item    Item
 }
 
@@ -253,8 +258,8 @@ func (x *DeleteItem) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// usedBy describes a user or group that refers to an item, or returns "". Items are deleted too
-// rarely to keep an index.
+// usedBy describes one user or group that refers to an item, or returns "" if there is none. It scans them all,
+// because items are deleted too rarely to justify an index.
 func usedBy(rows pebble.Reader, kind ItemKind, name string) (by string, err error) {
 	if kind == ItemPolicy {
 		err = eachItem(rows, func(g UserGroup) {
@@ -277,7 +282,7 @@ type itemOf[T any] interface {
 	Item
 }
 
-// eachItem visits the items of one type by name.
+// eachItem visits all items of type T in order of their names.
 func eachItem[T any, P itemOf[T]](rows pebble.Reader, visit func(T)) error {
 	return txn.Scan(rows, ItemKey(P(new(T)).ItemID()), func(_, value []byte) error {
 		var it T

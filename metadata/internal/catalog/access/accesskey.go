@@ -13,24 +13,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AccessKey is a credential of a user. Its secret is sealed before it comes
-// here, by a key that no registry holds.
+// AccessKey is a credential of a user. The caller encrypts the secret into Sealed, with a key that is never stored
+// in the registry.
 type AccessKey struct {
 	ID       string
 	User     string // user ID
-	Disabled bool   // refused like an unknown key until it is enabled again
+	Disabled bool   // a disabled key is rejected like an unknown key
 	Created  time.Time
 	Sealed   []byte
 
-	// The fields below need Version7.
+	// The fields below need cluster version 7.
 
 	Scope       []byte    // an identity policy that limits the key; nil for no limit
-	Expires     time.Time // zero for never
+	Expires     time.Time // zero if the key never expires
 	Description string
 }
 
-// Configured reports whether the secret of the key is in the settings of nodes. The
-// registry has such a key only while it is disabled, and only from Version5 on.
+// Configured reports whether the key's secret is in the nodes' configuration instead of the registry, as the root
+// key's is. Such a key has a row only while it is disabled, which is possible from cluster version 5 on.
 func (k *AccessKey) Configured() bool { return len(k.Sealed) == 0 }
 
 const (
@@ -42,7 +42,8 @@ func (k *AccessKey) hasTail() bool {
 	return len(k.Scope) > 0 || !k.Expires.IsZero() || k.Description != ""
 }
 
-// Code must come last in a row or command.
+// Code encodes or decodes the key. Nothing may follow the key in a row or command, because its last fields are
+// optional.
 func (k *AccessKey) Code(c *codec.Coder) {
 	c.String(&k.ID, maxKeyIDSize)
 	c.String(&k.User, txn.MaxNameSize)
@@ -70,7 +71,7 @@ func (k *AccessKey) Validate() error {
 	return nil
 }
 
-// PutKey creates or replaces a key. A refusal writes nothing.
+// PutKey creates or replaces a key. It writes nothing if it rejects the key.
 func (m *Machine) PutKey(k AccessKey) (txn.Result, error) {
 	var u User
 	var old AccessKey
@@ -87,7 +88,7 @@ func (m *Machine) PutKey(k AccessKey) (txn.Result, error) {
 	return txn.Result{}, m.Put(AccessKeyKey(k.ID), k.Code)
 }
 
-// keyOf returns the ID of one of a user's keys, or "".
+// keyOf returns the ID of one of a user's keys, or "" if the user has none.
 func keyOf(rows pebble.Reader, user string) (id string, err error) {
 	err = txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) {
 		if k.User == user {
@@ -125,8 +126,8 @@ func (x *CreateKey) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// DisableRootKey records that the root key in the nodes' settings is disabled. Unlike CreateUser and
-// CreateKey, it is accepted when the registry is full.
+// DisableRootKey is the command that disables the root key from the nodes' configuration, by creating a row for
+// it. Unlike CreateUser and CreateKey, it is accepted when the registry is out of space.
 type DisableRootKey struct {
 	Request layout.RequestID
 	ID      string
@@ -159,10 +160,10 @@ func (x *DisableRootKey) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// ChangeKey replaces a key that is still as the caller saw it.
+// ChangeKey is the command that replaces a key, provided that the key has not changed since the caller read it.
 type ChangeKey struct {
 	Request layout.RequestID
-	Was     [16]byte // digest of the row
+	Was     [16]byte // digest of the row as the caller read it
 	Key     AccessKey
 }
 
@@ -213,7 +214,7 @@ func (x *DeleteKey) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// CreateKey makes an access key of a user.
+// CreateKey creates an access key for an existing user.
 func (r *Catalog) CreateKey(ctx context.Context, k AccessKey) error {
 	if err := k.Validate(); err != nil {
 		return err
@@ -221,8 +222,9 @@ func (r *Catalog) CreateKey(ctx context.Context, k AccessKey) error {
 	return r.db.Do(ctx, &CreateKey{Request: layout.NewRequestID(), Key: k})
 }
 
-// DisableRootKey disables the root key in the nodes' settings, and DeleteKey enables it again. It
-// returns ErrKeyExists if the ID has a row. From Version7 it also works when the registry is full.
+// DisableRootKey disables the root key from the nodes' configuration. DeleteKey enables it again. DisableRootKey
+// returns ErrKeyExists if a key with this ID is stored. From cluster version 7 on, it also works when the registry
+// is out of space.
 func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) error {
 	cmd := &DisableRootKey{Request: layout.NewRequestID(), ID: id, Created: now}
 	if r.db.Replica.Knows(txn.Version7) {
@@ -236,7 +238,7 @@ func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) 
 	return r.CreateKey(ctx, cmd.key())
 }
 
-// ChangeKey replaces a key if it is still what it was.
+// ChangeKey replaces a key with k. It returns ErrKeyChanged if the stored key differs from the argument was.
 func (r *Catalog) ChangeKey(ctx context.Context, was, k AccessKey) error {
 	if err := k.Validate(); err != nil {
 		return err
@@ -248,12 +250,12 @@ func (r *Catalog) ChangeKey(ctx context.Context, was, k AccessKey) error {
 	return r.db.Do(ctx, &ChangeKey{Request: layout.NewRequestID(), Was: digest, Key: k})
 }
 
-// DeleteKey ends an access key.
+// DeleteKey deletes an access key.
 func (r *Catalog) DeleteKey(ctx context.Context, id string) error {
 	return r.db.Do(ctx, &DeleteKey{Request: layout.NewRequestID(), ID: id})
 }
 
-// Keys returns all access keys by ID.
+// Keys returns all access keys, sorted by ID.
 func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowAccess, (*AccessKey).Code, func(k AccessKey) { keys = append(keys, k) })
@@ -261,8 +263,8 @@ func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
 	return keys, err
 }
 
-// Key finds an access key. A positive answer may be as old as RightsAge, a negative
-// one is a fact.
+// Key returns an access key. The key may be stale by up to txn.RightsAge, but ErrKeyNotFound is always confirmed
+// by a linearizable read.
 func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
 	look := func(rows pebble.Reader) error {
 		return txn.Find(rows, AccessKeyKey(id), k.Code, txn.ErrKeyNotFound)
@@ -271,8 +273,8 @@ func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
 	return k, err
 }
 
-// KeyDisabled reports whether there is a disabled access key of an ID. Either answer may be
-// as old as RightsAge.
+// KeyDisabled reports whether a key with this ID is stored and disabled. The result may be stale by up to
+// txn.RightsAge.
 func (r *Catalog) KeyDisabled(ctx context.Context, id string) (bool, error) {
 	var k AccessKey
 	err := r.db.Recent(ctx, nil, func(rows pebble.Reader) error {
@@ -281,19 +283,20 @@ func (r *Catalog) KeyDisabled(ctx context.Context, id string) (bool, error) {
 	return k.Disabled, err
 }
 
-// KeyExpiry is when an access key expires.
+// KeyExpiry is the expiration time of an access key.
 type KeyExpiry struct {
 	ID      string
 	Expires time.Time
 }
 
-// keyExpiryBytes is the size of a KeyExpiry without the text of its ID.
+// keyExpiryBytes is the memory that a KeyExpiry takes in the cache, excluding the bytes of its ID.
 const keyExpiryBytes = 40
 
 var keyExpiries = txn.CachedQuery[[]KeyExpiry]{Table: txn.AccessTable, Load: loadKeyExpiries}
 
-// LocalKeyExpiries returns the expiries of the enabled keys of enabled users, earliest first. It reads
-// this node's rows, which may lag, and scans them only after a change. The result must not be modified.
+// LocalKeyExpiries returns the expiration times of the enabled keys of enabled users, earliest first. It reads
+// this node's copy of the registry, which may lag. The result is cached until a user, key or policy changes, and
+// must not be modified.
 func (r *Catalog) LocalKeyExpiries() ([]KeyExpiry, error) {
 	return keyExpiries.Local(r.db, &r.expiries, "")
 }

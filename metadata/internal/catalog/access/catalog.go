@@ -1,4 +1,5 @@
-// Package access holds the registry's users, keys, policies, groups, identity providers and targets.
+// Package access stores users, access keys, policies, user groups, identity providers, and notification and
+// replication targets in the registry, the metadata store that Raft replicates.
 package access
 
 import (
@@ -6,10 +7,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Machine is the state machine up to this layer, which keeps no state besides its rows.
+// Machine extends the registry's state machine with the methods of this package. It adds no in-memory state.
 type Machine struct{ *topology.Machine }
 
-// Catalog has the commands and queries of this package.
+// Catalog proposes the commands and runs the queries of this package.
 type Catalog struct {
 	db *txn.Client
 
@@ -19,5 +20,5 @@ type Catalog struct {
 	providers             txn.Cache[*ProviderRoles]
 }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db.
 func New(db *txn.Client) *Catalog { return &Catalog{db: db} }

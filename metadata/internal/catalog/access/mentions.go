@@ -10,22 +10,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Mentions are the named policies and key scopes that may contain a word.
+// Mentions is the result of searching for a word in all named policies and key scopes. A scope is a policy that
+// limits one access key. The result may include documents that do not contain the word.
 type Mentions struct {
 	Policies []NamedPolicy
-	Keys     []*Principal // whose scope may contain it
+	Keys     []*Principal // the keys whose scope may contain the word, each with its user and policies
 }
 
 var mentions = txn.CachedQuery[*Mentions]{Table: txn.AccessTable, Load: loadMentions}
 
-// Mentions searches all named policies and key scopes for a word in lower case. The result may be as
-// old as RightsAge. It is the same pointer until a row changes, and must not be modified.
+// Mentions searches all named policies and key scopes for word, ignoring case. word must be in lower case. The
+// result may be stale by up to txn.RightsAge. It is cached until a user, key or policy changes, and must not be
+// modified.
 func (r *Catalog) Mentions(ctx context.Context, word string) (*Mentions, error) {
 	return mentions.Run(ctx, r.db, &r.mentions, word, txn.ReadRecent)
 }
 
 func loadMentions(rows pebble.Reader, word string) (*Mentions, int, error) {
-	mayContain := func(document []byte) bool { // JSON can spell any letter with \u
+	mayContain := func(document []byte) bool { // a JSON \u escape could hide any letter
 		return bytes.Contains(bytes.ToLower(document), []byte(word)) || bytes.Contains(document, []byte(`\u`))
 	}
 	found, size := &Mentions{}, 0
@@ -45,7 +47,7 @@ func loadMentions(rows pebble.Reader, word string) (*Mentions, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	holders := map[string]*Principal{} // the keys of a user share its policies
+	holders := map[string]*Principal{} // by user ID, so that each user's policies are loaded once
 	for i, k := range keys {
 		if holders[k.User] == nil {
 			holder, n, err := loadPrincipal(rows, nil, k.User)

@@ -19,7 +19,8 @@ type NamedPolicy struct {
 	Created  time.Time
 }
 
-// builtinPolicies is part of the state machine: a new name needs a new cluster version.
+// builtinPolicies lists the reserved policy names. The results of commands depend on this list and must be the
+// same on all nodes, so adding a name requires a new cluster version.
 var builtinPolicies = []string{"admin", "readonly", "readwrite", "writeonly"}
 
 // IsBuiltinPolicy reports whether name is reserved for a policy that always exists and has no row.
@@ -51,7 +52,8 @@ func (r *Catalog) CreatePolicy(ctx context.Context, p NamedPolicy) error {
 	return r.createItem(ctx, &p)
 }
 
-// ChangePolicy replaces a named policy, or returns ErrAccessChanged if it no longer equals was.
+// ChangePolicy replaces a named policy with p. It returns ErrAccessChanged if the stored policy differs from the
+// argument was.
 func (r *Catalog) ChangePolicy(ctx context.Context, was, p NamedPolicy) error {
 	return r.changeItem(ctx, &was, &p)
 }
@@ -69,7 +71,7 @@ func (r *Catalog) Policy(ctx context.Context, name string) (NamedPolicy, error) 
 	return findItem[NamedPolicy](ctx, r, name)
 }
 
-// Policies returns every stored named policy, by name.
+// Policies returns all stored named policies, sorted by name.
 func (r *Catalog) Policies(ctx context.Context) ([]NamedPolicy, error) {
 	return listItems[NamedPolicy](ctx, r)
 }

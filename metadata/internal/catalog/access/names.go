@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The lists of a User are stored as strings, so that == compares users by value.
+// This file defines the list types in a User. Each holds its elements encoded in one string, so that == can
+// compare users by value.
 
 // Names is an immutable, comparable set of policy or group names. The zero value is empty.
 type Names struct{ encoded string }
@@ -55,11 +56,11 @@ func (n *Names) Code(c *codec.Coder) {
 	}
 }
 
-// Trust says which web identities may assume a role. The zero value admits none.
+// Trust specifies which OpenID Connect tokens may assume a role. The zero value accepts no token.
 type Trust struct {
 	Provider    string
 	Rules       TrustRules
-	MaxDuration time.Duration // of a session, in whole seconds; 0 means the default
+	MaxDuration time.Duration // maximum length of a session, in whole seconds; 0 means the default
 }
 
 // TrustRule maps claim names to patterns. A token must match all of them.
@@ -134,7 +135,8 @@ func codeAnyRule(r *TrustRule, c *codec.Coder) {
 	}
 }
 
-// packList encodes a list without limits, which cannot fail. An empty list is "".
+// encodeList encodes a list as a string, or as "" if the list is empty. It ignores errors, so code must not
+// enforce any limit.
 func packList[T any](list []T, code func(*T, *codec.Coder)) string {
 	var c codec.Coder
 	for i := range list {

@@ -10,13 +10,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Principal is everything that decides what a key or a user may do, from one snapshot. It is shared
-// and must not be modified. Reads usually return the same pointer until a user, key, policy, group or
-// provider changes. The caller must check Disabled and Expires.
+// Principal holds an access key, its user and their policies, read from one snapshot of the registry. It is the
+// identity against which a request is authorized. The caller must check Key.Disabled, Key.Expires and
+// User.Disabled.
+//
+// A Principal is cached and shared, and must not be modified. Reads usually return the same pointer until a user,
+// key, policy, group or provider changes.
 type Principal struct {
-	Key  *AccessKey // nil if read by user ID
+	Key  *AccessKey // nil if the principal was looked up by user ID
 	User User
-	// Policies are those of the user and its groups, each once, by name. Built-in policies have no Document.
+	// Policies holds the policies of the user and its groups, sorted by name and without duplicates. Built-in
+	// policies have no Document.
 	Policies []NamedPolicy
 }
 
@@ -32,8 +36,8 @@ func (r *Catalog) KeyPrincipal(ctx context.Context, keyID string, f txn.Freshnes
 	return keyPrincipal.Run(ctx, r.db, &r.keys, keyID, f)
 }
 
-// RootPrincipal is KeyPrincipal for the root key in the nodes' settings, which needs no row. Its Key
-// has only ID, User and Disabled.
+// RootPrincipal is like KeyPrincipal, but for the root key from the nodes' configuration, which need not be stored
+// in the registry. Only ID, User and Disabled are set in the returned Key.
 func (r *Catalog) RootPrincipal(ctx context.Context, keyID string, f txn.Freshness) (*Principal, error) {
 	return rootPrincipal.Run(ctx, r.db, &r.rootKeys, keyID, f)
 }
@@ -85,7 +89,8 @@ func (u *User) listBytes() int {
 	return len(u.Policies.encoded) + len(u.Groups.encoded) + len(u.Trust.Rules.encoded)
 }
 
-// policiesOf fails if a group or policy is missing, because it might have denied something.
+// policiesOf returns the policies of a user and its groups. It fails if a group or policy is missing, because
+// ignoring a policy could drop a Deny statement.
 func policiesOf(rows pebble.Reader, u *User) ([]NamedPolicy, error) {
 	names := u.Policies
 	for _, name := range u.Groups.List() {
@@ -108,16 +113,19 @@ func policiesOf(rows pebble.Reader, u *User) ([]NamedPolicy, error) {
 	return policies, nil
 }
 
-// ProviderRoles is a provider and the roles that trust it, from one snapshot. Like a Principal, it is
-// shared and must not be modified.
+// ProviderRoles holds an OpenID Connect provider and the roles that its tokens may assume, read from one snapshot.
+// Like a Principal, it is shared and must not be modified.
 type ProviderRoles struct {
 	Provider Provider
-	Roles    []User // by ID, including disabled ones
+	Roles    []User // sorted by ID; includes disabled roles
 
-	Others []*ProviderRoles // further providers with the same issuer, by name; set only in the first
+	// Others lists the other providers with the same issuer, sorted by name. It is nil in the elements of that
+	// list.
+	Others []*ProviderRoles
 }
 
-// ProviderRoles finds the providers with exactly this issuer, or returns ErrProviderNotFound.
+// ProviderRoles returns the provider with exactly this issuer, or ErrProviderNotFound. If there are several, it
+// returns the first by name, with the rest in Others.
 func (r *Catalog) ProviderRoles(ctx context.Context, issuer string, f txn.Freshness) (*ProviderRoles, error) {
 	return providerRoles.Run(ctx, r.db, &r.providers, issuer, f)
 }

@@ -16,20 +16,20 @@ import (
 // Provider is an OpenID Connect provider whose tokens can assume roles.
 type Provider struct {
 	Name      string
-	Issuer    string   // since Version8, providers can share one; see Conflicts
+	Issuer    string   // from cluster version 8 on, providers can share an issuer; see Conflicts
 	Audiences []string // a token must have one of them
-	Claims    []string // exposed as policy variables, in addition to sub
-	CAFile    string   // a file on every node with the PEM certificates to trust when fetching
-	TokenFile string   // a file on every node with a bearer token for fetching
+	Claims    []string // claims that are available as policy variables, in addition to "sub"
+	CAFile    string   // a file on every node with the PEM certificates to trust when contacting the provider
+	TokenFile string   // a file on every node with a bearer token to send to the provider
 	JWKSURL   string   // where to fetch the keys, instead of using discovery
 	JWKS      []byte   // static keys, used instead of discovery
 	AllowHTTP bool
 
-	ClientID         string   // of the console; if it is empty, the console does not offer the provider
+	ClientID         string   // the web console's OAuth client ID; if empty, the console does not offer this provider
 	ClientSecretFile string   // a file on every node; empty for a public client
 	Scopes           []string // requested in addition to openid, profile and email
 
-	InternalURL string // replaces Issuer in the requests of nodes; since Version8
+	InternalURL string // if set, nodes contact the provider here instead of at Issuer; needs Version8
 }
 
 func (p *Provider) ItemID() (ItemKind, string) { return ItemProvider, p.Name }
@@ -71,8 +71,8 @@ func (p *Provider) Validate() error {
 	return validateName("provider", p.Name)
 }
 
-// Conflicts reports whether two providers have the same issuer and the same source of keys, so that
-// nothing tells their tokens apart.
+// Conflicts reports whether two different providers have the same issuer and the same source of signing keys.
+// Their tokens would be indistinguishable.
 func (p *Provider) Conflicts(q *Provider) bool {
 	return p.Name != q.Name && p.Issuer == q.Issuer && p.keySource() == q.keySource()
 }
@@ -97,8 +97,9 @@ func (p *Provider) Equal(q *Provider) bool {
 		p.ClientID == q.ClientID && p.ClientSecretFile == q.ClientSecretFile && slices.Equal(p.Scopes, q.Scopes) && p.InternalURL == q.InternalURL
 }
 
-// revokeIfChanged gives the roles of a provider new epochs if p differs from the stored row. Their
-// sessions came from tokens that p might not accept.
+// revokeIfChanged revokes the sessions of all roles that trust p, if p differs from the stored provider. Those
+// sessions were issued for tokens that p might not accept. A session is valid only while its role keeps the same
+// Epoch, so each role gets a new one.
 func (m *Machine) revokeIfChanged(p *Provider) error {
 	var old Provider
 	if found, err := m.Get(ItemKey(p.ItemID()), old.Code); err != nil || !found || old.Equal(p) {
@@ -114,7 +115,7 @@ func (m *Machine) revokeIfChanged(p *Provider) error {
 		return err
 	}
 	for _, role := range roles {
-		next := sha256.Sum256(role.Epoch[:]) // deterministic, and never an earlier epoch
+		next := sha256.Sum256(role.Epoch[:]) // deterministic, and never repeats a previous epoch
 		role.Epoch = Epoch(next[:])
 		if err := m.Put(UserKey(role.ID), role.Code); err != nil {
 			return err
@@ -126,8 +127,8 @@ func (m *Machine) revokeIfChanged(p *Provider) error {
 // CreateProvider creates a provider.
 func (r *Catalog) CreateProvider(ctx context.Context, p Provider) error { return r.createItem(ctx, &p) }
 
-// ChangeProvider replaces a provider, or returns ErrAccessChanged if it no longer equals was. Any
-// change revokes the sessions of its roles.
+// ChangeProvider replaces a provider with p. It returns ErrAccessChanged if the stored provider differs from the
+// argument was. Any change revokes the sessions of the roles that trust the provider.
 func (r *Catalog) ChangeProvider(ctx context.Context, was, p Provider) error {
 	return r.changeItem(ctx, &was, &p)
 }
@@ -142,7 +143,7 @@ func (r *Catalog) Provider(ctx context.Context, name string) (Provider, error) {
 	return findItem[Provider](ctx, r, name)
 }
 
-// Providers returns every stored provider, by name.
+// Providers returns all stored providers, sorted by name.
 func (r *Catalog) Providers(ctx context.Context) ([]Provider, error) {
 	return listItems[Provider](ctx, r)
 }

@@ -5,25 +5,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ProvisionKind is the kind of item that a provisioning record is about.
+// ProvisionKind is the kind of a provisioned item. Provisioning creates and updates buckets, users, keys and other
+// items from a declarative file. For each item, the registry keeps a record with the highest revision of the file
+// that was applied to it.
 type ProvisionKind uint8
 
-// The kinds. The values are part of the formats.
+// These are the kinds of provisioned items. The values are stored and must not change.
 const (
 	ProvisionBucket   ProvisionKind = 'b'
 	ProvisionKey      ProvisionKind = 'k'
-	ProvisionUser     ProvisionKind = 'u' // also a role
-	ProvisionQuota    ProvisionKind = 'q' // of a user
+	ProvisionUser     ProvisionKind = 'u' // a user or a role
+	ProvisionQuota    ProvisionKind = 'q' // a user's quota
 	ProvisionPolicy                 = ProvisionKind(ItemPolicy)
 	ProvisionGroup                  = ProvisionKind(ItemGroup)
 	ProvisionProvider               = ProvisionKind(ItemProvider)
 
-	// These need Version8.
+	// The following kinds need cluster version 8.
 	ProvisionTarget                 = ProvisionKind(ItemTarget)
 	ProvisionDocument ProvisionKind = 'd' // one setting of a bucket
 )
 
-// ProvisionID identifies an item. The name of a user or a key is its ID.
+// ProvisionID identifies a provisioned item. For a user or an access key, Name is its ID.
 type ProvisionID struct {
 	Kind ProvisionKind
 	Name string
@@ -39,7 +41,7 @@ func (g *UserGroup) ProvisionID() ProvisionID   { return ProvisionID{ProvisionGr
 func (p *Provider) ProvisionID() ProvisionID    { return ProvisionID{ProvisionProvider, p.Name} }
 func (t *Target) ProvisionID() ProvisionID      { return ProvisionID{ProvisionTarget, t.Name} }
 
-// Since returns the cluster version that provisioning items of this kind needs.
+// Since returns the lowest cluster version at which items of this kind can be provisioned.
 func (k ProvisionKind) Since() txn.Version {
 	if k == ProvisionTarget || k == ProvisionDocument {
 		return txn.Version8

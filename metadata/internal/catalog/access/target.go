@@ -12,18 +12,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of a target. Sizes are in bytes.
+// These are the limits on a Target. Sizes are in bytes.
 const (
 	MaxTargetUsers  = 1000
-	MaxTargetText   = 4096 // its URL, or any other text
+	MaxTargetText   = 4096 // the URL, and each other text field
 	MaxTargetCA     = 64 << 10
 	maxTargetSealed = 64 << 10
 )
 
-// TargetType is the protocol of a target. The values are part of the formats.
+// TargetType is the protocol of a target. The values are stored and must not change.
 type TargetType string
 
-// The types of targets. All but TargetS3 receive notifications.
+// These are the types of targets. TargetS3 is for replication and migration, and the others receive notifications.
 const (
 	TargetWebhook TargetType = "webhook"
 	TargetNATS    TargetType = "nats"
@@ -31,8 +31,8 @@ const (
 	TargetS3      TargetType = "s3"
 )
 
-// OnFull says what happens when the backlog of a notification target reaches its limit. The values
-// are part of the formats.
+// OnFull selects what happens when the backlog of a notification target reaches its limit. The values are stored
+// and must not change.
 type OnFull string
 
 // The values of OnFull.
@@ -41,29 +41,29 @@ const (
 	OnFullBlock OnFull = "block" // refuse writes to the bucket
 )
 
-// Target is a server that the operator allows nodes to contact. Package node/target checks which
-// fields a type needs.
+// Target is an external server that the operator allows nodes to contact, for notifications, replication or
+// migration. Package node/target checks which fields each type needs.
 type Target struct {
 	Name   string
 	Type   TargetType
 	URL    string   // without user, password and query, which are in Sealed
-	Users  []string // IDs of the users who may use it, besides root
+	Users  []string // IDs of the users that may use the target; see Grants
 	OnFull OnFull   // empty for TargetS3
 	CA     string   // PEM certificates to trust instead of the public CAs
 	Sealed []byte   // the encrypted credentials; empty if there are none
 
 	Topic     string // a Kafka topic or a NATS subject
 	JetStream bool
-	SASL      string // Kafka's mechanism
+	SASL      string // Kafka's SASL mechanism
 
 	Bucket      string
 	Region      string
 	AccessKeyID string
 	Bandwidth   int64 // bytes per second; 0 for no limit
 
-	// These need Version8.
+	// The fields below need cluster version 8.
 	VirtualHost     bool // the bucket is addressed as BUCKET.HOST
-	HasSessionToken bool // Sealed contains one, which an earlier release would not send
+	HasSessionToken bool // Sealed contains a session token, which older releases would not send
 }
 
 func (t *Target) ItemID() (ItemKind, string) { return ItemTarget, t.Name }
@@ -121,11 +121,12 @@ func (t *Target) check(rows pebble.Reader, _ txn.Version) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// LimitedRoot stands for a key or session of root that has a scope or a session policy. No user has this ID.
+// LimitedRoot is the user ID to pass to Grants for a root access key or session whose permissions are limited by a
+// policy. No real user has this ID.
 const LimitedRoot = RootUser + " (limited)"
 
-// Grants reports whether a user may use the target. Root may use every target, but LimitedRoot only
-// those that name root.
+// Grants reports whether a user may use the target. RootUser may use every target. LimitedRoot may use a target
+// only if its Users list contains RootUser.
 func (t *Target) Grants(user string) bool {
 	if user == LimitedRoot {
 		return slices.Contains(t.Users, RootUser)
@@ -154,7 +155,8 @@ func allTargets(rows pebble.Reader) (all []Target, err error) {
 // CreateTarget creates a target. Its users must exist.
 func (r *Catalog) CreateTarget(ctx context.Context, t Target) error { return r.createItem(ctx, &t) }
 
-// ChangeTarget replaces a target, or returns ErrAccessChanged if it no longer equals was.
+// ChangeTarget replaces a target with t. It returns ErrAccessChanged if the stored target differs from the
+// argument was.
 func (r *Catalog) ChangeTarget(ctx context.Context, was, t Target) error {
 	return r.changeItem(ctx, &was, &t)
 }
@@ -169,8 +171,8 @@ func (r *Catalog) Target(ctx context.Context, name string) (Target, error) {
 	return findItem[Target](ctx, r, name)
 }
 
-// RecentTarget is Target, but a target that it finds may be as old as RightsAge. It is cheap enough
-// for each delivery.
+// RecentTarget is like Target, but the target that it returns may be stale by up to txn.RightsAge. It is cheap
+// enough to call for each delivery.
 func (r *Catalog) RecentTarget(ctx context.Context, name string) (t Target, err error) {
 	err = r.db.Recent(ctx, txn.ErrTargetNotFound, func(rows pebble.Reader) error {
 		return txn.Find(rows, ItemKey(ItemTarget, name), t.Code, txn.ErrTargetNotFound)
@@ -181,7 +183,7 @@ func (r *Catalog) RecentTarget(ctx context.Context, name string) (t Target, err 
 	return t, err
 }
 
-// Targets returns every target, by name.
+// Targets returns all targets, sorted by name.
 func (r *Catalog) Targets(ctx context.Context) ([]Target, error) {
 	return txn.Query(ctx, r.db, allTargets)
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// User is who access keys stand for and buckets belong to.
+// User is an identity that owns access keys and buckets.
 type User struct {
 	ID      string
 	Name    string
 	Created time.Time
 
-	// The fields below need Version7.
+	// The fields below need cluster version 7.
 
-	Restricted bool // has only what policies grant; fixed at creation
+	Restricted bool // the user may do only what policies and ACLs grant; fixed at creation
 	Disabled   bool
 	Epoch      Epoch
 	Policies   Names
@@ -35,20 +35,24 @@ const RootUser = "usr-root"
 // implicitRoot is the root user while it has no row.
 func implicitRoot() User { return User{ID: RootUser, Name: "root"} }
 
-// Epoch is recorded in a user's sessions, which are valid only while the user still has it. The
-// registry assigns one to a new user, and a new one when trust changes. It is zero for root and for
-// users created before Version7, until their sessions are first revoked.
+// Epoch is a value that allows a user's sessions (temporary credentials) to be revoked. Each session records the
+// user's epoch, and is valid only while that epoch is unchanged. The registry assigns an epoch when a user is
+// created, and a new one when User.Trust changes. The epoch is zero for root and for users created before cluster
+// version 7, until their sessions are first revoked.
 type Epoch [16]byte
 
 // NewEpoch returns a random epoch.
 func NewEpoch() Epoch { return Epoch(layout.NewRequestID()) }
 
-// IsRole reports whether the user is assumed with a web identity instead of having keys.
+// IsRole reports whether the user is a role. A role has no access keys; clients assume it with an OpenID Connect
+// token.
 func (u *User) IsRole() bool { return u.Trust != Trust{} }
 
+// HasTail reports whether any of the optional fields that need cluster version 7 is set.
 func (u *User) HasTail() bool { return *u != User{ID: u.ID, Name: u.Name, Created: u.Created} }
 
-// codeTail codes optional fields at the end of a row or command. They take no byte unless one is set.
+// codeTail encodes or decodes the optional fields at the end of a row or command, by calling code. set reports
+// whether any of those fields is set. If none is, nothing is encoded.
 func codeTail(c *codec.Coder, set func() bool, code func()) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !set() {
 		return
@@ -59,7 +63,8 @@ func codeTail(c *codec.Coder, set func() bool, code func()) {
 	}
 }
 
-// Code must come last in a row or command.
+// Code encodes or decodes the user. Nothing may follow the user in a row or command, because its last fields are
+// optional.
 func (u *User) Code(c *codec.Coder) {
 	c.String(&u.ID, txn.MaxNameSize)
 	c.String(&u.Name, txn.MaxNameSize)
@@ -100,7 +105,7 @@ func (u *User) References(kind ItemKind) []string {
 	return nil
 }
 
-// GetUser finds a user, including a root user that has no row.
+// GetUser reads a user. It finds the root user even if that user has no row.
 func GetUser(rows pebble.Reader, id string) (u User, found bool, err error) {
 	if found, err = txn.GetRow(rows, UserKey(id), u.Code); err == nil && !found && id == RootUser {
 		return implicitRoot(), true, nil
@@ -108,8 +113,9 @@ func GetUser(rows pebble.Reader, id string) (u User, found bool, err error) {
 	return u, found, err
 }
 
-// PutUser creates or replaces a user. A refusal writes nothing. A zero Epoch keeps the current one.
-// If the user needs a new epoch, it gets the ID of the request, which is random.
+// PutUser creates or replaces a user. It writes nothing if it rejects the user. If u.Epoch is zero, the stored
+// epoch is kept. If the user needs a new epoch, PutUser uses the request ID, which is random but the same on all
+// nodes.
 func (m *Machine) PutUser(u User, request layout.RequestID) (txn.Result, error) {
 	old, found, err := GetUser(m.Batch, u.ID)
 	switch {
@@ -135,7 +141,8 @@ func (m *Machine) PutUser(u User, request layout.RequestID) (txn.Result, error) 
 	return txn.Result{}, m.Put(UserKey(u.ID), u.Code)
 }
 
-// RegisterRoot writes the row of the root user, which the rows of its keys need, unless it exists.
+// RegisterRoot creates the row of the root user if it does not exist. An access key can be stored only for a user
+// that has a row.
 func (m *Machine) RegisterRoot(created time.Time) error {
 	root := implicitRoot()
 	root.Created = created
@@ -165,7 +172,7 @@ func (x *CreateUser) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// tailVersion is the version that a user or key needs.
+// tailVersion returns the cluster version that a user or key needs, depending on whether it has optional fields.
 func tailVersion(hasTail bool) txn.Version {
 	if hasTail {
 		return txn.Version7
@@ -173,10 +180,10 @@ func tailVersion(hasTail bool) txn.Version {
 	return txn.Version1
 }
 
-// ChangeUser replaces a user that is still as the caller saw it.
+// ChangeUser is the command that replaces a user, provided that the user has not changed since the caller read it.
 type ChangeUser struct {
 	Request layout.RequestID
-	Was     [16]byte // digest of the row
+	Was     [16]byte // digest of the row as the caller read it
 	User    User
 }
 
@@ -200,7 +207,7 @@ func (x *ChangeUser) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// CreateUser makes a user.
+// CreateUser creates a user.
 func (r *Catalog) CreateUser(ctx context.Context, u User) error {
 	if err := u.Validate(); err != nil {
 		return err
@@ -208,8 +215,8 @@ func (r *Catalog) CreateUser(ctx context.Context, u User) error {
 	return DoAbout(ctx, r.db, &CreateUser{Request: layout.NewRequestID(), User: u})
 }
 
-// ChangeUser replaces a user, or returns ErrAccessChanged if it no longer equals was. Set Epoch to
-// NewEpoch() to revoke the user's sessions. A change of Trust always revokes them.
+// ChangeUser replaces a user with u. It returns ErrAccessChanged if the stored user differs from the argument was.
+// Set u.Epoch to NewEpoch() to revoke the user's sessions. A change of Trust always revokes them.
 func (r *Catalog) ChangeUser(ctx context.Context, was, u User) error {
 	if err := u.Validate(); err != nil {
 		return err
@@ -232,7 +239,7 @@ func (r *Catalog) User(ctx context.Context, id string) (User, error) {
 	})
 }
 
-// Users returns all users by ID.
+// Users returns all stored users, sorted by ID.
 func (r *Catalog) Users(ctx context.Context) (users []User, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowUser, (*User).Code, func(u User) { users = append(users, u) })

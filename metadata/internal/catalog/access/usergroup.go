@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// UserGroup gives its policies to the users that list it in User.Groups.
+// UserGroup is a named group of users. Its policies apply to every user that lists the group in User.Groups.
 type UserGroup struct {
 	Name     string
 	Policies Names
@@ -41,7 +41,8 @@ func (r *Catalog) CreateUserGroup(ctx context.Context, g UserGroup) error {
 	return r.createItem(ctx, &g)
 }
 
-// ChangeUserGroup replaces a user group, or returns ErrAccessChanged if it no longer equals was.
+// ChangeUserGroup replaces a user group with g. It returns ErrAccessChanged if the stored group differs from the
+// argument was.
 func (r *Catalog) ChangeUserGroup(ctx context.Context, was, g UserGroup) error {
 	return r.changeItem(ctx, &was, &g)
 }
@@ -56,7 +57,7 @@ func (r *Catalog) UserGroup(ctx context.Context, name string) (UserGroup, error)
 	return findItem[UserGroup](ctx, r, name)
 }
 
-// UserGroups returns every stored user group, by name.
+// UserGroups returns all stored user groups, sorted by name.
 func (r *Catalog) UserGroups(ctx context.Context) ([]UserGroup, error) {
 	return listItems[UserGroup](ctx, r)
 }
