@@ -9,19 +9,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of an AuditResult.
+// These are the limits on an AuditResult.
 const (
-	MaxAuditProblems    = 10 // of each kind
+	MaxAuditProblems    = 10 // entries in each of its two lists
 	MaxAuditProblemSize = 512
 )
 
-// AuditResult is what the row check found in the rows at one log index. It is also the value of the
-// RowAudit, which exists only in a registry that has once failed an audit.
+// AuditResult is the result of an audit, which checks that the registry's rows at the Raft log index Index are
+// consistent with each other. The result is stored in a single row, which exists only if an audit has ever failed.
 type AuditResult struct {
 	Index         uint64
-	Problems      []string // some of the primary rows that contradict each other
-	IndexProblems []string // some of the rows that Reindex would correct
-	Unsafe        bool     // it is in doubt which chunks are in use, so none may be deleted
+	Problems      []string // a sample of the inconsistencies outside the secondary index
+	IndexProblems []string // a sample of the errors in the secondary index, which Reindex would fix
+	Unsafe        bool     // the rows do not reliably show which chunks are in use, so none may be deleted
 }
 
 // Failed reports whether the audit found any problem.
@@ -36,7 +36,8 @@ func (a *AuditResult) Code(c *codec.Coder) {
 
 func AuditKey() []byte { return []byte{txn.RowAudit} }
 
-// RecordAudit stores the result of an audit, unless that of a later one is stored.
+// RecordAudit is the command that stores the result of an audit. It does nothing if a result for a later log index
+// is stored.
 type RecordAudit struct{ Result AuditResult }
 
 func (*RecordAudit) CommandKind() txn.Kind { return txn.KindRecordAudit }
@@ -55,8 +56,8 @@ func (r *Catalog) RecordAudit(ctx context.Context, result AuditResult) error {
 	return r.db.Do(ctx, &RecordAudit{result})
 }
 
-// RecordedAudit returns what RecordAudit has stored in this node's copy, which may lag. It is zero if
-// no audit has ever failed.
+// RecordedAudit returns the stored audit result from this node's copy of the registry, which may lag. The result
+// is zero if no audit has ever failed.
 func (r *Catalog) RecordedAudit() (result AuditResult, err error) {
 	if err := r.db.Replica.InService(); err != nil {
 		return result, err

@@ -1,5 +1,6 @@
-// Package maintenance holds the commands and scans of background work: healing, re-encoding, building
-// the index and checking chunk references.
+// Package maintenance implements the registry commands and scans that background work needs: healing and
+// re-encoding parts, building the secondary index, and checking that chunks are unreferenced before they are
+// deleted.
 package maintenance
 
 import (
@@ -7,11 +8,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Catalog has the commands and queries of this package.
+// Catalog proposes the commands and runs the queries of this package.
 type Catalog struct {
 	db     *txn.Client
 	source topology.Source
 }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db.
 func New(db *txn.Client, source topology.Source) *Catalog { return &Catalog{db, source} }

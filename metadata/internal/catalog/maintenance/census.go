@@ -12,16 +12,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// garbageSample is how many entries of the garbage queue PartTallies reads at most, and how many of
-// their parts.
+// garbageSample limits how many entries of the garbage queue PartTallies reads, and also how many of their parts.
+// The garbage queue lists deleted data whose chunks have not been freed yet.
 const garbageSample = 4096
 
-// PartTallies counts the parts of this node's copy that have chunks and are not garbage, in one
-// snapshot. It reads the counters of the index and subtracts the oldest 4,096 queued parts, so its
-// cost depends on neither the number of parts nor the length of the queue. Garbage beyond that
-// sample counts as live, which can only make a safety check stricter.
+// PartTallies counts the live parts that have chunks, grouped by shape: their placement group, scheme, slots and
+// durable chunks. It reads one snapshot of this node's copy of the registry.
 //
-// While the index is incomplete or damaged, it is ScanPartTallies.
+// It takes the counters from the secondary index and subtracts the oldest 4,096 parts in the garbage queue, so its
+// cost depends on neither the number of parts nor the length of the queue. Further garbage counts as live. That
+// can only make the checks before a node stop, drain or scheme change stricter.
+//
+// While the index is incomplete or damaged, PartTallies scans all parts, as ScanPartTallies does.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		counts, err := indexedShapes(rows)
@@ -36,8 +38,8 @@ func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err 
 	return tallies, err
 }
 
-// ScanPartTallies is PartTallies from the primary rows. It is exact, and reads every part and the
-// whole queue. Use it for decisions that cannot be undone.
+// ScanPartTallies is like PartTallies, but does not use the index. It reads every part and the whole garbage
+// queue, and is exact. Use it for decisions that cannot be undone.
 func (r *Catalog) ScanPartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		counts, err := scanShapes(ctx, rows)
@@ -49,7 +51,8 @@ func (r *Catalog) ScanPartTallies(ctx context.Context) (tallies []layout.Tally, 
 	return tallies, err
 }
 
-// CountersUsable reports whether the index is complete, and the last audit found no fault in it.
+// CountersUsable reports whether the index is complete and the last audit, the periodic consistency check of the
+// registry, found no error in it.
 func CountersUsable(rows pebble.Reader) (bool, error) {
 	if complete, err := objects.IndexComplete(rows); !complete || err != nil {
 		return false, err
@@ -59,7 +62,8 @@ func CountersUsable(rows pebble.Reader) (bool, error) {
 	return len(audit.IndexProblems) == 0, err
 }
 
-// indexedShapes returns the counters without the sample of garbage, or nil if they are not usable.
+// indexedShapes returns the counters of the index minus the parts that sampleGarbage visits. It returns nil if the
+// counters are not usable.
 func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
 	if usable, err := CountersUsable(rows); !usable || err != nil {
 		return nil, err
@@ -77,7 +81,8 @@ func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
 	})
 }
 
-// sampleGarbage visits the part rows that the oldest entries of the queue give up, each at most once.
+// sampleGarbage visits the part rows that the oldest entries of the garbage queue will delete. It visits each row
+// at most once.
 func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 	entries, parts := 0, 0
 	seen := map[layout.UploadID]bool{}
@@ -87,7 +92,7 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 		}
 		var g objects.Garbage
 		if err := objects.DecodeGarbage(key, value, &g); err != nil || g.Part != nil || seen[g.Upload] {
-			return err // an entry for one part has no part row
+			return err // an entry for a single replaced part contains the part, whose row is gone
 		}
 		seen[g.Upload] = true
 		return objects.ScanParts(rows, g.Upload, 0, g.Kept, false, func(value []byte) (more bool, err error) {
@@ -103,7 +108,7 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 
 // scanShapes counts the part rows that are not garbage.
 func scanShapes(ctx context.Context, rows pebble.Reader) (objects.TallySet, error) {
-	discarded := map[layout.UploadID]objects.PartSet{} // with the parts that are kept
+	discarded := map[layout.UploadID]objects.PartSet{} // for each upload in the queue, the parts that are still live
 	err := txn.Scan(rows, []byte{txn.RowGarbage}, func(key, value []byte) error {
 		var g objects.Garbage
 		if err := objects.DecodeGarbage(key, value, &g); err != nil {

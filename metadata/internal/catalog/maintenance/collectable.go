@@ -12,12 +12,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Collectable returns those of the attempts whose chunks may be deleted: no part
-// row names them, and none ever will. It looks at every part row there is, for
-// nothing but the rows themselves says where an attempt could be named. Chunks
-// of a row whose upload has been discarded are the garbage queue's, not ours; so
-// are those of a part in the queue whose row names another attempt by now, which
-// may have readers until its grace is over.
+// Collectable returns the attempts whose chunks may be deleted as orphans. An attempt is one try to upload a part.
+// It is collectable if no record references it and it can never be committed (safety rule 4: an unreferenced chunk
+// is deleted only when no record can come to reference it). There is no index by attempt, so Collectable reads
+// every part row.
+//
+// Attempts in the garbage queue, which lists deleted and replaced data, are not collectable. The garbage collector
+// frees their chunks after a grace period, because reads may still be in progress. The part rows of a deleted
+// upload stay until then, and a replaced part is stored in its queue entry.
 func Collectable(rows pebble.Reader, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error) {
 	f, err := topology.ReadFence(rows)
 	if err != nil {
@@ -46,7 +48,7 @@ func Collectable(rows pebble.Reader, attempts []layout.AttemptID) (map[layout.At
 	return free, eachAttempt(rows, []byte{txn.RowPart}, func(a layout.AttemptID) { delete(free, a) })
 }
 
-// eachAttempt visits the attempts that the part rows with a prefix name.
+// eachAttempt visits the attempt of every part row whose key starts with prefix.
 func eachAttempt(rows pebble.Reader, prefix []byte, visit func(layout.AttemptID)) error {
 	return txn.Scan(rows, prefix, func(_, v []byte) error {
 		var p objects.Part
@@ -58,9 +60,8 @@ func eachAttempt(rows pebble.Reader, prefix []byte, visit func(layout.AttemptID)
 	})
 }
 
-// Collectable reports which of the attempts' chunks may be deleted, because no
-// record names them and none ever will: a fact that stays one. It reads all part
-// rows.
+// Collectable runs the function Collectable on a linearizable read. An attempt that is collectable stays
+// collectable. The method returns an error if this node may not delete chunks now; see txn.Replica.Freeable.
 func (r *Catalog) Collectable(ctx context.Context, attempts []layout.AttemptID) (free map[layout.AttemptID]bool, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		free, err = Collectable(rows, attempts)

@@ -10,12 +10,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// DiscardedParts reports for each part whether its chunks are garbage in this node's copy: its
-// upload is in the garbage queue, or its row has been removed. The cost does not depend on the
-// length of the queue. It needs the index, and known is false while that is incomplete.
+// DiscardedParts reports for each part whether it has been deleted, so that healing can skip it. A part is deleted
+// if an entry in the garbage queue covers it, or if its row is gone. DiscardedParts reads this node's copy of the
+// registry, and its cost does not depend on the length of the queue. It needs the secondary index; known is false
+// while the index is incomplete.
 //
-// The index only locates the queue entry. A part is never discarded without a primary row to
-// show for it, so a damaged index can cause extra work but cannot keep a part from being healed.
+// The index is used only to locate the queue entry, which is then read itself. A damaged index can therefore cause
+// extra work, but cannot keep a live part from being healed.
 func (r *Catalog) DiscardedParts(parts []OwnedPart) (discarded []bool, known bool, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
 		if known, err = objects.IndexComplete(rows); !known || err != nil {
@@ -32,12 +33,12 @@ func (r *Catalog) DiscardedParts(parts []OwnedPart) (discarded []bool, known boo
 	return discarded, known, err
 }
 
-// DiscardedPart is DiscardedParts for one part. The index must be complete.
+// DiscardedPart is like DiscardedParts, for one part. The index must be complete.
 func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) (discarded bool, err error) {
 	var g objects.Garbage
 	err = objects.EachReference(rows, id, func(row, _ []byte) error {
-		if row[0] != txn.RowGarbage { // these sort first
-			discarded = discarded && g.Kept != nil // an entry for the whole upload of an object is never freed
+		if row[0] != txn.RowGarbage { // queue entries sort first, so this row is an object that uses the upload
+			discarded = discarded && g.Kept != nil // the collector refuses to free a whole upload that an object uses
 			return txn.ErrStop
 		}
 		g = objects.Garbage{}
@@ -48,7 +49,7 @@ func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) 
 	if discarded || err != nil {
 		return discarded, err
 	}
-	// The caller read the part earlier, and the collector may have finished with it since.
+	// The garbage collector may have deleted the part and its queue entry since the caller read the part.
 	found, err := txn.GetRow(rows, objects.PartKey(id, n), nil)
 	return !found, err
 }

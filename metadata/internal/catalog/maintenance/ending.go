@@ -15,14 +15,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// An old group ends once no record names it and none ever will: its stores owe it nothing
-// any more. Attempts that began before the class got its scheme may be committed for an
-// AttemptLifetime; later ones cannot have been placed there, and ForgetMoved refuses them.
-// Once all old groups of a class are empty it is closed: then those are refused as well, and
-// stored anew by the nodes that made them.
+// This file releases old placement groups after a change of the erasure coding scheme. A class (layout.Class)
+// selects the scheme for new parts, and a group with any other scheme is old. Ending a group removes its drives
+// from it. That is safe once no part record references the group and no new record can.
+//
+// An upload attempt that began after the scheme change is never committed to an old group, because
+// Machine.ForgetMoved rejects it. An attempt that began earlier can be committed for up to txn.AttemptLifetime. To
+// avoid waiting that long, the leader closes the class once all its old groups are empty. The earlier attempts are
+// then rejected too, and the nodes that run them re-encode their parts.
 
-// EndGroups ends the old groups that no record names, and returns how many. It reads all
-// part rows if there may be one.
+// EndGroups ends the old groups that no record references, and returns how many it ended. If there are old groups,
+// it may read all part rows.
 func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 	t, err := r.source.Topology(ctx)
 	if err != nil {
@@ -41,7 +44,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 		}
 		if open {
 			if err := r.closeOld(ctx, class, t.Groups, old); errors.Is(err, errNamed) {
-				continue // what is there is on its way
+				continue // some parts have not been re-encoded yet
 			} else if err != nil {
 				return ended, err
 			}
@@ -61,8 +64,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 	return ended, nil
 }
 
-// closeOld has nothing get into old groups any more, if no part is there, else it returns
-// errNamed.
+// closeIfEmpty closes a class if all its old groups are empty, and otherwise returns errGroupInUse.
 func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout.Group, old map[layout.GroupID]bool) error {
 	err := r.db.Read(ctx, func(rows pebble.Reader) error {
 		return eachGroup(rows, all, func(id layout.GroupID) error {
@@ -80,8 +82,8 @@ func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout
 
 var errNamed = errors.New("a part still uses a group of the old scheme")
 
-// KeepNamed takes the groups out of a set that parts are in, those in the garbage queue
-// included.
+// RemoveUsedGroups removes from the set groups every group that contains a part, including parts that are queued
+// for deletion. all lists every group of the cluster.
 func KeepNamed(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
 	return eachGroup(rows, all, func(id layout.GroupID) error {
 		delete(groups, id)
@@ -89,8 +91,8 @@ func KeepNamed(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID
 	})
 }
 
-// eachGroup calls do with the group that has each part, after the splits that all knows of, until
-// do returns an error.
+// eachGroup calls do with the group of each stored part and each part that is queued for deletion, until do
+// returns an error. If a part's group was split, eachGroup uses all to find the half that contains the part.
 func eachGroup(rows pebble.Reader, all []layout.Group, do func(layout.GroupID) error) error {
 	err := txn.Scan(rows, []byte{txn.RowPart}, func(_, v []byte) error {
 		var p objects.Part
@@ -111,16 +113,17 @@ func eachGroup(rows pebble.Reader, all []layout.Group, do func(layout.GroupID) e
 	})
 }
 
-// mayEnd reports whether nothing can get into a group any more.
+// mayEnd reports whether g is an old group of the class to which no attempt can be committed any more.
 func mayEnd(m *objects.Machine, g layout.Group, class string) bool {
 	return g.Class == class && !g.Ended && m.IsOld(g) && (m.IsClosed(class) || m.Meta.Time > m.Class(class).Since+txn.AttemptLifetime)
 }
 
-// CloseClass has attempts in old groups of a class refused, whenever they began.
+// CloseClass is the command that makes the registry reject all attempts in the old groups of a class, regardless
+// of when they began.
 type CloseClass struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64 // of the class
+	Version uint64 // the expected version of the class
 }
 
 func (*CloseClass) CommandKind() txn.Kind { return txn.KindCloseClass }
@@ -144,7 +147,7 @@ func (x *CloseClass) Apply(m *objects.Machine) (txn.Result, error) {
 type EndGroups struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64 // of the class: until it changes, an empty group stays empty
+	Version uint64 // the expected version of the class; until it changes, an empty old group stays empty
 	Groups  []layout.GroupID
 }
 

@@ -18,9 +18,9 @@ type OwnedPart struct {
 	objects.Part
 }
 
-// AllParts lists up to limit part rows of this node's copy that come after one
-// of them (nil: from the start), in an order of no meaning. Rows of discarded
-// uploads are among them until their chunks are gone.
+// AllParts returns up to limit part rows from this node's copy of the registry, ordered by upload ID and part
+// number. It continues after the part after, or starts at the beginning if after is nil. The result includes the
+// parts of deleted uploads until their chunks have been freed.
 func (r *Catalog) AllParts(after *OwnedPart, limit int) (parts []OwnedPart, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		parts, err = AllParts(rows, after, limit)
@@ -50,20 +50,20 @@ func AllParts(rows pebble.Reader, after *OwnedPart, limit int) (parts []OwnedPar
 	return parts, err
 }
 
-// DurableChunk is a chunk that a store reported durable after its part was
-// committed.
+// DurableChunk identifies a chunk that healing has rebuilt, and that its drive has reported durable. Index is the
+// chunk's position in the part's layout.
 type DurableChunk struct {
 	objects.PartRef
-	Epoch uint32 // of the part's group: since then the slot must not have changed hands
+	Epoch uint32 // the epoch (version) of the part's placement group as the healer saw it
 	Index uint8
 }
 
-// MaxDurableChunks bounds one call of RecordDurable.
+// MaxDurableChunks is the maximum number of chunks in one call of RecordDurable.
 const MaxDurableChunks = 256
 
-// RecordDurable has part records name chunks that are durable now, and reports
-// for each whether its record does. It does not if the record is another by now,
-// or is gone, or if the chunk's slot has changed hands.
+// RecordDurable marks chunks as durable in their part records, and reports for each chunk whether its record now
+// lists it. A chunk is not recorded if its part was deleted or replaced, or if its slot in the placement group was
+// assigned to another drive after the chunk's Epoch.
 func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (recorded []bool, err error) {
 	err = r.db.ProposeFor(ctx, &RecordDurable{chunks}, func(c *codec.Coder) {
 		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
@@ -74,8 +74,7 @@ func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (rec
 	return recorded, err
 }
 
-// RecordDurable needs no memory of having been done: doing it again changes
-// nothing.
+// RecordDurable is the command that marks chunks as durable. It is idempotent, so it needs no request ID.
 type RecordDurable struct {
 	Chunks []DurableChunk
 }
@@ -116,7 +115,7 @@ func (d *DurableChunk) record(m *objects.Machine) (bool, error) {
 		return false, nil
 	}
 	if g := m.GroupOf(*l); d.Epoch > g.Epoch || d.Epoch < max(g.Move(l.Slots[d.Index]).Epoch, 1) {
-		return false, nil // the slot was another store's
+		return false, nil // the chunk may be on a drive that does not hold the slot
 	}
 	if l.IsDurable(int(d.Index)) {
 		return true, nil

@@ -11,7 +11,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// BuildIndex takes one step, if the cursor is still From. A duplicate therefore does nothing.
+// BuildIndex is the command that takes one step in building the registry's secondary index. The index is derived
+// from the primary rows, which are the objects, versions, parts and garbage entries. A cursor marks the last
+// primary row that has been indexed. The command does nothing unless the cursor equals From, so a duplicate is
+// harmless. See "Building the index" in DESIGN.md.
 type BuildIndex struct {
 	From []byte
 }
@@ -29,7 +32,8 @@ func (x *BuildIndex) Apply(m *objects.Machine) (r txn.Result, err error) {
 	return r, err
 }
 
-// StepIndex adds the primary rows after the cursor to the index, up to the limits of a step.
+// StepIndex adds the primary rows after the cursor to the index, and advances the cursor. It stops after
+// m.IndexStepRows rows or objects.IndexStepBytes bytes.
 func StepIndex(m *objects.Machine) error {
 	var found []objects.Derived
 	var last []byte
@@ -67,7 +71,7 @@ func StepIndex(m *objects.Machine) error {
 	return m.Put(objects.IndexKey(), m.IndexState.Code)
 }
 
-// ClearIndex deletes the index, so that it is built again.
+// ClearIndex is the command that deletes the index, so that the leader builds it again.
 type ClearIndex struct {
 	Request layout.RequestID
 }
@@ -83,13 +87,14 @@ func (x *ClearIndex) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// IndexStatus says how far the registry's index is built. Until it is complete, queries scan.
+// IndexStatus reports the progress of building the index. Until the index is complete, queries scan the primary
+// rows instead.
 type IndexStatus struct {
 	Complete bool
 	Rows     uint64 // objects, versions, parts and garbage entries that the build has read
 }
 
-// IndexStatus returns the state of the index in this node's copy, which may lag.
+// IndexStatus returns the state of the index in this node's copy of the registry, which may lag.
 func (r *Catalog) IndexStatus() (IndexStatus, error) {
 	s, err := r.localIndexState()
 	return IndexStatus{s.Complete, s.Rows}, err
@@ -119,5 +124,5 @@ func (r *Catalog) Reindex(ctx context.Context) error {
 	if err := r.db.Do(ctx, &ClearIndex{Request: layout.NewRequestID()}); err != nil {
 		return err
 	}
-	return r.db.Replica.Sync(ctx) // or IndexStatus on a follower could still report the old index
+	return r.db.Replica.Sync(ctx) // otherwise IndexStatus on a follower could still report the old index
 }

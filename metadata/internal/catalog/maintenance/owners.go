@@ -11,8 +11,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// EachOwner visits, in no order, every version that consists of one of the uploads. An upload that is
-// still open is visited with only its bucket, key and ID. It scans all versions while the index is incomplete.
+// EachOwner finds the objects that the given uploads belong to. It visits every object version whose data is
+// stored in one of the uploads, in no particular order. For an upload that is still in progress, open is true and
+// only Bucket, Key and ID are set in o. While the registry's secondary index is incomplete, EachOwner scans all
+// versions.
 func (r *Catalog) EachOwner(ctx context.Context, uploads map[layout.UploadID]bool, visit func(o objects.Object, open bool)) error {
 	return r.db.Read(ctx, func(rows pebble.Reader) error {
 		indexed, err := objects.IndexComplete(rows)

@@ -9,9 +9,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReadLayouts fills page with the part rows of this node's copy that follow after (nil: from the
-// start), in the order of AllParts, and returns how many it read. It leaves out salts and
-// checksums. It reuses the slots of page, so a scan with one page allocates nothing per row.
+// ReadLayouts fills page with part rows from this node's copy of the registry, and returns how many it read. Like
+// AllParts, it continues after the part after, or starts at the beginning if after is nil. It does not decode
+// encryption salts or checksums. It reuses the Layout.Slots slices in page, so a scan that reuses one page
+// allocates nothing per row.
 func (r *Catalog) ReadLayouts(after *OwnedPart, page []OwnedPart) (n int, err error) {
 	from := []byte{txn.RowPart}
 	if after != nil {
@@ -38,7 +39,7 @@ func (r *Catalog) ReadLayouts(after *OwnedPart, page []OwnedPart) (n int, err er
 	return n, err
 }
 
-// DecodeLayoutInPlace decodes what CodeLayout wrote, into the memory of l.Slots.
+// DecodeLayoutInPlace decodes a layout that objects.CodeLayout encoded. It reuses the memory of l.Slots.
 func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 	c.Fixed(l.Attempt[:])
 	txn.CodeScheme(c, &l.Scheme)
@@ -48,13 +49,18 @@ func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 	c.Uint32(&l.Durable)
 }
 
-// PendingParts lists up to limit parts of this node's copy that have work pending in a slot: their
-// chunk there is not recorded as durable, or they are narrow and their first chunk is there. The
-// group is the one in their records, which may have been split since. The list continues after a
-// part (nil: from the start), and includes parts of discarded uploads.
+// PendingParts returns up to limit parts that need work from the drive in one slot (position) of a placement
+// group. A part needs work in two cases:
 //
-// It reads the index. While that is incomplete, indexed is false and the caller must use AllParts:
-// one scan serves all its slots.
+//   - Its chunk in that slot is not recorded as durable, and must be rebuilt.
+//   - Its first chunk is in that slot, and it must be re-encoded because it was written with fewer chunks than the
+//     group's full scheme.
+//
+// group is the ID in the part records, even if that group has been split since. The list continues after the part
+// after, or starts at the beginning if after is nil. It includes parts of deleted uploads.
+//
+// PendingParts reads the secondary index in this node's copy of the registry. While the index is incomplete,
+// indexed is false. The caller must then use AllParts, where one scan can serve all of its slots.
 func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, after *OwnedPart, limit int) (parts []OwnedPart, indexed bool, err error) {
 	prefix := objects.PendingPrefix(group, slot)
 	from := prefix
@@ -69,7 +75,7 @@ func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, after *OwnedPar
 			if len(parts) >= limit {
 				return txn.ErrStop
 			}
-			// A row that is malformed, or has no part, is the registry audit's to report.
+			// Skip index rows that are malformed or have no part. The registry's periodic audit reports them.
 			_, _, id, number, ok := objects.SplitPendingKey(k)
 			if !ok {
 				return nil

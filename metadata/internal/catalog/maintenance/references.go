@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NamedHere reports for each attempt whether the row of that part names it, in
-// this node's copy. It is a cheap look before Collectable: a copy may lag.
+// NamedHere reports for each ref whether the part's row references the upload attempt in ref. It reads this node's
+// copy of the registry, which may lag. It is therefore only a cheap filter before Collectable, which decides
+// whether an attempt's chunks may be deleted.
 func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 	named = make([]bool, len(refs))
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
@@ -30,13 +31,17 @@ func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 	return named, err
 }
 
-// StillNamed reports for each entry of the garbage queue whether, against all rules, a record
-// references its chunks. Commands queue garbage by reference counts, and this check does not use
-// them. For a whole upload it looks for an open upload and for any version of any object. For one
-// part it reads the rows of the upload. For the parts that an object does not list, it compares the
-// remaining parts with the object's size.
+// StillNamed reports for each entry of the garbage queue whether a record still references the entry's chunks.
+// That should never happen, so this is a last check before the chunks are deleted (safety rule 3: a referenced
+// chunk is never deleted). Commands queue garbage based on reference counts, so this check deliberately does not
+// use the counts. There are three kinds of entries:
 //
-// Objects are found with a seek in the index, or with a scan while the index is incomplete.
+//   - For a whole upload, it checks whether the upload is still open or any object version uses it.
+//   - For a single replaced part, it checks whether any part row of the upload references the same upload attempt.
+//   - For the parts that a completed multipart upload left out, it checks that the number and size of the kept
+//     parts match each object that uses the upload.
+//
+// It finds objects with a seek in the secondary index, or with a scan while the index is incomplete.
 func (r *Catalog) StillNamed(ctx context.Context, entries []objects.Garbage) (named []bool, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		named, err = StillNamed(rows, entries)
@@ -54,8 +59,8 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 		return nil, err
 	}
 	named = make([]bool, len(entries))
-	unindexed := map[layout.UploadID][]keptOf{} // entries that need the scan
-	parts := map[layout.UploadID][]int{}        // the entries for single parts
+	unindexed := map[layout.UploadID][]keptOf{} // entries that the index could not decide, which need a scan of all versions
+	parts := map[layout.UploadID][]int{}        // positions in entries of the entries for single parts
 	for i, g := range entries {
 		if g.Part != nil {
 			parts[g.Upload] = append(parts[g.Upload], i)
@@ -86,8 +91,8 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 	})
 }
 
-// markNamedParts checks the entries for single parts. It reads the rows of each upload once,
-// however many entries the upload has.
+// markReferencedParts checks the entries for single parts. It reads the rows of each upload once, however many
+// entries the upload has.
 func markNamedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
 	for upload, its := range byUpload {
 		attempts := map[layout.AttemptID]bool{}
@@ -101,8 +106,9 @@ func markNamedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[
 	return nil
 }
 
-// namedInIndex reports whether the index has an object that needs more of an upload than an entry
-// keeps. An index that lacks the queue entry itself may lack the object too, so it decides nothing.
+// referencedInIndex reports whether the index lists an object that needs parts that the entry g would delete. If
+// the index lacks g itself, it may lack such an object too. In that case decided is false, unless an object was
+// found.
 func namedInIndex(rows pebble.Reader, g objects.Garbage, k keptOf) (named, decided bool, err error) {
 	own := objects.GarbageKey(g.Since, g.Sequence)
 	err = objects.EachReference(rows, g.Upload, func(row, value []byte) error {
@@ -120,10 +126,10 @@ func namedInIndex(rows pebble.Reader, g objects.Garbage, k keptOf) (named, decid
 	return named, decided, err
 }
 
-// EachStoredVersion visits every version that references parts, current or not. The rows must be
-// a snapshot, or a version that moves between the two kinds of row could be missed.
+// EachStoredVersion visits every object version that references parts, current or not. rows must be a snapshot.
+// Otherwise the scan could miss a version that moves between the rows for current and noncurrent versions.
 func EachStoredVersion(rows pebble.Reader, visit func(*objects.Object)) error {
-	var v objects.VersionRow // one for all rows: there may be millions
+	var v objects.VersionRow // reused for all rows, because there may be millions
 	decodeWith := func(code func(*codec.Coder)) func(_, value []byte) error {
 		return func(_, value []byte) error {
 			v = objects.VersionRow{}
@@ -140,14 +146,14 @@ func EachStoredVersion(rows pebble.Reader, visit func(*objects.Object)) error {
 	return txn.Scan(rows, []byte{txn.RowVersion}, decodeWith(v.Code))
 }
 
-// keptOf is what an entry for every part of an upload leaves to its object.
+// keptParts summarizes the parts of an upload that a garbage entry does not delete.
 type keptOf struct {
-	entry int // which it is
+	entry int // position of the entry in the argument of StillNamed
 	parts int
 	bytes int64
 }
 
-// covers reports whether the parts that are kept are exactly those of an object.
+// covers reports whether the kept parts match an object in number and total size.
 func (k keptOf) covers(ref objects.Reference) bool {
 	return k.parts > 0 && k.parts == ref.Parts && k.bytes == ref.Size
 }

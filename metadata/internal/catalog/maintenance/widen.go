@@ -11,11 +11,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// WidenedPart is a part whose payload was stored once more, under the full
-// scheme of the cluster.
+// WidenedPart describes a part that has been re-encoded: its data was written again, in a new upload attempt, with
+// the full erasure coding scheme of its placement group.
 type WidenedPart struct {
-	objects.PartRef               // as the record was when the payload was read
-	Layout          layout.Layout // of a fresh attempt; all its chunks are durable
+	objects.PartRef               // the part and its attempt at the time the data was read
+	Layout          layout.Layout // the layout of the new attempt; all its chunks must be durable
 }
 
 func (x *WidenedPart) Code(c *codec.Coder) {
@@ -25,17 +25,19 @@ func (x *WidenedPart) Code(c *codec.Coder) {
 	objects.CodeLayout(c, &x.Layout)
 }
 
-// Widen gives a part record the layout of a wider attempt in place of the one it
-// has, whose chunks become garbage; all else about the part stays. It returns
-// ErrPartChanged if the record is another by now, or gone, and ErrSlotsMoved if
-// a slot changed hands when the attempt had begun. After both the attempt is not
-// recorded, and never will be.
+// Widen replaces the layout of a part that was written with fewer chunks than its group's full scheme. The old
+// chunks are queued for deletion, and the rest of the part record is unchanged.
+//
+// Widen returns ErrPartChanged if the part was replaced or deleted. It returns ErrSlotsMoved if one of the new
+// chunks may be on the wrong drive, because its slot in the group was reassigned after the attempt began. After
+// either error, the new attempt is not recorded and never will be.
 func (r *Catalog) Widen(ctx context.Context, w WidenedPart) error {
 	return r.db.Do(ctx, &WidenPart{w})
 }
 
-// WidenPart needs no memory of having been done but what CommitPart has: the row
-// names the attempt, or the attempt is known as superseded.
+// WidenPart is the command that Widen proposes. It needs no request ID to detect a duplicate. If the command was
+// applied before, either the part row references the new attempt, or the attempt has a row (objects.AttemptKey)
+// that marks it as superseded.
 type WidenPart struct{ WidenedPart }
 
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
@@ -44,7 +46,8 @@ func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
 	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
-// storedAnew gives a part the layout of a later attempt, if it may have that.
+// replaceLayout gives a part the layout of the new attempt in x. It rejects the command unless may returns true
+// for the stored part.
 func storedAnew(m *objects.Machine, x WidenedPart, may func(old objects.Part) bool) (txn.Result, error) {
 	key := objects.PartKey(x.Upload, x.Number)
 	var p objects.Part
@@ -79,8 +82,8 @@ func storedAnew(m *objects.Machine, x WidenedPart, may func(old objects.Part) bo
 	return txn.Result{}, errors.Join(err, m.Put(key, p.Code))
 }
 
-// isFull reports whether the part would have the full scheme of its new group, with all
-// its chunks durable: a part does not trade a chunk for another layout.
+// isFull reports whether the new layout has the full scheme of its group and all its chunks are durable.
+// Re-encoding must not leave a part with a missing chunk.
 func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 	size := p.Layout.Size
 	p.Layout = x.Layout
@@ -88,20 +91,19 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 		return false
 	}
 	group := m.Groups[x.Layout.Group].Purpose // the group exists, because the part is valid
-	if m.Meta.Version() < txn.Version7 {      // a small part must be copies
+	if m.Meta.Version() < txn.Version7 {      // before version 7, a small part must be stored as plain copies
 		return x.Layout.Scheme == group.ForPart(size)
 	}
 	return group.IsFull(x.Layout.Scheme, size)
 }
 
-// Reencode is Widen for a part of any scheme: its payload was stored once more, be it
-// read from the chunks that the record names or from others with the same bytes. It
-// needs Version3.
+// Reencode is like Widen, but accepts a part with any scheme. The data may have been read from the chunks that the
+// record references, or from unreferenced chunks with the same content. It needs cluster version 3.
 func (r *Catalog) Reencode(ctx context.Context, w WidenedPart) error {
 	return r.db.Do(ctx, &ReencodePart{w})
 }
 
-// ReencodePart has the memory of WidenPart.
+// ReencodePart is the command that Reencode proposes. It detects a duplicate in the same way as WidenPart.
 type ReencodePart struct{ WidenedPart }
 
 func (*ReencodePart) CommandKind() txn.Kind { return txn.KindReencodePart }
