@@ -14,10 +14,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Audit returns the digest of a snapshot's rows and checks them, in one scan if they agree. It calls
-// pace after every stretch of work, with how long that took.
+// Audit computes the SHA-256 digest of all rows in a snapshot of the registry, and checks that the rows are
+// consistent with each other. It needs a second scan only to identify inconsistent rows. After every 256 KiB of
+// rows it calls pace with the time that they took, so that the caller can throttle the scan.
 func Audit(rows pebble.Reader, pace func(took time.Duration) error) (digest [32]byte, result maintenance.AuditResult, err error) {
-	const stretch = 256 << 10 // bytes of rows
+	const stretch = 256 << 10 // bytes of rows between calls of pace
 	at, err := txn.ReadPosition(rows)
 	if err != nil {
 		return digest, result, err
@@ -42,12 +43,12 @@ func Audit(rows pebble.Reader, pace func(took time.Duration) error) (digest [32]
 	return hash.Sum(), maintenance.AuditResult{Index: at.Index, Problems: shorten(slices.Concat(k.Problems, k.DerivedProblems)), IndexProblems: shorten(k.IndexProblems), Unsafe: k.unsafe || len(k.IndexProblems) > 0}, nil
 }
 
-// shorten makes problems fit an AuditResult.
+// shorten limits the number and length of problem messages, so that they fit in an AuditResult.
 func shorten(problems []string) []string {
 	problems = slices.Clone(problems[:min(len(problems), maintenance.MaxAuditProblems)])
 	for i, p := range problems {
 		if len(p) > maintenance.MaxAuditProblemSize {
-			const gap, half = "...", (maintenance.MaxAuditProblemSize - 3) / 2 // a long key is in the middle
+			const gap, half = "...", (maintenance.MaxAuditProblemSize - 3) / 2 // cut the middle, where a long object key would be
 			problems[i] = strings.ToValidUTF8(p[:half]+gap+p[len(p)-half:], "")
 		}
 	}

@@ -18,40 +18,40 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A backup is all rows of one instant in key order:
+// A backup contains all rows (key-value pairs) of one snapshot of the registry, in key order. It consists of a
+// header followed by frames:
 //
 //	header  offset  size  field
 //	        0       4     magic "PSBK"
 //	        4       1     version, 1
-//	        5       16    cluster
+//	        5       16    cluster ID
 //	        21      8     applied log index, little-endian
-//	        29      8     wall clock when it was made, microseconds, little-endian
+//	        29      8     creation time in Unix microseconds, little-endian
 //	        37      4     CRC-32C of bytes 0-36
 //
-//	frame   0       4     payload size, little-endian; 0 ends the backup
-//	        4       4     CRC-32C of the payload; of the last frame: number of rows, modulo 2^32
+//	frame   0       4     payload size, little-endian; 0 marks the final frame
+//	        4       4     CRC-32C of the payload; in the final frame, the number of rows modulo 2^32
 //	        8       ...   rows: key size, key, value size, value (sizes are varints)
 //
-// A reader refuses a bad checksum, rows out of order, a missing end, a wrong
-// number of rows and bytes behind the end, so a damaged or cut backup never
-// becomes a state.
+// A reader rejects a bad checksum, rows out of order, a missing final frame, a wrong number of rows, and bytes
+// after the final frame. A damaged or truncated backup is therefore never restored.
 const (
 	backupMagic      = "PSBK"
 	backupVersion    = 1
 	BackupHeaderSize = 41
 	frameHeader      = 8
 	FrameTarget      = 256 << 10
-	frameMax         = FrameTarget + txn.MaxCommandSize + 64<<10 // one row may stick out
+	frameMax         = FrameTarget + txn.MaxCommandSize + 64<<10 // the last row of a frame may extend past FrameTarget
 )
 
-// BackupInfo is what a backup says of itself.
+// BackupInfo holds the fields of a backup's header.
 type BackupInfo struct {
 	Cluster layout.ClusterID
-	Index   uint64    // the log index its rows include
-	Created time.Time // wall clock of the node that made it
+	Index   uint64    // the index of the last Raft log entry that the rows include
+	Created time.Time // wall-clock time on the node that wrote the backup
 }
 
-// WriteBackup writes the rows of r, or none if r is nil.
+// WriteBackup writes a backup of all rows in r to w. If r is nil, the backup has no rows.
 func WriteBackup(w io.Writer, r pebble.Reader, info BackupInfo) error {
 	return writeBackupRows(w, info, func(add rowVisitor) error {
 		if r == nil {
@@ -70,7 +70,7 @@ func (info BackupInfo) header() []byte {
 	return binary.LittleEndian.AppendUint32(header, crc32.Checksum(header, codec.Castagnoli))
 }
 
-// writeBackupRows writes a backup of the rows that scan adds, in key order.
+// writeBackupRows writes a backup of the rows that scan passes to add. They must be in key order.
 func writeBackupRows(w io.Writer, info BackupInfo, scan func(add rowVisitor) error) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	if _, err := out.Write(info.header()); err != nil {
@@ -108,7 +108,7 @@ func writeBackupRows(w io.Writer, info BackupInfo, scan func(add rowVisitor) err
 	return out.Flush()
 }
 
-// ReadBackupHeader reads what comes before the rows.
+// ReadBackupHeader reads and validates the header of a backup.
 func ReadBackupHeader(r io.Reader) (info BackupInfo, err error) {
 	var h [BackupHeaderSize]byte
 	if _, err := io.ReadFull(r, h[:]); err != nil {
@@ -129,8 +129,8 @@ func ReadBackupHeader(r io.Reader) (info BackupInfo, err error) {
 	return info, nil
 }
 
-// CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
-// with each other, which is faster.
+// CheckBackup verifies the checksums of a backup. It is faster than VerifyBackup, because it does not compare rows
+// with each other.
 func CheckBackup(r io.Reader) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err
@@ -138,8 +138,8 @@ func CheckBackup(r io.Reader) error {
 	return ReadBackupRows(r, func(_, _ []byte) error { return nil })
 }
 
-// ReadBackupRows passes every row after the header to visit. The slices are
-// only valid during the visit.
+// ReadBackupRows passes every row of a backup to visit. The caller must have read the header from r. key and value
+// are valid only until visit returns.
 func ReadBackupRows(r io.Reader, visit func(key, value []byte) error) error {
 	var (
 		rows   uint32
@@ -202,7 +202,8 @@ func readFrame(frame []byte, visit func(key, value []byte) error) error {
 	return nil
 }
 
-// LoadRows fills an empty database with the rows of a backup.
+// LoadRows copies the rows of a backup into an empty database, and passes each to visit. The caller must have read
+// the header from r.
 func LoadRows(r io.Reader, db *pebble.DB, visit func(key, value []byte) error) error {
 	const batchTarget = 1 << 20
 	batch := db.NewBatch()

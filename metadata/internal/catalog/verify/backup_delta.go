@@ -11,18 +11,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A delta holds the rows in which a backup differs from an earlier one, its base:
+// A delta is an incremental backup of the registry. It holds the rows in which a backup differs from an earlier
+// backup, called the base. A delta consists of:
 //
-//	magic "PSBD", the header of the base, and a backup with the header of the later one
+//   - the magic "PSBD"
+//   - the header of the base
+//   - the differences, in the backup format of backup.go, with the header of the later backup
 //
-// In that backup, an empty value deletes a row of the base. Any other value is deltaSet followed
-// by the value of a new or changed row.
+// In the differences, a row with an empty value means that the row of the base was deleted. Any other value is the
+// byte deltaSet followed by the value of a new or changed row.
 const (
 	deltaMagic = "PSBD"
 	deltaSet   = 1
 )
 
-// WriteBackupDelta writes the difference between two backups.
+// WriteBackupDelta writes a delta with the differences between base and backup.
 func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
 	from, err := ReadBackupHeader(base)
 	if err != nil {
@@ -48,7 +51,8 @@ func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
 	})
 }
 
-// readDeltaStart reads the header of a base, and checks that delta begins with it.
+// readDeltaStart reads the header of base and the start of delta, and checks that the delta was made from this
+// base.
 func readDeltaStart(base, delta io.Reader) error {
 	from, err := ReadBackupHeader(base)
 	if err != nil {
@@ -73,7 +77,7 @@ func CheckBackupDelta(base, delta io.Reader) error {
 	return CheckBackup(delta)
 }
 
-// ApplyBackupDelta writes the backup from which WriteBackupDelta made a delta.
+// ApplyBackupDelta reconstructs the later backup from base and delta, and writes it to w.
 func ApplyBackupDelta(w io.Writer, base, delta io.Reader) error {
 	if err := readDeltaStart(base, delta); err != nil {
 		return err
@@ -102,7 +106,8 @@ type mergedRow struct {
 	exists bool
 }
 
-// mergeRows visits each key of two backups once, in order. Their headers have been read.
+// mergeRows visits each key that occurs in either of two backups once, in key order. The caller must have read
+// both headers.
 func mergeRows(left, right io.Reader, visit func(key []byte, left, right mergedRow) error) error {
 	var leftErr error
 	next, stop := iter.Pull2(func(yield func(key, value []byte) bool) {

@@ -13,18 +13,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// BackupVisitor receives the contents of a backup. All functions are optional.
+// BackupVisitor holds the callbacks to which ScanBackup passes the contents of a registry backup. Each may be nil.
 type BackupVisitor struct {
-	// Part gets each part with chunks that belongs to a version or an open upload, and the group that has it now.
+	// Part is called for each part that has chunks and belongs to an object version or an open upload. g is the
+	// placement group that contains the part, after any group splits.
 	Part func(upload layout.UploadID, l layout.Layout, g layout.Group) error
-	// Version gets each current and noncurrent version that is not a delete marker.
+	// Version is called for each object version, current or not, that is not a delete marker.
 	Version func(o objects.Object) error
-	// Secret gets everything that a key-encryption key protects: data keys, access keys and the credentials of targets.
+	// Secret is called for each value that is encrypted with one of the cluster's key-encryption keys: the data
+	// keys of objects and uploads, the secrets of access keys, and the credentials of targets.
 	Secret func(encrypted []byte)
 }
 
-// ScanBackup reads a backup to its end. It checks the checksums, but unlike VerifyBackup does not
-// compare rows with each other.
+// ScanBackup reads a whole backup and passes its contents to v. It verifies the checksums, but unlike VerifyBackup
+// it does not compare rows with each other.
 func ScanBackup(r io.Reader, v BackupVisitor) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err
@@ -33,7 +35,8 @@ func ScanBackup(r io.Reader, v BackupVisitor) error {
 	return ReadBackupRows(r, s.row)
 }
 
-// backupScan relies on the order of the rows: groups and garbage come before parts.
+// backupScan is the state of ScanBackup. It relies on the key order of the rows: placement groups and garbage
+// entries, which list deleted parts, come before the parts.
 type backupScan struct {
 	visitor    BackupVisitor
 	groups     []layout.Group
@@ -80,7 +83,7 @@ func (s *backupScan) row(key, value []byte) error {
 	return nil
 }
 
-// otherSecret reports the secret of a row that is not a version, if it has one.
+// otherSecret passes the secret in an upload, access key or target row to the visitor. It ignores other rows.
 func (s *backupScan) otherSecret(kind byte, key, value []byte) (err error) {
 	switch {
 	case kind == txn.RowUpload:
@@ -111,7 +114,7 @@ func (s *backupScan) garbage(value []byte) error {
 		return err
 	}
 	switch g.Extent() {
-	case objects.GarbagePart: // it has no part row
+	case objects.GarbagePart: // a replaced part has no part row that would need to be skipped
 	case objects.GarbageRest:
 		s.partlyKept[g.Upload] = &g
 	default:

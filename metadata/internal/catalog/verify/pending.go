@@ -6,14 +6,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 )
 
-// Pending is the background work that does not continue automatically after a backup is restored,
-// or that depends on another store. The lists of buckets are sorted.
+// Pending lists the background work in a registry backup that would need an operator's attention after a restore.
+// This work either does not resume automatically, or depends on another object store. The lists of buckets are
+// sorted.
 type Pending struct {
-	Notifications, Replications []string          // a restore pauses them all
-	PausedMigrations            map[string]string // the target of each bucket
+	Notifications, Replications []string          // buckets with notifications and with replication; a restore pauses both
+	PausedMigrations            map[string]string // maps each bucket with a paused migration to the target that it copies from
 	HealingPaused, SchemePaused bool
 
-	// Unmigrated are the buckets with versions whose data is only at the source of a migration.
+	// Unmigrated lists the buckets that have object versions whose data has not been copied from the source of a
+	// migration yet.
 	Unmigrated []string
 }
 

@@ -12,10 +12,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// correction is what a derived row should be.
+// correction is the correct content of a derived row. A derived row is a counter or lookup row that can be
+// recomputed from the other rows of the registry.
 type correction struct {
 	key  []byte
-	code func(*codec.Coder) // nil: the row should not exist
+	code func(*codec.Coder) // encodes the row's value; nil if the row must be deleted
 }
 
 func (c correction) apply(db *pebble.DB) error {
@@ -29,7 +30,7 @@ func (c correction) apply(db *pebble.DB) error {
 	return db.Set(c.key, value, pebble.NoSync)
 }
 
-// derivedProblem is a wrong counter or a missing lookup row that follows from the other rows.
+// derivedProblem reports a wrong or missing derived row, and records its correction.
 func (k *rowCheck) derivedProblem(fix correction, format string, args ...any) {
 	k.corrections = append(k.corrections, fix)
 	if len(k.DerivedProblems) < maxProblems {
@@ -37,14 +38,15 @@ func (k *rowCheck) derivedProblem(fix correction, format string, args ...any) {
 	}
 }
 
-// unsafeDerivedProblem is a derivedProblem that puts in doubt which chunks are in use.
+// unsafeDerivedProblem is like derivedProblem, but also records that the rows do not reliably show which chunks
+// are in use, so no chunks may be deleted.
 func (k *rowCheck) unsafeDerivedProblem(fix correction, format string, args ...any) {
 	k.unsafe = true
 	k.derivedProblem(fix, format, args...)
 }
 
-// Recompute corrects the DerivedProblems of a database that no registry has open, and checks all
-// rows again. If any still contradict each other, the error wraps ErrDamaged.
+// Recompute corrects the derived rows in db, and then checks all rows again. No registry may have db open. If the
+// check finds a problem that has no correction, Recompute returns an error that wraps disk.ErrDamaged.
 func Recompute(db *pebble.DB) error {
 	at, err := txn.ReadPosition(db)
 	if err != nil {
@@ -66,7 +68,7 @@ func Recompute(db *pebble.DB) error {
 	return Contradiction(slices.Concat(k.Problems, k.DerivedProblems))
 }
 
-// Contradiction returns an error that wraps ErrDamaged, or nil if there are no problems.
+// Contradiction returns an error that lists the problems and wraps disk.ErrDamaged, or nil if there are none.
 func Contradiction(problems []string) error {
 	if len(problems) == 0 {
 		return nil

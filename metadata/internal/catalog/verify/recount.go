@@ -13,12 +13,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CorrectCount gives an upload the reference count that a scan of the primary rows found, and undoes what
-// the wrong count did to the garbage queue. The index must confirm the count, so neither decides
-// alone, and a command that a copy or delete has outdated is refused. A duplicate changes nothing.
+// CorrectCount is the command that fixes the reference count of an upload. Copies of an object share the parts of
+// one upload, and the count says how many object versions do. When it reaches zero, the upload enters the garbage
+// queue to be deleted. The command also undoes the effect that a wrong count had on that queue.
+//
+// Objects is the count that a scan of all objects found. The command is rejected unless the secondary index gives
+// the same count. An error in only one of the two therefore cannot delete data, and a count that a concurrent copy
+// or delete has made stale is not stored. A duplicate changes nothing.
 type CorrectCount struct {
 	Upload  layout.UploadID
-	Objects uint64 // objects and noncurrent versions that reference it
+	Objects uint64 // current and noncurrent object versions that reference the upload
 }
 
 func (*CorrectCount) CommandKind() txn.Kind { return txn.KindRecount }
@@ -43,7 +47,7 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if count > 0 { // a count that was too low may have reached zero
+	if count > 0 { // a count that was too low may have queued a live upload for deletion
 		for _, key := range queued {
 			err = errors.Join(err, m.Delete(key))
 		}
@@ -52,15 +56,15 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 	if none, err := txn.Empty(m.Batch, objects.PartsPrefix(x.Upload)); err != nil || none || len(queued) > 0 {
 		return txn.Result{}, err
 	}
-	return txn.Result{}, m.DiscardUpload(x.Upload) // one that was too high never did
+	return txn.Result{}, m.DiscardUpload(x.Upload) // a count that was too high kept the upload out of the queue
 }
 
-// references returns how many objects the index has for the upload, and the keys of the garbage
-// entries that give up all its parts.
+// references returns how many object versions reference the upload according to the index. It also returns the
+// keys of the garbage entries that would delete the whole upload.
 func (x *CorrectCount) references(m *objects.Machine) (count uint64, queued [][]byte, err error) {
 	err = txn.Scan(m.Batch, objects.ReferencesPrefix(x.Upload), func(key, _ []byte) error {
 		_, row, ok := objects.SplitReferenceKey(key)
-		if !ok || row[0] != txn.RowGarbage { // a malformed row may stand for an object
+		if !ok || row[0] != txn.RowGarbage { // count a malformed index row too, because it may be an object's
 			count++
 			return nil
 		}
@@ -74,9 +78,9 @@ func (x *CorrectCount) references(m *objects.Machine) (count uint64, queued [][]
 	return count, queued, err
 }
 
-// Recount scans all rows, and corrects the reference counts that do not match their objects. It
-// returns how many it corrected. It needs a complete index, and skips an upload that is copied or
-// deleted during the scan.
+// Recount scans all rows, and corrects the reference counts that do not match the objects. It returns how many it
+// corrected. It corrects nothing while the index is incomplete, and skips an upload that is copied or deleted
+// during the scan.
 func (r *Catalog) Recount(ctx context.Context) (corrected int, err error) {
 	wrong, err := txn.Query(ctx, r.db, func(rows pebble.Reader) ([]CorrectCount, error) { return FindMiscounts(ctx, rows) })
 	if err != nil {
@@ -92,8 +96,8 @@ func (r *Catalog) Recount(ctx context.Context) (corrected int, err error) {
 	return corrected, nil
 }
 
-// FindMiscounts returns the corrections for as many uploads as the row check can name. It does not
-// use the index.
+// FindMiscounts returns corrections for wrong reference counts. It does not use the index. If very many are wrong,
+// it returns only some, because the memory of a Checker is limited.
 func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCount, err error) {
 	source := func(prefix []byte, visit func(key, value []byte) error) error {
 		return txn.Scan(rows, prefix, func(key, value []byte) error {
@@ -121,8 +125,9 @@ func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCoun
 	return wrong, nil
 }
 
-// mayLackObjects reports whether an object lacks parts, or a bucket's counters disagree with its objects.
-// Parts that nothing references may then belong to a damaged or lost object row, which a backup can restore.
+// mayLackObjects reports whether an object lacks parts, or a bucket's counters disagree with its objects. In that
+// case, unreferenced parts may belong to an object whose row was damaged or lost. They must not be deleted,
+// because a backup could restore that row.
 func (k *rowCheck) mayLackObjects() bool {
 	for _, u := range k.uploads.tracked {
 		if u.object != nil && u.object.Parts > u.parts {

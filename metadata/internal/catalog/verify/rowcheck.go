@@ -19,24 +19,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// RowCounts says how many rows of each kind there are.
+// RowCounts holds the number of registry rows of each kind.
 type RowCounts struct {
 	Buckets  int `json:"buckets"`
-	Settings int `json:"settings"` // documents and domains of buckets
+	Settings int `json:"settings"` // bucket settings and custom domains
 	Users    int `json:"users"`
 	Keys     int `json:"access_keys"`
 	Access   int `json:"access_items,omitempty"` // named policies, user groups and OIDC providers
-	Uploads  int `json:"uploads"`                // open ones
-	Parts    int `json:"parts"`                  // of open uploads and of objects
+	Uploads  int `json:"uploads"`                // open uploads
+	Parts    int `json:"parts"`                  // parts of open uploads and of objects
 	Objects  int `json:"objects"`
 	Versions int `json:"versions,omitempty"`     // noncurrent versions and delete markers
 	Feed     int `json:"feed_entries,omitempty"` // entries of change feeds, and keys that wait for a retry
-	Garbage  int `json:"garbage"`                // entries of the garbage queue
-	Members  int `json:"members"`                // nodes that registered
-	Stores   int `json:"stores"`                 // of those
+	Garbage  int `json:"garbage"`                // entries in the queue of data to be deleted
+	Members  int `json:"members"`                // registered nodes
+	Stores   int `json:"stores"`                 // registered drives
 	Groups   int `json:"groups"`                 // placement groups
-	Memory   int `json:"memory"`                 // what is remembered of commands, until it expires
-	Internal int `json:"internal"`               // orders, queues and counters beside those
+	Memory   int `json:"memory"`                 // temporary rows that detect duplicate commands
+	Internal int `json:"internal"`               // all other rows, such as indexes and counters
 }
 
 // add counts a row by its key.
@@ -79,15 +79,17 @@ func (n *RowCounts) add(key []byte) {
 
 const maxProblems = 100
 
-// rowCheck reads rows in key order and finds those that contradict each other. It keeps nothing in
-// memory for an object, a version or a part: it compares them in a ledger, or reads an earlier kind
-// of row again with a cursor.
+// rowCheck is one pass of the registry's consistency check. It reads all rows in key order and reports those that
+// contradict each other. The first byte of a key gives the kind of row; ../txn/DESIGN.md lists the kinds.
+//
+// The check keeps nothing in memory for each object, version or part. It compares those rows through the hash sums
+// of a Ledger, or uses Cursors to reread a kind of row that sorts earlier. See "The row check" in DESIGN.md.
 type rowCheck struct {
 	Counts        RowCounts
-	servers       []byte // Raft's configuration
+	servers       []byte // Raft's encoded configuration
 	Problems      []string
 	IndexProblems []string
-	unsafe        bool // some problem is about which chunks are in use
+	unsafe        bool // the rows do not reliably show which chunks are in use
 
 	DerivedProblems []string
 	corrections     []correction
@@ -103,8 +105,8 @@ type rowCheck struct {
 	access    accessCheck
 	versions  versionCheck
 	stubs     stubCheck
-	said      map[string]objects.UsageRow // what is said to be in buckets
-	held      map[string]objects.Usage    // by the objects and open uploads there are
+	said      map[string]objects.UsageRow // usage by bucket, according to its stored counters
+	held      map[string]objects.Usage    // usage by bucket, computed from its objects and open uploads
 	quotas    map[string]objects.UserQuota
 	members   map[layout.NodeID]bool
 	stores    map[layout.StoreID]bool
@@ -113,8 +115,8 @@ type rowCheck struct {
 	feeds     map[objects.FeedRef]*feedCheck
 	replicas  []string
 	histories []objects.FeedRef
-	restores  []transfer.BucketRestore // whose bucket has not come yet
-	compared  []string                 // buckets with a row Z
+	restores  []transfer.BucketRestore // point-in-time restores whose bucket has not been read yet
+	compared  []string                 // buckets with stored comparison results
 
 	repair       topology.RepairPolicy
 	schemePaused bool
@@ -135,13 +137,14 @@ func (k *rowCheck) problem(format string, args ...any) {
 	}
 }
 
-// unsafeProblem is a problem that puts in doubt which chunks are in use.
+// unsafeProblem is like problem, but also records that the rows do not reliably show which chunks are in use, so
+// no chunks may be deleted.
 func (k *rowCheck) unsafeProblem(format string, args ...any) {
 	k.unsafe = true
 	k.problem(format, args...)
 }
 
-// Row takes the next row. An error means that it cannot be decoded.
+// Row checks the next row. It returns an error only if the row cannot be decoded.
 func (k *rowCheck) Row(key, value []byte) error {
 	if len(key) == 0 {
 		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
@@ -157,7 +160,8 @@ func (k *rowCheck) Row(key, value []byte) error {
 	return k.expectDerived(key, value)
 }
 
-// rowChecks has a function for every kind of row, in the order they come.
+// rowChecks maps each kind of row to the function that checks it. The function receives the key without its first
+// byte.
 var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	txn.RowGroup:   (*rowCheck).group,
 	txn.RowAttempt: (*rowCheck).nothing,
@@ -239,7 +243,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		return err
 	},
 	txn.RowDuty:    func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },
-	txn.RowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft's own
+	txn.RowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft defines this encoding
 
 	txn.RowProvision: (*rowCheck).provisionRecord,
 
@@ -324,7 +328,7 @@ func (k *rowCheck) setting(key, value []byte) error {
 	return codec.Decode(value, objects.CodeSetting(&document))
 }
 
-// layout checks that a part's chunks are where chunks can be.
+// layout checks that a part's layout is valid for its placement group.
 func (k *rowCheck) layout(p *objects.Part) {
 	l := &p.Layout
 	var group layout.Group
@@ -368,7 +372,8 @@ func (k *rowCheck) expiry(key, value []byte) error {
 	return k.nothing(key, value)
 }
 
-// finish compares what had to wait for the last row.
+// finish runs the checks that need all rows to have been read. index is the Raft log index that the rows should be
+// at.
 func (k *rowCheck) finish(index uint64) {
 	if k.meta.Index != index {
 		k.problem("the rows are at log entry %d, but the backup header says %d", k.meta.Index, index)
@@ -409,7 +414,7 @@ func (k *rowCheck) finish(index uint64) {
 	}
 }
 
-// CountRows counts rows by their keys.
+// CountRows adds the number of rows of each kind to n.
 func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 	seen := 0
 	return txn.Scan(rows, nil, func(key, _ []byte) error {
@@ -421,10 +426,11 @@ func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 	})
 }
 
-// eventCheck has the number of the last event by its counter, and the range of those that were found.
+// eventCheck holds the stored sequence number of the last event in the cluster's event log, and the numbers of the
+// first and last event that were found.
 type eventCheck struct{ said, first, last uint64 }
 
-// event checks a row of the ring.
+// event checks a row of the event log: either an event, or the sequence number of the last one.
 func (k *rowCheck) event(key, value []byte) error {
 	if len(key) == 0 {
 		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.events.said) })

@@ -12,12 +12,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// accessCheck is what rowCheck remembers of items and users. Items sort before users, and users before keys.
+// accessCheck is the state with which a rowCheck verifies references between users, access keys and items. An item
+// is a named policy, user group, OIDC provider or target. Rows arrive in key order: items first, then users, then
+// access keys.
 type accessCheck struct {
-	items     map[string]bool // by row key
+	items     map[string]bool // the row keys of all items
 	providers []*access.Provider
-	groups    []access.UserGroup // they sort before their policies, and so are checked last
-	targets   []access.Target    // they sort before their users
+	groups    []access.UserGroup // checked at the end, because groups sort before their policies
+	targets   []access.Target    // checked at the end, because targets sort before their users
 	roles     map[string]bool
 }
 
@@ -82,7 +84,8 @@ func (k *rowCheck) references(from string, kind access.ItemKind, names []string)
 	}
 }
 
-// provisionRecord checks a row of kind RowProvision. Its item may have been deleted.
+// provisionRecord checks the row that records which revision of a provisioning file was last applied to an item.
+// The row stays when its item is deleted, so the item need not exist.
 func (k *rowCheck) provisionRecord(key, value []byte) error {
 	if len(key) < 2 {
 		return codec.ErrMalformed

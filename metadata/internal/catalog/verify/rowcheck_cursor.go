@@ -11,27 +11,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A rowSource visits the rows with a prefix, in key order, until visit returns ErrStop. It shows
-// the same rows every time, and several visits may be in progress.
+// A rowSource visits the registry rows whose keys start with prefix, in key order, until visit returns
+// txn.ErrStop. It must yield the same rows every time, and allow several scans to be in progress.
 type rowSource func(prefix []byte, visit func(key, value []byte) error) error
 
-// Cursors let a rowCheck read a kind of row again, along with a later kind that has the same order.
+// Cursors lets a rowCheck reread rows that it has already passed. The check reads all rows in key order, and the
+// first byte of a key is the kind of row. If two kinds are sorted by the same key, such as current and noncurrent
+// object versions, a cursor over the earlier kind can advance in step with the later kind, as in a merge join.
 type Cursors struct {
-	source rowSource      // nil: the rows are a stream, which cannot be read again
-	Tapes  map[byte]*tape // by kind: what is remembered of a stream instead
+	source rowSource      // nil if the rows come from a stream, which cannot be reread
+	Tapes  map[byte]*tape // for a stream: the keys and summaries that were saved, by kind of row
 	stops  []func()
-	err    error // of the source or a tape
+	err    error // errors from reading the source or a tape
 }
 
-// A cursor is at one row of a kind.
+// A cursor iterates over the rows of one kind.
 type cursor struct {
 	valid      bool
-	Key, value []byte // the key lacks the kind
+	Key, value []byte // Key lacks the first byte
 	next       func() ([]byte, []byte, bool)
-	Summary    func() uint64 // summarize for the row
+	Summary    func() uint64 // returns the result of summarize for the current row
 }
 
-// summarize returns all that later rows need to know of a row N, O or o.
+// summarize reduces a row to the one number that the checks of later rows need. For a reference count row, that is
+// the count. For a current object or delete marker, it is the result of summaryOf.
 func summarize(kind byte, value []byte) (summary uint64, err error) {
 	if kind == txn.RowNames {
 		err = codec.Decode(value, func(c *codec.Coder) { c.Uint(&summary) })
@@ -42,7 +45,8 @@ func summarize(kind byte, value []byte) (summary uint64, err error) {
 	return summaryOf(&o), err
 }
 
-// Remember must get every row that a cursor will need.
+// Remember saves the key and summary of a row if the rows come from a stream. The caller must call it for every
+// row that a cursor will need.
 func (c *Cursors) Remember(kind byte, key []byte, summary uint64) {
 	if c.source != nil {
 		return
@@ -56,7 +60,8 @@ func (c *Cursors) Remember(kind byte, key []byte, summary uint64) {
 	c.Tapes[kind].add(key, summary)
 }
 
-// Open returns a cursor at the first row of a kind that the check has passed.
+// Open returns a cursor positioned at the first row of a kind. The check must already have passed all rows of that
+// kind.
 func (c *Cursors) Open(kind byte) *cursor {
 	at := &cursor{}
 	rows := func(yield func(key, value []byte) bool) {
@@ -77,7 +82,7 @@ func (c *Cursors) Open(kind byte) *cursor {
 			}))
 		}
 		at.Summary = func() uint64 {
-			summary, _ := summarize(kind, at.value) // the check has reported a malformed row
+			summary, _ := summarize(kind, at.value) // the check already reported the row if it is malformed
 			return summary
 		}
 	}
@@ -87,7 +92,8 @@ func (c *Cursors) Open(kind byte) *cursor {
 	return at
 }
 
-// Close ends all cursors. After an error, the check's problems mean nothing.
+// Close releases all cursors. If it returns an error, a cursor may have missed rows, and the problems that the
+// check reported are unreliable.
 func (c *Cursors) Close() error {
 	for _, stop := range c.stops {
 		stop()
@@ -98,7 +104,7 @@ func (c *Cursors) Close() error {
 	return c.err
 }
 
-// namingHint ends the message about rows that are wrong but not named.
+// namingHint returns the suffix for a message about bad rows that the check could count but not identify.
 func (c *Cursors) namingHint() string {
 	if c.source == nil {
 		return "; save the backup to a file and run partctl registry verify to name them"
@@ -108,7 +114,7 @@ func (c *Cursors) namingHint() string {
 
 func (at *cursor) advance() { at.Key, at.value, at.valid = at.next() }
 
-// Seek advances to the first row from a key on, and reports whether it has that key.
+// Seek advances to the first row whose key is at least key, and reports whether that row has exactly this key.
 func (at *cursor) Seek(key []byte) bool {
 	for at.valid && bytes.Compare(at.Key, key) < 0 {
 		at.advance()

@@ -11,10 +11,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// feedCheck is what a rowCheck has found of one feed. Its rows come in the order E, F, K, f, q.
+// feedCheck is the state with which a rowCheck verifies one change feed. A feed lists a bucket's undelivered
+// changes, and has one consumer for each notification or replication target. The rows arrive in this order: feeds,
+// consumers, the consumers' rules, feed entries, and the object keys that consumers will retry.
 type feedCheck struct {
 	objects.FeedRow
-	next      objects.FeedOffset // that the next entry must have
+	next      objects.FeedOffset // the offset that the next entry must have
 	consumers map[string]*consumerCheck
 }
 
@@ -24,7 +26,8 @@ type consumerCheck struct {
 	found    feeds.RetrySummary
 }
 
-// feed checks a row E.
+// feed checks the row of a feed. The row with an empty key instead holds the highest change number of any feed
+// that has ended.
 func (k *rowCheck) feed(key, value []byte) error {
 	if len(key) == 0 {
 		return codec.Decode(value, objects.CodeSeq(new(uint64)))
@@ -41,7 +44,7 @@ func (k *rowCheck) feed(key, value []byte) error {
 	return nil
 }
 
-// consumer checks a row F.
+// consumer checks the row of a consumer.
 func (k *rowCheck) consumer(key, value []byte) error {
 	c, err := feeds.DecodeConsumer(key, value)
 	if err != nil {
@@ -59,7 +62,8 @@ func (k *rowCheck) consumer(key, value []byte) error {
 	return nil
 }
 
-// consumerOf returns the consumer of a row K or q, or nil.
+// consumerOf returns the consumer that a rules or retry row belongs to. If there is none, it reports a problem and
+// returns nil.
 func (k *rowCheck) consumerOf(key []byte) (*consumerCheck, error) {
 	ref, rest, err := objects.SplitFeedKey(key)
 	target, _, _ := bytes.Cut(rest, []byte{0})
@@ -70,7 +74,7 @@ func (k *rowCheck) consumerOf(key []byte) (*consumerCheck, error) {
 	return nil, err
 }
 
-// rules checks a row K.
+// rules checks the row with a consumer's rules.
 func (k *rowCheck) rules(key, value []byte) error {
 	c, err := k.consumerOf(key)
 	if c != nil {
@@ -79,7 +83,7 @@ func (k *rowCheck) rules(key, value []byte) error {
 	return cmp.Or(err, codec.Decode(value, objects.CodeSetting(new([]byte))))
 }
 
-// retry checks a row q.
+// retry checks the row of an object key that a consumer will retry.
 func (k *rowCheck) retry(key, value []byte) error {
 	var r objects.Retry
 	c, err := k.consumerOf(key)
@@ -89,7 +93,7 @@ func (k *rowCheck) retry(key, value []byte) error {
 	return err
 }
 
-// entry checks a row f.
+// entry checks a feed entry. Each entry stores how many entries and bytes precede it, which reveals gaps.
 func (k *rowCheck) entry(key, value []byte) error {
 	var e objects.EntryRow
 	ref, rest, err := objects.SplitFeedKey(key)
@@ -108,7 +112,7 @@ func (k *rowCheck) entry(key, value []byte) error {
 	return nil
 }
 
-// finishFeeds compares each feed with its rows and its bucket.
+// finishFeeds compares each feed with its entries, its consumers and its bucket.
 func (k *rowCheck) finishFeeds() {
 	replicated := map[objects.FeedRef]bool{}
 	for ref, f := range k.feeds {

@@ -10,12 +10,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// indexCheck compares the index with the primary rows that it covers. Nothing in the index is an
-// error, not even a malformed row, because it can be built again.
+// indexCheck is the state with which a rowCheck compares the registry's secondary index with the primary rows
+// (objects, versions, parts and garbage entries) that it is derived from. The index can be rebuilt, so even a
+// malformed index row is only reported as a problem and does not abort the check.
+//
+// The index has four kinds of rows. Messages call them by the first byte of their keys:
+//
+//   - j: an object version or garbage entry that references an upload
+//   - y: a part that needs healing or re-encoding
+//   - Y: a counter of parts or garbage entries
+//   - X: the progress of building the index
 type indexCheck struct {
-	state objects.IndexState // row X comes before all rows that it is about
-	sums  *Ledger            // by key: the rows that are derived, less those that are stored
-	key   []byte             // reused
+	state objects.IndexState // the value of row X, which sorts before all primary rows
+	sums  *Ledger            // for each index key, the expected row minus the stored row
+	key   []byte             // reusable buffer
 }
 
 func (k *rowCheck) indexProblem(format string, args ...any) {
@@ -24,7 +32,8 @@ func (k *rowCheck) indexProblem(format string, args ...any) {
 	}
 }
 
-// amountOf is what a row j or y adds to the ledger.
+// amountOf returns the amount that a row j or y adds to the Ledger: a count of one and a hash of its value. sign
+// is 1 for an expected row and -1 for a stored row.
 func amountOf(value []byte, sign int64) objects.Tally {
 	if len(value) == 0 {
 		return objects.Tally{Count: sign}
@@ -32,7 +41,7 @@ func amountOf(value []byte, sign int64) objects.Tally {
 	return objects.Tally{Count: sign, Bytes: sign * int64(maphash.Bytes(ledgerSeed, value))}
 }
 
-// expectDerived adds what a row should have contributed to the index.
+// expectDerived adds to the Ledger the index rows that a primary row should have produced.
 func (k *rowCheck) expectDerived(key, value []byte) error {
 	if !k.index.state.Covers(key) {
 		return nil
@@ -51,7 +60,7 @@ func (k *rowCheck) purposeOf(id layout.GroupID) layout.Purpose {
 	switch {
 	case int64(id) >= int64(len(k.groups)):
 		return layout.Purpose{}
-	case k.groups[id].Scheme == layout.Scheme{}: // it has no row P
+	case k.groups[id].Scheme == layout.Scheme{}: // the group uses the cluster's initial scheme
 		return layout.Purpose{Scheme: k.meta.Scheme}
 	}
 	return k.groups[id].Purpose
@@ -81,7 +90,7 @@ func (k *rowCheck) tallyRow(key, value []byte) error {
 	whole := txn.RowKey(txn.RowTally, key)
 	if err := codec.Decode(value, stored.Code); err != nil || stored == (objects.Tally{}) {
 		k.indexProblem("index row %s is malformed", describeIndexRow(whole))
-		return nil //nolint:nilerr // see indexCheck
+		return nil //nolint:nilerr // a malformed index row must not abort the check
 	}
 	amount.Subtract(stored)
 	k.index.sums.Add(whole, amount)
@@ -107,7 +116,7 @@ func (k *rowCheck) finishIndex() {
 	}
 }
 
-// describeIndexRow names a row j, y or Y in a message.
+// describeIndexRow formats the key of a row j, y or Y for a message.
 func describeIndexRow(key []byte) string {
 	switch key[0] {
 	case txn.RowReference:

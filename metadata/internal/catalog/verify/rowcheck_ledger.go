@@ -13,20 +13,23 @@ const (
 	ledgerBits    = 12
 	LedgerBuckets = 1 << ledgerBits
 
-	// FocusRows is about how many rows a second pass may keep in memory for each ledger.
+	// FocusRows is the approximate number of rows that a second pass may keep in memory for each Ledger.
 	FocusRows = 200_000
 )
 
-// ledgerSeed differs in each process, so nobody can choose keys whose errors cancel out.
+// ledgerSeed differs in each process, so a client cannot choose keys whose errors cancel out.
 var ledgerSeed = maphash.MakeSeed()
 
-// A Ledger checks in constant memory that the amounts added for each key come to zero, in whatever
-// order they are added. It keeps only hash sums, so it can tell that a bucket of keys is wrong, but
-// not which key. A second pass can then focus on such buckets, and keep their keys.
+// A Ledger checks in constant memory that the amounts added for each key sum to zero, in any order. To compare two
+// sets of rows, the caller adds an amount for each row of one set and subtracts it for each row of the other.
+//
+// The Ledger hashes each key to one of LedgerBuckets buckets, and keeps one checksum for each bucket. A first pass
+// can therefore tell that a bucket contains a wrong key, but not which key. A second pass can then focus on those
+// buckets, which means that it tracks each of their keys exactly; see FocusOn.
 type Ledger struct {
 	sums    [LedgerBuckets]uint64
 	focus   [LedgerBuckets]bool
-	Entries map[string]objects.Tally // the keys in focus whose amounts are not zero; nil in a first pass
+	Entries map[string]objects.Tally // the nonzero sums of keys in focused buckets; nil in a first pass
 }
 
 func NewLedger() *Ledger { return &Ledger{} }
@@ -41,7 +44,7 @@ func (l *Ledger) Add(key []byte, amount objects.Tally) {
 	h := maphash.Bytes(ledgerSeed, key)
 	bucket := bucketOfHash(h)
 	if !l.focus[bucket] {
-		// An odd factor never turns an amount into zero.
+		// The factor is odd, so a nonzero amount stays nonzero modulo 2^64.
 		for i, n := range [...]int64{amount.Count, amount.Bytes, amount.ChunkBytes, amount.Overhead} {
 			if n != 0 {
 				l.sums[bucket] += uint64(n) * (maphash.Comparable(ledgerSeed, h+uint64(i)) | 1)
@@ -56,7 +59,8 @@ func (l *Ledger) Add(key []byte, amount objects.Tally) {
 	}
 }
 
-// Unnamed counts the buckets out of focus in which some key is wrong.
+// Unnamed returns the number of buckets that contain a wrong key but are not in focus, so that the key cannot be
+// identified.
 func (l *Ledger) Unnamed() (n int) {
 	for _, sum := range l.sums {
 		if sum != 0 {
@@ -66,7 +70,7 @@ func (l *Ledger) Unnamed() (n int) {
 	return n
 }
 
-// named returns the keys in focus that are wrong, in order, with what their amounts come to.
+// named yields each wrong key in the focused buckets, in key order, with the sum of its amounts.
 func (l *Ledger) named() iter.Seq2[string, objects.Tally] {
 	return func(yield func(string, objects.Tally) bool) {
 		for _, key := range slices.Sorted(maps.Keys(l.Entries)) {
@@ -77,8 +81,9 @@ func (l *Ledger) named() iter.Seq2[string, objects.Tally] {
 	}
 }
 
-// FocusOn makes an empty ledger keep the keys of buckets that were wrong in a first pass over so
-// many rows: as many as FocusRows allows, and at least one.
+// FocusOn prepares the empty Ledger l for a second pass, by focusing on buckets that were wrong in first. rows is
+// the number of rows that the first pass read. FocusOn selects as many buckets as FocusRows allows, and at least
+// one.
 func (l *Ledger) FocusOn(first *Ledger, rows int) {
 	l.Entries = map[string]objects.Tally{}
 	left := max(1, FocusRows/(rows/LedgerBuckets+1))

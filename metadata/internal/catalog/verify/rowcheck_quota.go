@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// userQuota checks a RowQuota. It comes before the users and buckets that it must agree with.
+// userQuota decodes the row with a user's quota and usage. The row sorts before the users and buckets that it must
+// agree with, so finishQuotas compares them at the end.
 func (k *rowCheck) userQuota(key, value []byte) error {
 	var q objects.UserQuota
 	err := codec.Decode(value, q.Code)
@@ -14,7 +15,9 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 	return err
 }
 
-// finishUsage compares the counters of each bucket with its versions, open uploads and feed.
+// finishUsage compares the stored usage counters of each bucket with the object versions and open uploads that the
+// check found. It also checks that the bucket's change number, a counter that orders its writes, is not lower than
+// any in its versions or change feed.
 func (k *rowCheck) finishUsage() {
 	for name, b := range k.versions.buckets {
 		said, held := k.said[name], k.held[name]
@@ -37,7 +40,7 @@ func (k *rowCheck) finishUsage() {
 		const behind = "bucket %q has change number %d, but its counter is at %d"
 		switch {
 		case want.Seq == said.Seq:
-		case said.Seq == 0: // the stamps of the row are lost too
+		case said.Seq == 0: // the row's timestamps are lost too, and cannot be recomputed
 			k.problem(behind, name, want.Seq, said.Seq)
 		default:
 			k.derivedProblem(fix, behind, name, want.Seq, said.Seq)
@@ -45,7 +48,7 @@ func (k *rowCheck) finishUsage() {
 	}
 }
 
-// lastChange returns the highest change number in the versions and the feed of a bucket.
+// lastChange returns the highest change number in the object versions and the change feed of a bucket.
 func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
 	if found := k.versions.found[b.Name]; found != nil {
 		seq = found.lastSeq
@@ -56,7 +59,7 @@ func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
 	return seq
 }
 
-// finishQuotas compares each user's usage with what the user's buckets hold.
+// finishQuotas compares the usage in each user's quota row with the contents of the user's buckets.
 func (k *rowCheck) finishQuotas() {
 	owned := map[string]objects.Charge{}
 	for name, b := range k.versions.buckets {

@@ -10,19 +10,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// stubCheck compares stubs with their rows L and with the counters of their migrations.
+// stubCheck is the state with which a rowCheck verifies migrations from other object stores. A stub is an object
+// version whose data has not been copied from the source yet. Each stub must have an entry in its migration's list
+// of stubs, and must be included in the migration's counters.
 type stubCheck struct {
 	jobs   map[string]objects.Migration
 	left   map[string]objects.Amount
 	failed map[string]int64
-	rows   *Ledger // the stubs, less the rows L
+	rows   *Ledger // adds 1 for each stub, and subtracts 1 for each entry in a list of stubs
 }
 
 func newStubCheck() stubCheck {
 	return stubCheck{map[string]objects.Migration{}, map[string]objects.Amount{}, map[string]int64{}, NewLedger()}
 }
 
-// migration checks a row J.
+// migration checks the row of a migration.
 func (k *rowCheck) migration(key, value []byte) error {
 	var j objects.Migration
 	if err := codec.Decode(value, j.Code); err != nil || j.Bucket != string(key) {
@@ -32,7 +34,7 @@ func (k *rowCheck) migration(key, value []byte) error {
 	return nil
 }
 
-// stubRow checks a row L.
+// stubRow checks an entry in a migration's list of stubs.
 func (k *rowCheck) stubRow(key, value []byte) error {
 	var failure string
 	err := codec.Decode(value, objects.CodeFailure(&failure))
@@ -43,7 +45,8 @@ func (k *rowCheck) stubRow(key, value []byte) error {
 	return err
 }
 
-// trace checks a row W. The rows J come before it.
+// trace checks a trace row, which records what happened to an object version during a migration. The rows of
+// migrations sort before it, so they have been read.
 func (k *rowCheck) trace(key, value []byte) error {
 	bucket, rest, _ := bytes.Cut(key, []byte{0})
 	j, found := k.stubs.jobs[string(bucket)]
@@ -57,7 +60,7 @@ func (k *rowCheck) trace(key, value []byte) error {
 	return codec.Decode(value, new(objects.VersionTrace).Code)
 }
 
-// stub checks a version that is a stub.
+// stub checks an object version that is a stub.
 func (k *rowCheck) stub(o *objects.Object) {
 	if o.DeleteMarker || o.Parts != 0 || o.ID != (layout.UploadID{}) {
 		k.unsafeProblem("version %s of %q in bucket %q is a stub, but has parts or is a delete marker", o.Version(), o.Key, o.Bucket)

@@ -9,13 +9,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A tape holds ascending keys with a number each. A key takes only the bytes in which it differs
-// from the one before. Full pages go to a temporary file. If that cannot be created or written, as
-// in a container with a read-only root, they stay in memory.
+// A tape is an append-only list of ascending keys, each with a number, that can be replayed. The consistency check
+// uses it to reread keys from a backup that is a stream. Keys are prefix-compressed: each record holds the length
+// of the prefix shared with the previous key, the length of the suffix, the suffix, and the number.
+//
+// Full pages go to a temporary file. If that file cannot be created or written, as in a container with a read-only
+// root, the pages stay in memory.
 type tape struct {
 	File   *os.File
-	Stored []storedPage // the first pages, which are in the file
-	Pages  [][]byte     // the others; records: shared bytes, length of the rest, the rest, the number
+	Stored []storedPage // size and checksum of the first pages, which are in File
+	Pages  [][]byte     // the remaining pages, which are in memory
 	last   []byte
 }
 
@@ -28,7 +31,7 @@ const TapePageSize = 256 << 10
 
 func (t *tape) add(key []byte, n uint64) {
 	if len(t.Pages) == 0 || len(t.Pages[len(t.Pages)-1])+len(key)+3*binary.MaxVarintLen64 > TapePageSize {
-		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // after one failure there are always more
+		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // after a failed write, len(t.Pages) > 1, so the file is not tried again
 			t.Pages[0] = t.Pages[0][:0]
 		} else {
 			t.Pages = append(t.Pages, make([]byte, 0, TapePageSize))
@@ -44,7 +47,7 @@ func (t *tape) add(key []byte, n uint64) {
 	t.last = append(t.last[:0], key...)
 }
 
-// store appends a page to the file, and reports whether it could.
+// store appends a page to the file, and reports whether it succeeded.
 func (t *tape) store(page []byte) bool {
 	if t.File == nil {
 		f, err := os.CreateTemp("", "partstore-verify-*")
@@ -68,7 +71,7 @@ func (t *tape) close() {
 	}
 }
 
-// each yields each key, and its number as a varint. A nil tape is empty.
+// each yields every key in order, with its number encoded as a varint. A nil tape is empty.
 func (t *tape) each(yield func(key, number []byte) bool) error {
 	if t == nil {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// comparisonsRow checks a row Z.
+// comparisonsRow checks the row with the results of comparing a bucket with buckets in other object stores.
 func (k *rowCheck) comparisonsRow(key, value []byte) error {
 	k.compared = append(k.compared, string(key))
 	return codec.Decode(value, new(transfer.Comparisons).Code)
@@ -23,7 +23,7 @@ func (k *rowCheck) finishComparisons() {
 	}
 }
 
-// history checks a row 2.
+// history checks the row with the checkpoints that a bucket has sent to its replicas in other clusters.
 func (k *rowCheck) history(key, value []byte) error {
 	ref, rest, err := objects.SplitFeedKey(key)
 	if len(rest) > 0 {
@@ -33,13 +33,14 @@ func (k *rowCheck) history(key, value []byte) error {
 	return cmp.Or(err, codec.Decode(value, new(transfer.History).Code))
 }
 
-// replica checks a row 1.
+// replica checks the row with the state of a replica, which is a read-only copy of a bucket in another cluster.
 func (k *rowCheck) replica(key, value []byte) error {
 	k.replicas = append(k.replicas, string(key))
 	return codec.Decode(value, new(transfer.ReplicaState).Code)
 }
 
-// finishReplicas checks that the rows 1 and 2 have not outlived their buckets.
+// finishReplicas checks that each replica state and checkpoint history belongs to an existing bucket. A history
+// may outlive its bucket while the bucket's change feed is still being delivered.
 func (k *rowCheck) finishReplicas() {
 	for _, name := range k.replicas {
 		if !k.buckets[name] {
@@ -53,7 +54,8 @@ func (k *rowCheck) finishReplicas() {
 	}
 }
 
-// restore checks a row T. These sort before the buckets.
+// restore decodes the row of a bucket's point-in-time restore. These rows sort before the buckets, so restoreOf
+// checks them later.
 func (k *rowCheck) restore(key, value []byte) error {
 	var r transfer.BucketRestore
 	if err := codec.Decode(value, r.Code); err != nil || r.Bucket != string(key) {
@@ -63,7 +65,7 @@ func (k *rowCheck) restore(key, value []byte) error {
 	return nil
 }
 
-// restoreOf checks that a bucket is closed exactly while its restore is running.
+// restoreOf checks that a bucket is marked as Restoring if and only if its restore is running.
 func (k *rowCheck) restoreOf(b *objects.Bucket) {
 	running := false
 	if i := slices.IndexFunc(k.restores, func(r transfer.BucketRestore) bool { return r.Bucket == b.Name }); i >= 0 {

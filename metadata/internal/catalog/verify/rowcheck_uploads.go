@@ -13,45 +13,57 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// uploadsCheck compares the part rows of each upload with what references them. The rows come in
-// the order N, R, c, g, l, o, p, u, v.
+// uploadsCheck is the state with which a rowCheck compares the part rows of each upload with the rows that
+// reference them. Parts are keyed by upload ID, and belong either to an open upload, to one or more object
+// versions, or to an entry in the garbage queue, which lists data to be deleted. The relevant rows arrive in this
+// order:
 //
-// Most uploads belong to objects, and are only added to the sums: each object adds its upload, part
-// count and size, and the part rows subtract the same, as many times as row N says. The index plays
-// no part, so a damaged one hides nothing.
+//   - RowNames: the reference count of an upload that several versions share
+//   - RowRest: the key of the garbage entry for parts that a completed upload left unused
+//   - RowCount: the number and size of the parts of an open upload
+//   - RowGarbage: a garbage entry
+//   - RowListing: an open upload, listed by bucket and key
+//   - RowObject, RowPart, RowUpload and RowVersion: current objects, parts, open uploads and noncurrent versions
+//
+// Most uploads belong to objects, and are checked only through the Ledger sums. Each version adds a hash of its
+// part count and size under its upload ID. The part rows subtract the same hash, multiplied by the reference
+// count. The secondary index is not used, so damage to it cannot hide a problem.
 type uploadsCheck struct {
 	sums      *Ledger
-	discarded uploadSet // whole uploads in the garbage queue
+	discarded uploadSet // uploads that are entirely in the garbage queue
 
-	// tracked has the open uploads, those with unused parts or no parts, and those that the sums focus on.
+	// tracked holds the uploads that are checked individually instead of through sums. These are open uploads,
+	// uploads with unused parts or no parts, and the uploads that a second pass examines because their sums were
+	// wrong.
 	tracked map[layout.UploadID]*uploadCheck
 
-	last  layout.UploadID   // of the last part row
-	parts objects.Reference // its part rows so far; no parts before the first
-	names *cursor           // rows N
+	last  layout.UploadID   // the upload of the last part row
+	parts objects.Reference // number and size of that upload's parts so far
+	names *cursor           // rereads the reference counts in step with the part rows
 }
 
 func newUploadsCheck() uploadsCheck {
 	return uploadsCheck{sums: NewLedger(), tracked: map[layout.UploadID]*uploadCheck{}}
 }
 
-// uploadCheck is what names the part rows of an upload, and what they are.
+// uploadCheck holds what the check has found about one tracked upload.
 type uploadCheck struct {
-	listed  *objects.UploadRef // its row in the order of open uploads, by bucket and key
+	listed  *objects.UploadRef // its RowListing, if any
 	count   objects.PartCount  // its RowCount
 	open    bool
-	object  *objects.Object // one that names them
-	objects uint64          // that do
-	names   uint64          // that are said to; 0: not said
+	object  *objects.Object // one of the versions that reference the upload
+	objects uint64          // how many versions reference the upload
+	names   uint64          // the stored reference count; 0 if there is no RowNames
 	parts   int
 	bytes   int64
 
-	rest []byte           // the key of the entry of the garbage queue for parts the object does not name
-	left *objects.Garbage // that entry
-	more int              // parts it is about
+	rest []byte           // the key of the garbage entry for its unused parts
+	left *objects.Garbage // that garbage entry
+	more int              // how many part rows that entry covers
 }
 
-// uploadSet takes 16 bytes for an upload. It is split like a ledger, so it grows in small steps.
+// uploadSet is a set of upload IDs that takes 16 bytes for each. It is split into the same hash buckets as a
+// Ledger, so that it grows in small allocations.
 type uploadSet struct {
 	buckets [LedgerBuckets][]layout.UploadID
 	sorted  [LedgerBuckets]bool
@@ -76,12 +88,12 @@ func (c *uploadsCheck) isDiscarded(id layout.UploadID) bool {
 	return c.discarded.has(c.sums.bucketOf(id[:]), id)
 }
 
-// sum adds n references to an upload with such parts.
+// sum adds n references to an upload with the given part count and size to the Ledger. n may be negative.
 func (c *uploadsCheck) sum(id layout.UploadID, parts objects.Reference, n int64) {
 	c.sums.Add(id[:], objects.Tally{Count: n, Bytes: n * int64(maphash.Comparable(ledgerSeed, parts))})
 }
 
-// upload tracks an upload.
+// upload returns the state of an upload, and starts tracking the upload if necessary.
 func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
 	u := k.uploads.tracked[id]
 	if u == nil {
@@ -91,8 +103,9 @@ func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
 	return u
 }
 
-// tracked returns nil for an upload that goes into the sums. That of an empty appendable object
-// cannot: it has no part row to balance the object.
+// tracked returns the state of an upload that is checked individually, or nil if the upload is checked through the
+// sums. An upload without parts, such as an empty appendable object's, is always tracked, because it has no part
+// row that would balance the object in the sums.
 func (k *rowCheck) tracked(id layout.UploadID, parts int) *uploadCheck {
 	if parts == 0 || k.uploads.sums.focusesOn(id[:]) {
 		return k.upload(id)
@@ -174,7 +187,7 @@ func (k *rowCheck) openUpload(_, value []byte) error {
 	return err
 }
 
-// object notes that a version, current or not, references the parts of an upload.
+// object records that an object version, current or not, references the parts of an upload.
 func (k *rowCheck) object(o *objects.Object) {
 	u := k.tracked(o.ID, o.Parts)
 	if u == nil {
@@ -188,14 +201,14 @@ func (k *rowCheck) object(o *objects.Object) {
 	u.object = &objects.Object{Bucket: o.Bucket, Key: o.Key, Parts: o.Parts, Size: o.Size}
 }
 
-// named checks a row N. endParts reads it again.
+// refCount checks the reference count row of an upload. endParts rereads the row later.
 func (k *rowCheck) named(key, value []byte) error {
 	if len(key) != len(layout.UploadID{}) {
 		return codec.ErrMalformed
 	}
 	names, err := summarize(txn.RowNames, value)
 	if err == nil && names < 2 {
-		// If the upload is shared, a later correction replaces this one.
+		// If several versions do share the upload, finishUploadCounters adds a correction that overrides this one.
 		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), names)
 	}
 	k.cursors.Remember(txn.RowNames, key, names)
@@ -227,7 +240,7 @@ func (k *rowCheck) part(key, value []byte) error {
 	return err
 }
 
-// endParts accounts for the upload whose part rows have just ended.
+// endParts accounts for an upload after its last part row has been read.
 func (k *rowCheck) endParts() {
 	c := &k.uploads
 	if c.parts.Parts > 0 {
@@ -236,8 +249,9 @@ func (k *rowCheck) endParts() {
 	}
 }
 
-// namesUpTo returns the row N of an upload, or 0. It accounts for the rows N that it passes, whose
-// uploads have no parts. With nil it passes all.
+// refCountUpTo advances the cursor over the reference counts to the upload id, and returns that upload's count, or
+// 0 if it has none. The counts that it skips belong to uploads without parts, and it accounts for those. If id is
+// nil, it advances to the end.
 func (k *rowCheck) namesUpTo(id []byte) uint64 {
 	if k.uploads.names == nil {
 		k.uploads.names = k.cursors.Open(txn.RowNames)
@@ -254,14 +268,14 @@ func (k *rowCheck) namesUpTo(id []byte) uint64 {
 	return 0
 }
 
-// account takes the part rows and the row N of an upload.
+// account records the parts and the stored reference count of an upload.
 func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, names uint64) {
 	if u := k.tracked(id, parts.Parts); u != nil {
 		u.parts, u.bytes, u.names = parts.Parts, parts.Size, names
 	} else if !k.uploads.isDiscarded(id) {
 		k.uploads.sum(id, parts, -int64(max(names, 1)))
 	} else if names != 0 {
-		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // which no object can balance
+		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // a deleted upload must have no count; force a mismatch
 	}
 }
 
@@ -289,8 +303,9 @@ func (k *rowCheck) finishUploads() {
 	}
 }
 
-// finishUploadCounters adds the open uploads to their buckets, and checks the counters of all uploads.
-// If both an upload and its bucket count more than there is, the counters are right and rows are lost.
+// finishUploadCounters adds the open uploads to the computed usage of their buckets, and checks the counters of
+// all tracked uploads. A single wrong counter can be corrected. But if the counters of both an upload and its
+// bucket are too high, they are taken to be right, and rows have been lost.
 func (k *rowCheck) finishUploadCounters() {
 	for _, u := range k.uploads.tracked {
 		if u.listed != nil {
@@ -323,7 +338,7 @@ func (k *rowCheck) finishUploadCounters() {
 	}
 }
 
-// checkPartCount checks the row c of an upload.
+// checkPartCount compares the RowCount of an upload with its parts.
 func (k *rowCheck) checkPartCount(id layout.UploadID, u *uploadCheck) {
 	want, fix := u.trueCount(), correction{key: objects.CountKey(id)}
 	if u.open {
@@ -342,7 +357,7 @@ func (k *rowCheck) checkPartCount(id layout.UploadID, u *uploadCheck) {
 	}
 }
 
-// trueCount returns what row c should say.
+// trueCount returns the value that the upload's RowCount should have.
 func (u *uploadCheck) trueCount() *objects.PartCount {
 	if !u.open {
 		return &objects.PartCount{}
@@ -354,12 +369,13 @@ func (u *uploadCheck) trueCount() *objects.PartCount {
 	return &count
 }
 
-// miscounted reports whether row N disagrees with the objects. A single object needs no row.
+// miscounted reports whether the stored reference count differs from the number of versions found. A count of 1 is
+// not stored.
 func (u *uploadCheck) miscounted() bool {
 	return u.objects != u.names && (u.objects != 1 || u.names != 0)
 }
 
-// example names an object that references the upload, at the end of a message.
+// example returns a suffix for a message, which names one object that references the upload.
 func (u *uploadCheck) example() string {
 	if u.object == nil {
 		return ""

@@ -10,26 +10,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// versionCheck is the part of a rowCheck that is about versions. Their rows come in the order
-// B, O, b, i, o, v, so whatever compares a version with its bucket waits for the last row.
+// versionCheck is the state with which a rowCheck verifies object versions. The relevant rows arrive in this
+// order: current delete markers, buckets, version ID lookup rows, current objects, and noncurrent versions. Some
+// versions precede their bucket, so they are compared with it at the end, in finishVersions.
+//
+// A version's change number (Seq) orders it among the versions of its key. Most version IDs contain that number. A
+// noncurrent version with any other ID needs a lookup row that maps the ID to the number.
 type versionCheck struct {
 	buckets map[string]objects.Bucket
-	found   map[string]*bucketVersions // what the versions of each bucket need
-	byID    *Ledger                    // the versions that need a row i, less the rows i
+	found   map[string]*bucketVersions // a summary of the versions in each bucket
+	byID    *Ledger                    // the versions that need a lookup row, minus the lookup rows
 
-	markersOfObjects *cursor // rows O, read along with the rows o
-	markers, objects *cursor // rows O and o, read along with the rows v
-	lastKey          []byte  // the bucket and key of the last row v
+	markersOfObjects *cursor // rereads current delete markers in step with current objects
+	markers, objects *cursor // reread both kinds of current version in step with noncurrent ones
+	lastKey          []byte  // the bucket and object key of the last noncurrent version
 	last             *keyVersions
 }
 
 type bucketVersions struct {
 	lastSeq   uint64
-	versioned bool // some row can only be in a versioned bucket
+	versioned bool // some version is possible only in a versioned bucket
 	locked    bool // some version has a retention or a legal hold
 }
 
-// keyVersions is what the noncurrent versions of a key must agree with.
+// keyVersions holds the facts about an object key that each of its noncurrent versions is checked against.
 type keyVersions struct {
 	currentSeq uint64
 	hasNull    bool
@@ -56,10 +60,10 @@ func (k *rowCheck) bucket(key, value []byte) error {
 	return err
 }
 
-// currentObject checks a row o.
+// currentObject checks the row of a current version that is an object.
 func (k *rowCheck) currentObject(key, value []byte) error { return k.current(key, value, false) }
 
-// currentMarker checks a row O.
+// currentMarker checks the row of a current version that is a delete marker.
 func (k *rowCheck) currentMarker(key, value []byte) error { return k.current(key, value, true) }
 
 func (k *rowCheck) current(key, value []byte, marker bool) error {
@@ -87,7 +91,8 @@ func (k *rowCheck) current(key, value []byte, marker bool) error {
 	return nil
 }
 
-// summaryOf packs the keyVersions of a current version into a number.
+// summaryOf encodes the keyVersions of a current version as one number. The lowest bit is hasNull, which says that
+// the version has the ID "null", and the other bits are currentSeq.
 func summaryOf(o *objects.Object) uint64 {
 	if o.VersionID == "" {
 		return o.Seq<<1 | 1
@@ -95,8 +100,8 @@ func summaryOf(o *objects.Object) uint64 {
 	return o.Seq << 1
 }
 
-// currentOf returns what is known of the key of a row v, or nil if it has no current version. Rows
-// O, o and v have the same order of buckets and keys.
+// currentOf returns the keyVersions for the key of a noncurrent version, or nil if the key has no current version.
+// Current and noncurrent versions are sorted by bucket and key alike, so the cursors only move forward.
 func (k *rowCheck) currentOf(v *objects.VersionRow) *keyVersions {
 	c, key := &k.versions, objects.ObjectKey(v.Bucket, v.Key)[1:]
 	if bytes.Equal(key, c.lastKey) {
@@ -115,7 +120,7 @@ func (k *rowCheck) currentOf(v *objects.VersionRow) *keyVersions {
 	return c.last
 }
 
-// noncurrent checks a row v.
+// noncurrent checks the row of a noncurrent version.
 func (k *rowCheck) noncurrent(key, value []byte) error {
 	var v objects.VersionRow
 	if err := codec.Decode(value, v.Code); err != nil {
@@ -125,7 +130,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	if !bytes.Equal(key, objects.VersionKey(v.Bucket, v.Key, v.Seq)[1:]) {
 		problem("is stored under a different key")
 		k.version(&v.Object, false)
-		return nil // its key could take the cursors past other rows
+		return nil // seeking to the wrong key could make the cursors skip rows
 	}
 	if v.Appendable {
 		problem("is noncurrent and appendable")
@@ -147,7 +152,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	return nil
 }
 
-// versionID checks a row i.
+// versionID checks a version ID lookup row.
 func (k *rowCheck) versionID(key, value []byte) error {
 	var seq uint64
 	err := codec.Decode(value, objects.CodeSeq(&seq))
@@ -155,7 +160,8 @@ func (k *rowCheck) versionID(key, value []byte) error {
 	return err
 }
 
-// version counts an object or a delete marker, and notes what it needs of its bucket and upload.
+// version adds an object version or delete marker to its bucket's summary and computed usage, and records its
+// reference to an upload.
 func (k *rowCheck) version(o *objects.Object, current bool) {
 	found := k.versions.found[o.Bucket]
 	if found == nil {
@@ -207,7 +213,7 @@ func (k *rowCheck) finishVersions() {
 	}
 }
 
-// lockBuckets returns the sorted names of the buckets with object lock.
+// lockBuckets returns the sorted names of the buckets that have object lock enabled.
 func (c *versionCheck) lockBuckets() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.buckets)), func(name string) bool { return !c.buckets[name].ObjectLock })
 }

@@ -14,14 +14,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// countedRows is how many rows of a bookkeeping kind are counted before the rest is estimated.
+// countedRows is how many rows of one kind addKind counts before it estimates the rest. The limit applies only to
+// the kinds of internal rows that grow with the number of objects or requests.
 const countedRows = 4096
 
-// RowCounts counts the rows of this node's copy, at a cost that does not depend on the number of
-// objects. Objects, versions, parts, garbage and feeds come from counters. If estimated is true, Memory
-// and Internal were extrapolated from the size of their rows on disk.
+// RowCounts counts the rows in this node's copy of the registry, at a cost that does not depend on the number of
+// objects. The numbers of objects, versions, parts, garbage entries and feed entries come from stored counters. If
+// estimated is true, n.Memory and n.Internal were extrapolated from the size of their rows on disk.
 //
-// While the index is incomplete or damaged, it reads every row.
+// Some of the counters are part of the secondary index. While that index is incomplete or damaged, RowCounts reads
+// every row.
 func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, err error) {
 	db, err := r.db.Replica.Acquire()
 	if err != nil {
@@ -47,7 +49,7 @@ func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, e
 	return n, estimated, err
 }
 
-// addCounters adds the kinds of row that have a counter.
+// addCounters adds the kinds of rows that have a stored counter.
 func (n *RowCounts) addCounters(rows pebble.Reader) error {
 	garbage, err := objects.GarbageCount(rows)
 	n.Garbage += int(garbage)
@@ -72,7 +74,8 @@ func (n *RowCounts) addFeeds(rows pebble.Reader) error {
 	return err
 }
 
-// addKind adds the rows of a kind, unless it has a counter.
+// addKind counts or estimates the rows whose keys start with the byte kind. It skips the kinds that addCounters
+// covers.
 func (n *RowCounts) addKind(db txn.Database, rows pebble.Reader, kind byte) (estimated bool, err error) {
 	limit := math.MaxInt
 	switch kind {

@@ -13,19 +13,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// BackupReport is what VerifyBackup found.
+// BackupReport is the result of verifying a backup of the registry.
 type BackupReport struct {
 	BackupInfo
 	Time     layout.RegistryTime
 	Rows     RowCounts
 	Problems []string // rows that contradict each other; at most maxProblems
 
-	// IndexProblems are rows of the index that are wrong; at most maxProblems. They do not prevent a
-	// restore, which builds the index again.
+	// IndexProblems describes up to maxProblems wrong rows in the secondary index. They do not prevent a restore,
+	// because the index is rebuilt afterwards.
 	IndexProblems []string
 
-	// DerivedProblems are wrong counters and missing lookup rows; at most maxProblems. They do not
-	// prevent a restore, which recomputes them.
+	// DerivedProblems describes up to maxProblems wrong counters and missing lookup rows. They do not prevent a
+	// restore, which recomputes them from the other rows.
 	DerivedProblems []string
 
 	LockBuckets []string // the buckets with object lock, sorted
@@ -33,13 +33,14 @@ type BackupReport struct {
 	Pending Pending
 }
 
-// VerifyBackup reads a backup to its end, every row of it, and compares rows that must agree. It
-// needs no registry. Damage is an error that wraps ErrDamaged; sound rows that contradict each other
-// are Problems. progress hears of every row, counted from 1.
+// VerifyBackup reads a whole backup and checks that its rows are consistent with each other. It needs no running
+// registry. A corrupt file results in an error that wraps disk.ErrDamaged. Rows that are intact but contradict
+// each other are listed in the report instead. progress is called after each row with the number of rows read so
+// far.
 //
-// Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. With any
-// other reader, the keys of versioned buckets go to a temporary file, or stay in memory if none can
-// be written, and some bad rows are only counted.
+// If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, because some rows are read
+// twice. With any other reader and a large backup, the object keys of versioned buckets are saved in a temporary
+// file, or in memory if no file can be written. Some bad rows are then only counted, not identified.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	if report.BackupInfo, err = ReadBackupHeader(r); err != nil {
 		return report, err
@@ -48,8 +49,9 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 	return report, err
 }
 
-// VerifyRows is VerifyBackup after the header, which report already has. It also copies the rows
-// into an empty database, unless that is nil. It returns their position and Raft configuration.
+// VerifyRows is like VerifyBackup, but the caller has already read the header into report. If the argument into is
+// not nil, it must be an empty database, and the rows are copied to it. VerifyRows returns the Raft log position
+// and the encoded Raft configuration that the rows contain.
 func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into *pebble.DB) (at txn.Position, servers []byte, err error) {
 	rows := 0
 	count := func(_, _ []byte) error {
@@ -82,16 +84,16 @@ func databaseSource(db *pebble.DB) rowSource {
 	return func(prefix []byte, visit func(key, value []byte) error) error { return txn.Scan(db, prefix, visit) }
 }
 
-// maxBufferedBackup is the size up to which a stream is kept in memory, to be read like a file.
+// maxBufferedBackup is the size below which a stream is buffered in memory, so that it can be reread like a file.
 const maxBufferedBackup = 16 << 20
 
-// openBackupRows returns the rest of r as a source if it can be read again, and else as a stream.
+// openBackupRows returns the rest of r as a rowSource if it can be reread, and otherwise as a stream.
 func openBackupRows(r io.Reader) (source rowSource, stream io.Reader, err error) {
 	if file, ok := r.(interface {
 		io.ReaderAt
 		io.Seeker
 	}); ok {
-		if start, err := file.Seek(0, io.SeekCurrent); err == nil { // a pipe is a file too
+		if start, err := file.Seek(0, io.SeekCurrent); err == nil { // Seek fails if the file is a pipe
 			return BackupSource(file, start), nil, nil
 		}
 	}
@@ -105,7 +107,7 @@ func openBackupRows(r io.Reader) (source rowSource, stream io.Reader, err error)
 	return nil, io.MultiReader(bytes.NewReader(head), r), nil
 }
 
-// BackupSource has the rows of a backup whose first frame is at start.
+// BackupSource returns a rowSource for a backup whose first frame is at offset start in file.
 func BackupSource(file io.ReaderAt, start int64) rowSource {
 	return func(prefix []byte, visit func(key, value []byte) error) error {
 		err := ReadBackupRows(io.NewSectionReader(file, start, math.MaxInt64-start), func(key, value []byte) error {
@@ -124,17 +126,18 @@ func BackupSource(file io.ReaderAt, start int64) rowSource {
 	}
 }
 
-// A Checker runs the rowCheck on all rows.
+// A Checker runs the consistency check (rowCheck) on all rows of a registry or backup.
 type Checker struct {
 	Source rowSource
-	Stream io.Reader // the frames of a backup, if there is no source
+	Stream io.Reader // the frames of a backup; used if Source is nil
 	Index  uint64    // the log index that the rows should have
 
-	Visit   func(key, value []byte) error // sees each row once; may be nil
-	lenient bool                          // a row that cannot be decoded is a problem, not an error
+	Visit   func(key, value []byte) error // called once for each row; may be nil
+	lenient bool                          // report a row that cannot be decoded as a problem, instead of failing
 }
 
-// Run makes one pass. If a ledger does not balance, it makes a second one to name the bad rows.
+// Run checks all rows. The first pass compares most rows only through hash sums (see Ledger). If a sum is wrong
+// and the rows can be reread, Run makes a second pass to identify the bad rows.
 func (c Checker) Run() (*rowCheck, error) {
 	first := NewRowCheck(c.Source)
 	rows, err := c.pass(first)
