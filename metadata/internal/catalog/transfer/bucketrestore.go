@@ -18,15 +18,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// EventBucketRestore is the kind of event for a restore that starts, stalls or ends.
+// EventBucketRestore is the kind of event that is recorded when a point-in-time restore starts, stalls or ends.
 const EventBucketRestore = "bucket-restore"
 
-// RestoreRequest asks for the keys with a prefix to be as they were at a time.
+// RestoreRequest asks for a point-in-time restore, which returns the keys with Prefix in a versioned bucket to
+// their state at the time To. The restore deletes nothing: it adds copies of old versions, and delete markers. See
+// "Point-in-time restore" in DESIGN.md.
 type RestoreRequest struct {
 	Bucket  string
 	Prefix  string
 	To      time.Time
-	Inexact bool // To may be before the bucket's horizon
+	Inexact bool // allows To to be before the bucket's horizon; see RestoreHorizon
 }
 
 func (q *RestoreRequest) Code(c *codec.Coder) {
@@ -39,7 +41,7 @@ func (q *RestoreRequest) Code(c *codec.Coder) {
 // RestoreState says whether a restore has ended, and how.
 type RestoreState uint8
 
-// The states. The values are part of the formats.
+// These are the states of a restore. The values are stored and must not change.
 const (
 	RestoreRunning RestoreState = iota
 	RestoreDone
@@ -51,18 +53,18 @@ type BucketRestore struct {
 	ID layout.RequestID
 	RestoreRequest
 	State    RestoreState
-	Stamp    time.Time           // Modified of its versions; later than every earlier change
-	Cursor   string              // the last key that is done
-	Advanced layout.RegistryTime // of the last step
+	Stamp    time.Time           // modification time of the versions that it adds; later than all earlier changes
+	Cursor   string              // the last key that has been processed
+	Advanced layout.RegistryTime // when the last step was applied
 	Problem  string              // why the next step failed, if it did
 
-	Checked, Restored, Deleted, Skipped int64 // keys
+	Checked, Restored, Deleted, Skipped int64 // numbers of keys
 }
 
-// UndoTo returns the time at which the bucket was as it was just before the restore.
+// UndoTo returns the time to which the bucket must be restored to undo this restore.
 func (r BucketRestore) UndoTo() time.Time { return r.Stamp.Add(-time.Millisecond) }
 
-const maxRestoreProblem = 700 // bytes; leaves room in an event for the bucket's name
+const maxRestoreProblem = 700 // bytes; leaves space for the bucket's name in an event
 
 func (r *BucketRestore) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
@@ -79,8 +81,9 @@ func (r *BucketRestore) Code(c *codec.Coder) {
 
 func RestoreKey(bucket string) []byte { return txn.RowKey(txn.RowRestore, []byte(bucket)) }
 
-// restoreStamp is the stamp of a restore that begins now. Unlike a write, it never resets the
-// stamps after a clock correction, which would erase the history that the restore needs.
+// restoreStamp returns the Stamp for a restore that begins now. It is always later than u.Stamp, the time of the
+// bucket's last change. An ordinary write moves u.Stamp back if it is far ahead of the clock. A restore never
+// does, because that would invalidate the modification times that it relies on.
 func restoreStamp(u *objects.UsageRow, now time.Time) time.Time {
 	next := u.Stamp.Add(time.Millisecond)
 	if now = now.Truncate(time.Millisecond); now.After(next) {
@@ -89,14 +92,14 @@ func restoreStamp(u *objects.UsageRow, now time.Time) time.Time {
 	return next
 }
 
-// refusal returns why the restore cannot begin now, or nil.
+// refusal returns the reason why the restore cannot begin now, or nil if it can.
 func (q *RestoreRequest) refusal(b *objects.Bucket, u *objects.UsageRow, now time.Time) error {
 	switch {
 	case b.Restoring:
 		return txn.ErrBucketRestoring
 	case b.Migrating:
 		return txn.ErrMigrating
-	case b.ReadOnly() != nil: // the steps of a running restore go on, because it keeps the bucket closed
+	case b.ReadOnly() != nil: // checked only here: a running restore must finish to reopen the bucket
 		return b.ReadOnly()
 	case b.Versioning != objects.VersioningEnabled:
 		return txn.ErrBucketState
@@ -108,7 +111,7 @@ func (q *RestoreRequest) refusal(b *objects.Bucket, u *objects.UsageRow, now tim
 	return nil
 }
 
-// BeginRestore closes a bucket to clients and writes its row T.
+// BeginRestore is the command that closes a bucket to clients and stores a new BucketRestore.
 type BeginRestore struct {
 	Request layout.RequestID
 	RestoreRequest
@@ -136,8 +139,8 @@ func (x *BeginRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// RestorePosition is what a command expects of a restore. The cursor only advances, so a repeat
-// of a step is refused without a row that remembers it.
+// RestorePosition is the restore and cursor that a command expects. The cursor only advances, so a duplicate step
+// is rejected without the need for a request ID.
 type RestorePosition struct {
 	Bucket string
 	ID     layout.RequestID
@@ -161,7 +164,7 @@ func runningRestore(m *objects.Machine, bucket string, id layout.RequestID) (*Bu
 	return &r, nil
 }
 
-// endRestore reopens the bucket.
+// endRestore stores the final state of a restore and reopens the bucket.
 func endRestore(m *objects.Machine, r *BucketRestore, state RestoreState) error {
 	var b objects.Bucket
 	if err := txn.Find(m.Batch, txn.BucketKey(r.Bucket), b.Code, codec.ErrMalformed); err != nil {
@@ -171,7 +174,7 @@ func endRestore(m *objects.Machine, r *BucketRestore, state RestoreState) error 
 	return errors.Join(m.Put(txn.BucketKey(r.Bucket), b.Code), m.Put(RestoreKey(r.Bucket), r.Code))
 }
 
-// StepRestore carries out a RestorePlan. The last step reopens the bucket.
+// StepRestore is the command that carries out a RestorePlan. The last step reopens the bucket.
 type StepRestore struct {
 	At               RestorePosition
 	Changes          []RestoreChange
@@ -201,7 +204,7 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil || !valid {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	b.Stamped = true // Stamp is still that of the restore: nothing else has written to the bucket
+	b.Stamped = true // keep b.Stamp: it is still r.Stamp, because the bucket is closed to other writes
 	for i := range versions {
 		if err := r.push(m, b, &versions[i]); err != nil {
 			return txn.Result{}, err
@@ -219,7 +222,8 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 			r.Bucket, r.To.Format(time.RFC3339Nano), r.Restored, r.Deleted, r.Skipped, r.UndoTo().Format(time.RFC3339Nano))}))
 }
 
-// versions returns what the step pushes. It validates the whole step before the first write.
+// versions returns the object versions and delete markers that the step adds. It validates the whole step before
+// anything is written, because a rejection does not roll back writes.
 func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []objects.Object, valid bool, err error) {
 	last := r.Cursor
 	for _, c := range x.Changes {
@@ -242,8 +246,8 @@ func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []obje
 	return all, x.Next == "" || x.Next >= last && x.Next > r.Cursor, nil
 }
 
-// push makes o the current version of its key. Quotas do not apply: a half-restored bucket would
-// be worse than a full one.
+// push makes o the current version of its key. It ignores quotas, because a half-restored bucket would be worse
+// than a bucket that exceeds its quota.
 func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *objects.Object) error {
 	p, res, err := b.PlanPush(o)
 	if access.Refused(res, err) { // with versioning enabled, a push destroys nothing and is never refused
@@ -258,8 +262,9 @@ func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *obje
 	return errors.Join(err, b.Push(p, o, r.ID, objects.ChangeCopy))
 }
 
-// HaltRestore records why a restore cannot advance from a position. Without a problem, it aborts
-// the restore at any position. It is accepted in a full registry.
+// HaltRestore is the command that records why a restore cannot advance from the position At. If Problem is empty,
+// it aborts the restore instead, whatever its cursor is. The command is accepted even when the registry is out of
+// space.
 type HaltRestore struct {
 	At      RestorePosition
 	Problem string
@@ -286,8 +291,9 @@ func (x *HaltRestore) Apply(m *objects.Machine) (txn.Result, error) {
 		m.Note(topology.Event{Kind: EventBucketRestore, At: m.Now, Reason: fmt.Sprintf("the restore of bucket %q is stalled: %s", r.Bucket, r.Problem)}))
 }
 
-// BeginRestore closes a bucket to clients. The caller, or any later leader, then repeats
-// PlanRestore and StepRestore. It returns ErrBucketState unless versioning is enabled.
+// BeginRestore starts a restore and closes the bucket to clients. The caller, or any later leader, then calls
+// PlanRestore and StepRestore until the restore is done. BeginRestore returns ErrBucketState unless versioning is
+// enabled.
 func (r *Catalog) BeginRestore(ctx context.Context, req RestoreRequest) (started BucketRestore, err error) {
 	err = r.db.ProposeFor(ctx, &BeginRestore{Request: layout.NewRequestID(), RestoreRequest: req}, started.Code)
 	return started, err
@@ -302,8 +308,9 @@ func (r *Catalog) CheckRestore(ctx context.Context, req RestoreRequest, now time
 	return req.refusal(&b, &u, now)
 }
 
-// RestoreHorizon returns the earliest time to which a bucket can be restored exactly. It is zero
-// if the bucket was never versioned.
+// RestoreHorizon returns the bucket's horizon: the earliest time to which it can be restored exactly. Versions
+// that were current before then may have been permanently deleted. The result is zero if the bucket was never
+// versioned.
 func (r *Catalog) RestoreHorizon(ctx context.Context, bucket string) (time.Time, error) {
 	_, u, err := BucketHistory(ctx, r.db, bucket)
 	return u.Horizon, err
@@ -317,8 +324,9 @@ func BucketHistory(ctx context.Context, db *txn.Client, bucket string) (b object
 	return b, u, err
 }
 
-// StepRestore carries out the plan that was read at the cursor of at. It returns
-// ErrRestoreChanged if the restore is no longer there, possibly because of this very call.
+// StepRestore carries out the plan p, which must have been made at at.Cursor. It returns ErrRestoreChanged if the
+// restore has advanced or ended since. This can also happen when the call succeeded but its command was proposed
+// twice.
 func (r *Catalog) StepRestore(ctx context.Context, at BucketRestore, p RestorePlan) error {
 	return r.db.Do(ctx, p.Step(at))
 }
@@ -327,7 +335,7 @@ func (p RestorePlan) Step(at BucketRestore) *StepRestore {
 	return &StepRestore{At: at.Position(), Changes: p.Changes, Checked: p.Checked, Skipped: int64(len(p.Skipped)), Next: p.Next}
 }
 
-// StallRestore records why the restore cannot advance. The next successful step clears that.
+// StallRestore records why the restore cannot advance. The next successful step clears the problem.
 func (r *Catalog) StallRestore(ctx context.Context, at BucketRestore, problem string) error {
 	if len(problem) > maxRestoreProblem {
 		problem = strings.ToValidUTF8(problem[:maxRestoreProblem], "")
@@ -338,8 +346,9 @@ func (r *Catalog) StallRestore(ctx context.Context, at BucketRestore, problem st
 	return r.db.Do(ctx, &HaltRestore{At: at.Position(), Problem: problem})
 }
 
-// AbortRestore reopens a bucket, and leaves the restored keys as they are. It returns the final
-// state, which is RestoreDone if the last step came first, or ErrNoRestore if none is running.
+// AbortRestore stops a restore and reopens the bucket. Keys that were already restored stay restored. It returns
+// the final state of the restore, which is RestoreDone if the restore finished first. It returns ErrNoRestore if
+// no restore is running.
 func (r *Catalog) AbortRestore(ctx context.Context, bucket string) (BucketRestore, error) {
 	at, err := r.BucketRestore(ctx, bucket)
 	if err != nil || at.State != RestoreRunning {
@@ -359,7 +368,7 @@ func (r *Catalog) BucketRestore(ctx context.Context, bucket string) (restore Buc
 	return restore, err
 }
 
-// RunningRestores returns the running restores in this node's copy, which may lag.
+// RunningRestores returns the running restores in this node's copy of the registry, which may lag.
 func (r *Catalog) RunningRestores() (running []BucketRestore, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowRestore, (*BucketRestore).Code, func(restore BucketRestore) {

@@ -1,13 +1,13 @@
-// Package transfer holds the commands that fill a bucket from elsewhere: migration, replicas and
-// point-in-time restore.
+// Package transfer implements the registry commands that fill a bucket from another source: migration from another
+// object store, replication from another cluster, and point-in-time restore from the bucket's own older versions.
 package transfer
 
 import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Catalog has the commands and queries of this package.
+// Catalog proposes the commands and runs the queries of this package.
 type Catalog struct{ db *txn.Client }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db.
 func New(db *txn.Client) *Catalog { return &Catalog{db} }

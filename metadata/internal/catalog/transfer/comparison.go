@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	// MaxComparisons is the number of targets for which a bucket keeps a result.
+	// MaxComparisons is the maximum number of targets for which a bucket keeps a Comparison.
 	MaxComparisons = 32
-	maxLocation    = 512 // bytes; a longer one is cut
+	maxLocation    = 512 // bytes; a longer Location is truncated
 )
 
-// Comparison is the result of comparing a whole bucket with the bucket of a target.
+// Comparison is the result of comparing a whole bucket with a bucket in another object store, as "partctl bucket
+// verify" does. Target is the name under which that remote bucket is configured.
 type Comparison struct {
 	Target            string
-	Location          string // the target's URL and bucket at that time
+	Location          string // the target's URL and bucket at the time of the comparison
 	Started, Finished time.Time
 	Versions          bool // all versions were compared, not only current objects
-	Bytes             bool // all data was read
+	Bytes             bool // the data was compared too, not only the metadata
 
 	Equal, Differences, NotCompared int64
 }
@@ -43,7 +44,7 @@ func (x *Comparison) Code(c *codec.Coder) {
 	c.Size(&x.NotCompared)
 }
 
-// Comparisons is the row of a bucket: one result for each target, the most recent first.
+// Comparisons is the stored list of a bucket's results, with one for each target and the most recent first.
 type Comparisons []Comparison
 
 func (l *Comparisons) Code(c *codec.Coder) {
@@ -55,7 +56,7 @@ func comparisonsKey(bucket string) []byte { return txn.RowKey(txn.RowComparisons
 type RecordComparison struct {
 	Request layout.RequestID
 	Bucket  string
-	Created time.Time // of the bucket, which may have been replaced during the comparison
+	Created time.Time // the bucket's creation time; detects a bucket that was re-created during the comparison
 	Comparison
 }
 
@@ -96,13 +97,13 @@ func (r *Catalog) RecordComparison(ctx context.Context, b objects.Bucket, c Comp
 	c.Location = objects.Clip(c.Location, maxLocation)
 	err := r.db.Do(ctx, &RecordComparison{layout.NewRequestID(), b.Name, b.Created, c})
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // so that Comparisons on this node has it
+		_ = r.db.Replica.Sync(ctx) // best effort: make the result visible to Comparisons on this node
 	}
 	return err
 }
 
-// Comparisons returns the last result for each target of a bucket, the most recent first. It reads
-// this node's copy, which may lag.
+// Comparisons returns the last result for each target of a bucket, the most recent first. It reads this node's
+// copy of the registry, which may lag.
 func (r *Catalog) Comparisons(bucket string) ([]Comparison, error) {
 	var all Comparisons
 	err := r.db.AsTheyAre(func(rows pebble.Reader) error {

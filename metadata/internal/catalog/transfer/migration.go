@@ -17,10 +17,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// EventMigration is the kind of event for a migration that starts, completes its index or ends.
+// EventMigration is the kind of event that is recorded when a migration starts, completes its index or ends.
+//
+// A migration copies a bucket from another object store. It first builds an index: for each version in the
+// source's listing, it stores a stub, which is an object version without data. It then opens the bucket to clients
+// and copies the data of the stubs. See "Migration" in DESIGN.md.
 const EventMigration = "migration"
 
-// MigrationRef names a migration, so that a late command cannot change its successor.
+// MigrationRef identifies a migration. It includes the ID so that a delayed command cannot change a later
+// migration of the same bucket.
 type MigrationRef struct {
 	Bucket string
 	ID     layout.RequestID
@@ -33,7 +38,8 @@ func (r *MigrationRef) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
 }
 
-// openMigration returns a migration that is not finished, and its bucket.
+// openMigration reads a migration and its bucket. It returns a rejection if the migration has finished or was
+// replaced.
 func openMigration(m *objects.Machine, ref MigrationRef) (*objects.BucketState, *objects.Migration, txn.Result, error) {
 	j := &objects.Migration{}
 	if found, err := m.Get(objects.MigrationKey(ref.Bucket), j.Code); err != nil || !found || j.ID != ref.ID || j.State == objects.MigrationFinished {
@@ -43,7 +49,7 @@ func openMigration(m *objects.Machine, ref MigrationRef) (*objects.BucketState, 
 	return b, j, r, err
 }
 
-// saveMigration writes the job, and returns it as the result of the command.
+// saveMigration stores j and returns it as the result of the command. The returned error includes errs.
 func saveMigration(m *objects.Machine, j *objects.Migration, errs ...error) (txn.Result, error) {
 	payload, err := codec.Encode(j.Code)
 	return txn.Result{Payload: payload}, errors.Join(err, errors.Join(errs...), m.Put(objects.MigrationKey(j.Bucket), j.Code))
@@ -99,7 +105,7 @@ func (x *StartMigration) start(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, j, b.SaveBucket(), m.ForgetTraces(b.Name), noteMigration(m, j, "started"))
 }
 
-// ChangeMigration pauses, resumes or finishes a migration, or records its error.
+// ChangeMigration is the command that pauses, resumes or finishes a migration, or records its error.
 type ChangeMigration struct {
 	Request layout.RequestID
 	Job     MigrationRef
@@ -155,9 +161,10 @@ func finishMigration(b *objects.BucketState, j *objects.Migration) (txn.Result, 
 		noteMigration(b.M, j, "%s; %d versions copied, %d replaced by clients, %d dropped", how, j.Copied.Versions, j.Replaced.Versions, j.Dropped.Versions))
 }
 
-// StartMigration closes an empty bucket to clients until its index is complete, and gives it the
-// versioning and lock settings of the source. It never turns object lock or versioning off. It
-// returns ErrMigrating if the bucket has a migration, and ErrInvalid if it is a replica.
+// StartMigration starts a migration into an empty bucket, and closes the bucket to clients until the index is
+// complete. The bucket gets the versioning and object lock settings of the source, but neither feature is ever
+// turned off. StartMigration returns ErrMigrating if a migration is already running, and ErrInvalid if the bucket
+// is a replica of another bucket.
 func (r *Catalog) StartMigration(ctx context.Context, q objects.MigrationRequest) (j objects.Migration, err error) {
 	q.Notes = objects.Clip(q.Notes, objects.MaxMigrationNotes)
 	err = r.db.ProposeFor(ctx, &StartMigration{layout.NewRequestID(), q}, j.Code)
@@ -170,13 +177,14 @@ func (r *Catalog) changeMigration(ctx context.Context, j *objects.Migration, x C
 	return now, err
 }
 
-// PauseMigration sets or clears Paused. Like every change of a migration, it returns
+// PauseMigration pauses or resumes a migration. Like all methods that change a migration, it returns
 // ErrMigrationChanged if j has ended.
 func (r *Catalog) PauseMigration(ctx context.Context, j objects.Migration, paused bool) (objects.Migration, error) {
 	return r.changeMigration(ctx, &j, ChangeMigration{Paused: &paused})
 }
 
-// ReportMigration sets or clears Error. It proposes nothing if j already has that text.
+// ReportMigration sets the migration's Error to problem, which may be empty. It proposes no command if j already
+// has that text.
 func (r *Catalog) ReportMigration(ctx context.Context, j objects.Migration, problem string) (objects.Migration, error) {
 	if problem = objects.Clip(problem, objects.MaxMigrationError); problem == j.Error {
 		return j, nil
@@ -197,7 +205,8 @@ func (r *Catalog) Migration(ctx context.Context, bucket string) (j objects.Migra
 	return j, err
 }
 
-// Migrations returns all migrations in this node's copy, which may lag, including finished ones.
+// Migrations returns all migrations, including finished ones. It reads this node's copy of the registry, which may
+// lag.
 func (r *Catalog) Migrations() (all []objects.Migration, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowMigration, (*objects.Migration).Code, func(j objects.Migration) { all = append(all, j) })

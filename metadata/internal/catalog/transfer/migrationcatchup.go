@@ -13,17 +13,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// renumberBy is how many change numbers are freed at once among the imports of a key.
+// renumberBy is the amount by which freeSeq lowers the change numbers of imported versions. A change number (Seq)
+// orders the versions of a key. The gap leaves space for further insertions.
 const renumberBy = 1024
 
-// CatchUp indexes one more version of the source, or removes one that the source has deleted. It
-// decides again what the comparison decided, so a client's change in between wins, and a repeat does nothing.
+// CatchUp is the command that fixes one difference between a bucket and the object store that it is being migrated
+// from. It imports a version that the bucket lacks, or removes an imported version that the source has deleted. A
+// version is imported as a stub, which has metadata only; its data is copied later.
+//
+// The caller found the difference by comparing both listings, and passes the Verdict of that comparison. The
+// command evaluates the version again, so a client's change in the meantime takes precedence, and a duplicate does
+// nothing.
 type CatchUp struct {
 	Job     MigrationRef
 	State   objects.MigrationState
 	Version objects.SourceVersion
-	Verdict Verdict           // of the comparison; VerdictSame removes the version
-	Above   objects.VersionID // the next newer import of the key; "" if there is none
+	Verdict Verdict           // VerdictSame means that the version is to be removed
+	Above   objects.VersionID // the next newer imported version of the key; "" if there is none
 }
 
 func (*CatchUp) CommandKind() txn.Kind { return txn.KindCatchUp }
@@ -98,14 +104,15 @@ func (x *CatchUp) add(b *objects.BucketState, j *objects.Migration, old *objects
 	return txn.Result{}, errors.Join(err, insertImport(b, j, &o, superseded), saveCatchUp(b, j))
 }
 
-// freeSeq succeeds if no version of a key has a change number. Otherwise it moves up to MaxStubs
-// versions down, without changing their order, and refuses with ErrNoSlot.
+// freeSeq succeeds if no version of the key has the change number seq. Otherwise it works towards freeing that
+// number: it lowers the numbers of up to MaxStubs versions, without changing their order, and rejects the command
+// with ErrNoSlot. The caller repeats the command until seq is free.
 func freeSeq(b *objects.BucketState, key string, seq uint64) (txn.Result, error) {
 	current, err := b.Current(key)
 	if current == nil {
 		return txn.Result{}, err
 	}
-	var run []uint64 // the last versions above the first wide gap, newest first
+	var run []uint64 // the versions to renumber, newest first; the last is above a gap wider than renumberBy
 	if current.Seq == seq {
 		run = append(run, seq)
 	}
@@ -153,7 +160,8 @@ func renumber(b *objects.BucketState, v *objects.VersionRow, seq uint64) error {
 	return errors.Join(b.M.Delete(objects.StubKey(&v.Object)), b.M.Put(objects.StubKey(&moved.Object), failure))
 }
 
-// mayRemoveImport protects what clients wrote or locked, and copies that are locked. v may be nil.
+// mayRemoveImport returns a rejection if v must not be removed, because a client wrote or locked it, or because
+// its data has been copied and it is under object lock. v may be nil.
 func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.VersionRow) (txn.Result, error) {
 	if v == nil {
 		return txn.Result{}, nil
@@ -168,10 +176,11 @@ func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.Ve
 	case j.Tracked:
 		return b.MayDropStub(v)
 	}
-	return b.CheckLock(v.Lock, false) // a client may have set it
+	return b.CheckLock(v.Lock, false) // a client may have set this lock
 }
 
-// removeImport takes a version out of the bucket and the counters, as if it had never been indexed.
+// removeImport removes a version from the bucket and from the migration's counters, as if it had never been
+// imported.
 func removeImport(b *objects.BucketState, j *objects.Migration, v *objects.VersionRow) (err error) {
 	switch {
 	case v.DeleteMarker:
@@ -215,7 +224,8 @@ func insertImport(b *objects.BucketState, j *objects.Migration, o *objects.Objec
 	return errors.Join(err, b.M.Put(objects.StubKey(o), objects.CodeFailure(new(string))))
 }
 
-// saveCatchUp also records that earlier times can no longer be restored exactly.
+// saveCatchUp stores the bucket's counters and the migration. The bucket's history has changed, so it also
+// advances Horizon, the earliest time to which the bucket can be restored exactly.
 func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 	if b.Versioning != objects.Unversioned {
 		err = b.Tick()
@@ -224,10 +234,13 @@ func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 	return errors.Join(err, b.Save(), b.M.Put(objects.MigrationKey(b.Name), j.Code))
 }
 
-// ImportVersion indexes a version that a comparison has found missing, unknown, newer or older. It
-// goes directly below the import with the ID above, or above all imports if that is "". What clients
-// wrote stays newer. It returns ErrObjectChanged if the verdict no longer holds, and ErrObjectLocked
-// if the version to be replaced is locked.
+// ImportVersion imports a source version for which a comparison returned VerdictMissing, VerdictUnknown,
+// VerdictNewer or VerdictOlder. Among the versions of its key, it becomes the next older one after the imported
+// version with the ID above. If above is "", it becomes the newest imported version. Versions that clients wrote
+// always stay newer.
+//
+// ImportVersion returns ErrObjectChanged if the verdict no longer holds, and ErrObjectLocked if the version to be
+// replaced is locked.
 func (r *Catalog) ImportVersion(ctx context.Context, j objects.Migration, s objects.SourceVersion, verdict Verdict, above objects.VersionID) error {
 	if err := checkSourceVersion(&s, "", j.Versioning); err != nil {
 		return err
@@ -242,7 +255,8 @@ func (r *Catalog) ImportVersion(ctx context.Context, j objects.Migration, s obje
 	}
 }
 
-// RemoveImport permanently removes a version that Imports has returned, with the errors of ImportVersion.
+// RemoveImport permanently removes an imported version, as returned by Catalog.Imports. It returns the same errors
+// as ImportVersion.
 func (r *Catalog) RemoveImport(ctx context.Context, j objects.Migration, s objects.SourceVersion) error {
 	return r.db.Do(ctx, &CatchUp{Job: RefOfMigration(&j), State: j.State, Version: s, Verdict: VerdictSame})
 }

@@ -13,28 +13,32 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Verdict says how a version of the source relates to the bucket. The values are part of the formats.
+// Verdict is the result of comparing one object version in the source of a migration with the local bucket. A
+// migration first indexes the source, which imports the metadata of each version, and then copies the data while
+// clients already use the bucket. Comparisons find the versions that the index missed or that changed at the
+// source. The values are stored and must not change.
 type Verdict uint8
 
-// The verdicts. All but the first two are differences.
+// These are the verdicts. All except VerdictSame and VerdictSettled count as differences.
 const (
-	VerdictSame     Verdict = iota // the bucket has it
-	VerdictSettled                 // a client has overwritten or deleted it, or an operator has dropped it
-	VerdictMissing                 // it was never indexed
-	VerdictNewer                   // it has replaced the version that was indexed
-	VerdictOlder                   // likewise, but it is older than that
-	VerdictConflict                // it was written after a client changed the key here
-	VerdictUnknown                 // it is absent, and clients' deletes were not recorded from the start
+	VerdictSame     Verdict = iota // the bucket has the version
+	VerdictSettled                 // a client has overwritten or deleted it here, or an operator chose not to copy it
+	VerdictMissing                 // the version was never indexed
+	VerdictNewer                   // at the source, it has replaced the version that was indexed
+	VerdictOlder                   // like VerdictNewer, but its modification time is earlier than the indexed version's
+	VerdictConflict                // the source wrote it after a client changed the same key here
+	VerdictUnknown                 // the bucket lacks it, and a client may have deleted it before deletes were recorded
 )
 
-// classifyVersion returns the verdict on a version of the source, and the bucket's version with that ID, or nil.
+// classifyVersion returns the verdict on a version of the source. It also returns the bucket's version with the
+// same key and ID, or nil if there is none.
 func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.SourceVersion) (Verdict, *objects.VersionRow, error) {
 	v, err := objects.FindVersion(rows, j.Bucket, s.Key, s.Version())
 	if err != nil {
 		return 0, nil, err
 	}
 	want := objectOf(s, j.Bucket)
-	modified := want.Modified.UnixMicro() // the precision of rows
+	modified := want.Modified.UnixMicro() // rows store times in microseconds
 	if v != nil && v.DeleteMarker == want.DeleteMarker && v.Size == want.Size && v.ETag == want.ETag && v.Modified.UnixMicro() == modified {
 		return VerdictSame, v, nil
 	}
@@ -56,8 +60,9 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 	return VerdictMissing, v, err
 }
 
-// readOpenMigration returns the present state of j, or ErrMigrationChanged if it has ended since j was
-// read. One that had ended before is returned as it would be reopened.
+// readOpenMigration returns the current state of j, or ErrMigrationChanged if j has ended since the caller read
+// it. If j had already finished when the caller read it, the result is the state that ReopenMigration would give
+// it. This lets an operator preview the differences.
 func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Migration, err error) {
 	err = txn.Find(rows, objects.MigrationKey(j.Bucket), now.Code, txn.ErrMigrationChanged)
 	if j.State == objects.MigrationFinished && now.State == objects.MigrationFinished {
@@ -69,7 +74,7 @@ func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Mi
 	return now, err
 }
 
-// ClassifyVersions returns the verdict on each of some versions of the source, all of one instant.
+// ClassifyVersions returns the verdict on each of the given source versions, from one snapshot of the registry.
 func (r *Catalog) ClassifyVersions(ctx context.Context, j objects.Migration, versions []objects.SourceVersion) ([]Verdict, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) ([]Verdict, error) {
 		now, err := readOpenMigration(rows, &j)
@@ -81,15 +86,15 @@ func (r *Catalog) ClassifyVersions(ctx context.Context, j objects.Migration, ver
 	})
 }
 
-// ImportCursor is where Imports continues. The zero value is the start.
+// ImportCursor is the position at which Imports continues. The zero value is the start of the bucket.
 type ImportCursor struct {
 	key  string
 	seq  uint64
 	Done bool
 }
 
-// Imports reads up to limit versions of the bucket, and returns those that came from the source. It
-// also works while the bucket is closed to clients.
+// Imports reads up to limit versions of the bucket, and returns those that were imported from the source. It also
+// works while the bucket is closed to clients.
 func (r *Catalog) Imports(ctx context.Context, j objects.Migration, at ImportCursor, limit int) (page []objects.SourceVersion, next ImportCursor, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		now, err := readOpenMigration(rows, &j)
@@ -132,12 +137,13 @@ func importsOf(j *objects.Migration, rows pebble.Reader, at ImportCursor, limit 
 	return page, next, nil
 }
 
-// Conclusion is a step that changes a MigrationOutcome. The values are part of the formats.
+// Conclusion selects what ConcludeMigration records. The values are stored and must not change.
 type Conclusion uint8
 
-// The conclusions. All but the first end the migration, which must have no stubs.
+// These are the conclusions. All except ConcludeCompared end the migration, which requires that no version is
+// still waiting for its data.
 const (
-	ConcludeCompared  Conclusion = iota // records a comparison; the first one completes the index
+	ConcludeCompared  Conclusion = iota // records a comparison; the first one also completes the index and opens the bucket
 	ConcludeFinished                    // a comparison has just found no difference
 	ConcludeUnchecked                   // the operator has skipped the comparison
 	ConcludeCanceled
@@ -146,7 +152,7 @@ const (
 type ConcludeMigration struct {
 	Request     layout.RequestID
 	Job         MigrationRef
-	State       objects.MigrationState // in which the comparison began
+	State       objects.MigrationState // the state in which the comparison began
 	Conclusion  Conclusion
 	Differences int64
 }
@@ -180,8 +186,9 @@ func (x *ConcludeMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// openMigrationIn is openMigration for a step that was decided in a state. The worker may change an
-// incomplete index freely, but not a bucket that has been opened to clients since.
+// openMigrationIn is like openMigration, but also rejects the command unless the migration is still in the given
+// state. A decision that was made during indexing assumes that clients cannot use the bucket, so it must not be
+// applied after the bucket has opened.
 func openMigrationIn(m *objects.Machine, ref MigrationRef, state objects.MigrationState) (*objects.BucketState, *objects.Migration, txn.Result, error) {
 	b, j, r, err := openMigration(m, ref)
 	if !access.Refused(r, err) && (j.State != state || state == objects.MigrationCanceling) {
@@ -190,8 +197,9 @@ func openMigrationIn(m *objects.Machine, ref MigrationRef, state objects.Migrati
 	return b, j, r, err
 }
 
-// ConcludeMigration records a comparison that left so many differences, or ends a migration. It
-// returns ErrMigrationChanged if j is no longer in its state, and ErrStubsLeft if it cannot end yet.
+// ConcludeMigration records a comparison and the number of differences that remain, or ends a migration. It
+// returns ErrMigrationChanged if the migration is no longer in the state j.State, and ErrStubsLeft if it cannot
+// end because data remains to be copied.
 func (r *Catalog) ConcludeMigration(ctx context.Context, j objects.Migration, c Conclusion, differences int64) (now objects.Migration, err error) {
 	err = r.db.ProposeFor(ctx, &ConcludeMigration{layout.NewRequestID(), RefOfMigration(&j), j.State, c, differences}, now.Code)
 	return now, err

@@ -12,16 +12,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of one step that builds or deletes the index of a migration.
+// These are the limits on one command that builds or deletes the index of a migration.
+//
+// A migration copies a bucket from another object store. Its index consists of a stub, which is an object version
+// without data, for each version in the source's listing. The bucket is closed to clients until the index is
+// complete.
 const (
 	MaxStubs     = 256
-	maxStubBytes = 128 << 10 // of keys
+	maxStubBytes = 128 << 10 // total size of the object keys
 )
 
-// MaxIndexedBytes keeps the sizes that a source claims from overflowing the usage counters.
+// MaxIndexedBytes limits the total size that a source may report, so that the usage counters cannot overflow.
 const MaxIndexedBytes = 100 << 50
 
-// checkSourceVersion returns why the entry cannot follow the given key in the listing of a source, or nil.
+// checkSourceVersion returns an error if s is not a valid entry of the source's listing, or if its key sorts
+// before the key after.
 func checkSourceVersion(s *objects.SourceVersion, after string, source objects.VersioningState) error {
 	var problem string
 	switch null := s.VersionID == "" || s.VersionID == objects.NullVersion; {
@@ -56,12 +61,13 @@ func objectOf(s *objects.SourceVersion, bucket string) objects.Object {
 	return o
 }
 
-// IndexStubs adds the next entries of the source's listing. The step number makes a repeat fail.
+// IndexStubs is the command that adds the next entries of the source's listing to the index. Step must equal the
+// migration's step counter, so a duplicate is rejected.
 type IndexStubs struct {
 	Job      MigrationRef
 	Step     uint64
 	Versions []objects.SourceVersion
-	Next     *objects.ListPosition // nil if the page continues in the next step
+	Next     *objects.ListPosition // where the next page of the listing begins; nil if this page needs more commands
 	Done     bool
 }
 
@@ -104,8 +110,9 @@ func (x *IndexStubs) Apply(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, j, err, b.Save())
 }
 
-// plan returns the rows to write, and advances j.last. The versions of a key count down from just
-// below FirstSeq, so they are older than every local write. A version that is listed twice is skipped.
+// plan returns the rows to write, and advances j.Last. A change number (Seq) orders the versions of a key.
+// Imported versions count down from objects.FirstSeq-1, and clients' writes start above that, so every import is
+// older than every local write. A version that is listed twice is skipped.
 func (x *IndexStubs) plan(b *objects.BucketState, j *objects.Migration) (rows []*objects.VersionRow, r txn.Result, err error) {
 	var delta objects.Usage
 	planned := map[[2]string]bool{}
@@ -140,8 +147,8 @@ func (x *IndexStubs) plan(b *objects.BucketState, j *objects.Migration) (rows []
 	return rows, r, err
 }
 
-// completeIndex opens the bucket to clients. Earlier times cannot be restored exactly, because the
-// source may have deleted versions.
+// completeIndex opens the bucket to clients. It also sets Horizon, the earliest time to which the bucket can be
+// restored exactly, to the present, because the source may have deleted older versions.
 func completeIndex(b *objects.BucketState, j *objects.Migration) (err error) {
 	b.Indexing, j.State, j.Indexed = false, objects.MigrationCopying, b.M.Now
 	if b.Versioning != objects.Unversioned {
@@ -152,12 +159,13 @@ func completeIndex(b *objects.BucketState, j *objects.Migration) (err error) {
 		noteMigration(b.M, j, "the index of %d versions is complete, and clients can use the bucket", j.Total.Versions))
 }
 
-// IndexStubs adds the page of the source's listing that begins at j.Position: keys in byte order, and
-// the versions of a key newest first. next is where the following page begins. If done is set, the
-// index is complete and the bucket opens to clients.
+// IndexStubs adds the page of the source's listing that begins at j.Position. The keys must be in byte order, and
+// the versions of each key newest first. next is where the following page begins. If done is set, the index is
+// complete and the bucket opens to clients.
 //
-// A large page takes several commands. After an error, read the migration again and continue at its
-// Position; what is already indexed is skipped. ErrInvalid comes with the key that is at fault.
+// A large page takes several commands. After an error, read the migration again and continue at its Position;
+// versions that are already indexed are skipped. If the listing is invalid, the error wraps ErrInvalid and names
+// the offending key.
 func (r *Catalog) IndexStubs(ctx context.Context, j objects.Migration, page []objects.SourceVersion, next objects.ListPosition, done bool) (objects.Migration, error) {
 	for j.Partial && len(page) > 0 && page[0].Key < j.Last.Key {
 		page = page[1:]
@@ -190,8 +198,9 @@ func (r *Catalog) IndexStubs(ctx context.Context, j objects.Migration, page []ob
 	}
 }
 
-// CancelMigration deletes some versions of an incomplete index. The last step deletes the job and
-// opens the bucket. No client has written to it, and no stub was filled.
+// CancelMigration is the command that deletes up to MaxStubs versions of an incomplete index. When none are left,
+// it deletes the migration and opens the bucket. No data is lost, because no client has written to the bucket and
+// no data has been copied yet.
 type CancelMigration struct{ Job MigrationRef }
 
 func (*CancelMigration) CommandKind() txn.Kind { return txn.KindCancelMigration }
@@ -224,8 +233,8 @@ func (x *CancelMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, b.Save(), m.Put(objects.MigrationKey(b.Name), j.Code))
 }
 
-// nextToCancel returns up to MaxStubs versions from a key on. A current version comes after the
-// other versions of its key, which must not exist without it.
+// nextToCancel returns up to MaxStubs versions, starting at the key from. The current version of a key comes last,
+// because noncurrent versions must not exist without a current one.
 func nextToCancel(b *objects.BucketState, from string) (rows []*objects.VersionRow, err error) {
 	c, err := objects.NewVersionCursor(b.M.Batch, b.Name, "")
 	if err != nil {
@@ -248,8 +257,8 @@ func nextToCancel(b *objects.BucketState, from string) (rows []*objects.VersionR
 	return rows, nil
 }
 
-// CancelMigration deletes a migration whose index is not complete, and leaves the bucket empty and
-// open. If it fails halfway, call it again. Once the index is complete it returns ErrMigrating.
+// CancelMigration deletes a migration whose index is not complete, and leaves the bucket empty and open. If it
+// fails halfway, call it again. It returns ErrMigrating if the index is already complete.
 func (r *Catalog) CancelMigration(ctx context.Context, j objects.Migration) error {
 	for {
 		if err := r.db.Do(ctx, &CancelMigration{RefOfMigration(&j)}); errors.Is(err, txn.ErrMigrationChanged) {

@@ -10,12 +10,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReopenMigration makes a finished migration an open one, so that it can catch up. The migration gets
-// a new ID, so that a late command cannot end it.
+// ReopenMigration is the command that makes a finished migration active again, so that it can copy what has
+// changed in the source object store since. The migration gets a new ID, so that a delayed command from its
+// previous run cannot end it.
 type ReopenMigration struct {
 	Request     layout.RequestID
 	Job         MigrationRef
-	Differences int64 // that a comparison has just found
+	Differences int64 // the number of differences that a comparison with the source has just found
 }
 
 func (*ReopenMigration) CommandKind() txn.Kind { return txn.KindReopenMigration }
@@ -48,8 +49,9 @@ func (x *ReopenMigration) reopen(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, &j, b.SaveBucket(), noteMigration(m, &j, "reopened with %d differences", x.Differences))
 }
 
-// ReopenMigration opens a finished migration again, and records the differences that a comparison has
-// found. It needs Version9, and returns ErrMigrationChanged unless j is the bucket's migration and is finished.
+// ReopenMigration reopens a finished migration, and records the number of differences that a comparison has found.
+// It needs cluster version 9. It returns ErrMigrationChanged unless j is the bucket's latest migration and is
+// finished.
 func (r *Catalog) ReopenMigration(ctx context.Context, j objects.Migration, differences int64) (now objects.Migration, err error) {
 	err = r.db.ProposeFor(ctx, &ReopenMigration{layout.NewRequestID(), RefOfMigration(&j), differences}, now.Code)
 	return now, err

@@ -12,22 +12,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// PastEntry is an object or a folder that existed at an earlier time.
+// PastEntry is an object or folder in the listing of a versioned bucket as of an earlier time. Such a listing
+// previews a point-in-time restore.
 type PastEntry struct {
 	Key    string
-	Folder bool // the other fields are empty
-	Lost   bool // its version was deleted permanently, so a restore skips it; the other fields are empty
+	Folder bool // if set, all fields except Key are zero
+	Lost   bool // the version of that time was permanently deleted; if set, all fields except Key are zero
 
 	Version  objects.VersionID
 	Size     int64
 	Modified time.Time
-	Differs  bool // a restore brings this version back
-	Deleted  bool // the key has a delete marker now
+	Differs  bool // a restore would make this version current again
+	Deleted  bool // the key's current version is a delete marker
 }
 
-// ListPast lists req.Prefix with the delimiter "/", as a restore to req.To would leave it. It returns
-// the entries that follow the entry after, and fewer than limit only if there are no more. It does
-// not check whether a restore is allowed.
+// ListPast lists req.Prefix with the delimiter "/", as a restore to req.To would leave it. It returns up to limit
+// entries whose keys are greater than after, and fewer only if the listing ends. It does not check whether a
+// restore is allowed.
 func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, after string, limit int) (all []PastEntry, _ error) {
 	for from := beyond(req.Prefix, after); from != "" && len(all) < limit; {
 		page, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (pastPage, error) { return listPast(rows, req, from, limit-len(all)) })
@@ -46,7 +47,8 @@ func subfolder(prefix, key string) (string, bool) {
 	return prefix + name, inside && found
 }
 
-// beyond returns the first key after the entry that key belongs to.
+// beyond returns the key at which a listing continues after key. If key is in a subfolder of prefix, that skips
+// the whole subfolder.
 func beyond(prefix, key string) string {
 	if folder, ok := subfolder(prefix, key); ok {
 		return folder + "0" // the character after "/"
@@ -59,7 +61,8 @@ type pastPage struct {
 	next    string // the first key that was not checked; "" at the end
 }
 
-// listPast checks a limited number of keys, so that it does not hold its snapshot for long.
+// listPast returns one page of the listing. It checks at most maxRestoreChecks keys, so that it does not hold its
+// database snapshot for long.
 func listPast(rows pebble.Reader, req RestoreRequest, from string, limit int) (page pastPage, err error) {
 	past, cursor, err := openPast(rows, req)
 	if err != nil {
@@ -88,7 +91,8 @@ func listPast(rows pebble.Reader, req RestoreRequest, from string, limit int) (p
 	return page, nil
 }
 
-// entry describes the cursor's key at the time. It asks a RestorePlan, so that the two always agree.
+// entry describes the cursor's key as of the time s.To. It uses RestorePlan.add, so that the listing always agrees
+// with what a restore would do.
 func (s *PastState) entry(cursor *objects.VersionCursor) (_ PastEntry, existed bool, _ error) {
 	current, err := cursor.Version()
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MarkDamaged notes that a version of a replica cannot be read, so that its source sends it again.
-// A repeat does no harm, because a repaired version has another upload ID.
+// MarkDamaged is the command that marks an object version in a replica as unreadable, so that the source sends it
+// again. A replica is a read-only copy of a source bucket in another cluster. A delayed duplicate is harmless,
+// because the repaired version has another upload ID.
 type MarkDamaged struct {
 	Bucket, Key string
 	Version     objects.VersionID
@@ -47,13 +48,14 @@ func (x *MarkDamaged) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, m.PutVersion(v), saveReplicaState(b, s))
 }
 
-// repairs reports whether a put brings the bytes of a damaged version again.
+// repairs reports whether x resends the data of the damaged version old.
 func (x *WriteReplica) repairs(old *objects.VersionRow) bool {
 	o := &x.Version
 	return old != nil && old.Damaged && x.Content != nil && o.Seq == old.Seq && o.ETag == old.ETag && o.Modified.Equal(old.Modified)
 }
 
-// repair replaces the bytes of a damaged version. The version stays, so its lock is no obstacle.
+// repair replaces the data of a damaged version. The version itself is not deleted, so object lock does not
+// prevent this.
 func (x *WriteReplica) repair(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	v := *old
 	if r, err := b.M.CheckContent(x.Content, &v.Object); access.Refused(r, err) {
@@ -66,8 +68,8 @@ func (x *WriteReplica) repair(b *objects.BucketState, old *objects.VersionRow) (
 	return txn.Result{}, errors.Join(b.AdoptContent(x.Content), b.Release(old), b.Remove(old, false), b.Insert(&v), b.Save())
 }
 
-// MarkDamaged notes that a part of an upload is lost, in each version of a replica that consists of
-// that upload. It proposes nothing for other buckets, or below Version8.
+// MarkDamaged is called when a part of an upload is lost. It marks every version in a replica bucket whose data is
+// stored in that upload. It does nothing for other buckets, or below cluster version 8.
 func (r *Catalog) MarkDamaged(ctx context.Context, id layout.UploadID) error {
 	if !r.db.Replica.Knows(txn.Version8) {
 		return nil

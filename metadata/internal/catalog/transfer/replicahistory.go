@@ -15,12 +15,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A source stores a checkpoint after a change and before it sends that change, and the replica
-// stores the last checkpoint that it was told. A source that returns to an earlier state therefore
-// lacks the replica's checkpoint. It cannot reach it again either, because each process numbers its
-// checkpoints within a new, random link. DESIGN.md has the whole argument.
+// A replica is a read-only copy of a source bucket in another cluster. Checkpoints let it detect a source that has
+// gone back to an earlier state, for example by restoring a backup.
+//
+// After a change, and before sending it, the source stores a checkpoint and reports it to the replica. The replica
+// keeps the last checkpoint that was reported. A source that has lost a change that it sent therefore also lacks
+// the replica's checkpoint. It cannot produce that checkpoint again, because a checkpoint is a number within a
+// link, and a link is a random ID that only one run of the sending process uses. See "Replicas" in DESIGN.md.
 
-// Limits of the links that a source remembers. A replica at a forgotten link needs an operator.
+// These are the limits on the links that a source bucket remembers, for each replication target and in total. If
+// the link of a replica's checkpoint has been dropped, replication stops until an operator accepts the source.
 const (
 	MaxTargetLinks = 32
 	maxLinks       = feeds.MaxSubscriptions * MaxTargetLinks
@@ -37,13 +41,13 @@ func (p *Checkpoint) Code(c *codec.Coder) {
 	c.Uint(&p.Number)
 }
 
-// Includes reports whether a history that has reached p has passed earlier. Every history has passed the
-// zero value.
+// Includes reports whether a source that has reached p has also reached the checkpoint earlier. Every checkpoint
+// includes the zero Checkpoint.
 func (p Checkpoint) Includes(earlier Checkpoint) bool {
 	return earlier == Checkpoint{} || p.Link == earlier.Link && p.Number >= earlier.Number
 }
 
-// HistoryLink is the last checkpoint of a link.
+// HistoryLink is the last checkpoint of one link, and the replication target that the link was created for.
 type HistoryLink struct {
 	Target string
 	Checkpoint
@@ -54,7 +58,8 @@ func (l *HistoryLink) Code(c *codec.Coder) {
 	l.Checkpoint.Code(c)
 }
 
-// History has the links of a source bucket, oldest first. It outlives the bucket's replication rules.
+// History lists the links of a source bucket, oldest first. It is kept when the bucket's replication rules are
+// removed.
 type History []HistoryLink
 
 func (h *History) Code(c *codec.Coder) {
@@ -65,7 +70,7 @@ func (h History) index(link layout.RequestID) int {
 	return slices.IndexFunc(h, func(l HistoryLink) bool { return l.Link == link })
 }
 
-// makeSpace forgets one old link if another link for the target would exceed a limit. It never forgets keep.
+// makeSpace drops one old link if adding a link for the target would exceed a limit. It never drops the link keep.
 func (h History) makeSpace(target string, keep layout.RequestID) History {
 	own := 0
 	for _, l := range h {
@@ -80,11 +85,11 @@ func (h History) makeSpace(target string, keep layout.RequestID) History {
 	return slices.Delete(h, i, i+1)
 }
 
-// SaveCheckpoint adds a checkpoint to a history. A repeat does no harm.
+// SaveCheckpoint is the command that adds a checkpoint to a History. It is idempotent.
 type SaveCheckpoint struct {
 	Feed objects.FeedRef
 	To   HistoryLink
-	Keep layout.RequestID // the link at which the replica is
+	Keep layout.RequestID // the link of the replica's current checkpoint, which must not be dropped
 }
 
 func (*SaveCheckpoint) CommandKind() txn.Kind { return txn.KindSaveCheckpoint }
@@ -113,7 +118,8 @@ func (x *SaveCheckpoint) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, m.Put(x.Feed.Key(txn.RowHistory), h.Code)
 }
 
-// ForgetHistories deletes the histories of a deleted bucket, except those whose feed is still draining.
+// ForgetHistories deletes the histories of a deleted bucket. It keeps a history while its change feed, the list of
+// changes to replicate, is still being delivered.
 func ForgetHistories(m *objects.Machine, bucket string) error {
 	var keys [][]byte
 	err := txn.Scan(m.Batch, objects.FeedsPrefix(txn.RowHistory, bucket), func(key, _ []byte) error {
@@ -129,14 +135,14 @@ func ForgetHistories(m *objects.Machine, bucket string) error {
 	return err
 }
 
-// SaveCheckpoint adds a checkpoint to the history of a consumer's bucket. keep is the link at which
-// the replica is, and which therefore must not be forgotten.
+// SaveCheckpoint adds a checkpoint to the history of the bucket and replication target in id. keep is the link of
+// the replica's current checkpoint, which must not be dropped.
 func (r *Catalog) SaveCheckpoint(ctx context.Context, id objects.ConsumerID, to Checkpoint, keep layout.RequestID) error {
 	return r.db.Do(ctx, &SaveCheckpoint{id.FeedRef(), HistoryLink{id.Target, to}, keep})
 }
 
-// LastCheckpoint returns how far the history of a consumer's bucket has come within a link. It
-// returns the zero value for a link that the history lacks.
+// LastCheckpoint returns the last checkpoint of a link in the history of the bucket in id. It returns the zero
+// Checkpoint if the history lacks that link.
 func (r *Catalog) LastCheckpoint(ctx context.Context, id objects.ConsumerID, link layout.RequestID) (Checkpoint, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (last Checkpoint, err error) {
 		var h History

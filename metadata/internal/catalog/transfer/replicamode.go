@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SetReplica starts or ends the replica mode of a bucket.
+// SetReplica is the command that turns a bucket into a replica, or back into an ordinary bucket. A replica is a
+// read-only copy of a source bucket in another cluster.
 type SetReplica struct {
 	Request layout.RequestID
 	Bucket  string
@@ -41,8 +42,9 @@ func (x *SetReplica) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// becomeReplica gives a bucket that has contents a checkpoint that no source knows, so that an operator
-// must accept the source before it changes them.
+// becomeReplica turns a bucket into a replica. A replica accepts writes only from a source that knows its
+// Checkpoint. If the bucket is not empty, it gets a random checkpoint that no source knows, so an operator must
+// accept a source before that source can overwrite the contents.
 func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	if b.Replica {
 		return txn.Result{}, nil
@@ -52,7 +54,7 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	switch {
 	case err != nil || b.Migrating || !none && !x.Reuse:
 		return txn.Refuse(txn.ErrBucketNotEmpty), err
-	case !none && b.Replicated: // the rule leads to the bucket that is about to be the source
+	case !none && b.Replicated: // the bucket's own replication rule presumably points to its future source
 		return txn.Refuse(txn.ErrReplicated), nil
 	case !none:
 		s.Link = x.Request
@@ -61,8 +63,9 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	return txn.Result{}, errors.Join(b.SaveBucket(), saveReplicaState(b, s))
 }
 
-// promote ends the replica mode. The times of the versions come from another cluster's clocks, and
-// some changes were never seen here, so no earlier state can be restored exactly.
+// promote turns a replica into an ordinary, writable bucket. The modification times of its versions come from
+// another cluster's clocks, and some intermediate changes were never replicated. promote therefore sets Base and
+// Horizon to the present, which rules out an exact point-in-time restore to any earlier time.
 func promote(b *objects.BucketState) (txn.Result, error) {
 	if b.Promoted() {
 		return txn.Result{}, nil
@@ -81,18 +84,18 @@ func promote(b *objects.BucketState) (txn.Result, error) {
 	return txn.Result{}, b.SaveBucket()
 }
 
-// MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is one already.
+// MakeReplica turns an empty bucket into a replica. It succeeds if the bucket is already a replica.
 func (r *Catalog) MakeReplica(ctx context.Context, bucket string) error {
 	return r.setReplica(ctx, &SetReplica{Bucket: bucket, Replica: true})
 }
 
-// ReuseAsReplica is MakeReplica for a bucket that may have contents. It returns ErrReplicated if
-// such a bucket has a replication rule.
+// ReuseAsReplica is like MakeReplica, but the bucket need not be empty. It returns ErrReplicated if the bucket is
+// not empty and has a replication rule.
 func (r *Catalog) ReuseAsReplica(ctx context.Context, bucket string) error {
 	return r.setReplica(ctx, &SetReplica{Bucket: bucket, Replica: true, Reuse: true})
 }
 
-// PromoteReplica turns a replica into an ordinary bucket. It succeeds if that has been done before.
+// PromoteReplica turns a replica into an ordinary bucket. It succeeds if the bucket has already been promoted.
 func (r *Catalog) PromoteReplica(ctx context.Context, bucket string) error {
 	return r.setReplica(ctx, &SetReplica{Bucket: bucket})
 }
@@ -101,7 +104,7 @@ func (r *Catalog) setReplica(ctx context.Context, x *SetReplica) error {
 	x.Request = layout.NewRequestID()
 	err := r.db.Do(ctx, x)
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // for this node's cache, as in ConfigureBucket
+		_ = r.db.Replica.Sync(ctx) // best effort: the client's next request must not see the old cached bucket
 	}
 	return err
 }

@@ -10,20 +10,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// These writes reuse data that the replica has. They return ErrNotAppendable if that is not possible,
-// and the source then sends the whole version.
+// This file implements ReplicaAppend and ReplicaLink. Both write to a replica, a read-only copy of a source bucket
+// in another cluster, and reuse data that the replica already has. If the data cannot be reused, they return
+// ErrNotAppendable, and the source then sends the whole object version.
 
-// LinkSource is the version of the replica whose data a ReplicaLink uses.
+// LinkSource identifies the version in the replica whose data a ReplicaLink reuses.
 type LinkSource struct {
 	Key     string
 	Version objects.VersionID
-	Digest  [16]byte // of its row, as the caller has read it
-	DataKey []byte   // its data key, encrypted with the newest key-encryption key
-	Remove  bool     // it is deleted by the same command
+	Digest  [16]byte // digest of the version's row as the caller read it
+	DataKey []byte   // the version's data key, re-encrypted with the cluster's newest key-encryption key
+	Remove  bool     // delete the version in the same command, as in a rename
 
-	// With Remove, Swap gives its key the object that the link replaces.
+	// Swap exchanges two objects: the object that the link overwrites moves to Key. It requires Remove.
 	Swap       bool
-	SwappedKey []byte // the data key of that object, like DataKey
+	SwappedKey []byte // the data key of that overwritten object, re-encrypted like DataKey
 }
 
 // NewLinkSource returns the LinkSource for a version.
@@ -42,7 +43,7 @@ func (s *LinkSource) Code(c *codec.Coder) {
 	c.Bytes(&s.SwappedKey, txn.MaxDataKeySize)
 }
 
-// append adds the part in x.Content to old, which becomes x.Version.
+// append adds the part in x.Content to the object old, and replaces its metadata with x.Version.
 func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	part := &x.Content.Part
@@ -67,8 +68,9 @@ func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (
 		b.Remove(old, true), b.Insert(&objects.VersionRow{Object: o, Current: true}), b.Save())
 }
 
-// link is put with the parts of x.From. The feed gets the same entries as for a move, so that the next
-// replica in a chain renames too.
+// link is like put, but the new version shares the parts of x.From instead of bringing its own. With
+// x.From.Remove, the bucket's change feed records a rename, so that a further replica of this bucket can reuse its
+// data too.
 func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	swappable := x.From.Remove && old != nil && b.Versioning == objects.Unversioned && x.Versioning == objects.Unversioned &&
@@ -116,7 +118,7 @@ func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (tx
 	return txn.Result{}, errors.Join(err, b.SaveBucket())
 }
 
-// linkSource returns the version that x.From names, if o can have its parts.
+// linkSource returns the version that x.From identifies, or a rejection if o cannot share its parts.
 func (x *WriteReplica) linkSource(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (*objects.VersionRow, txn.Result, error) {
 	from, err := objects.FindVersion(b.M.Batch, b.Name, x.From.Key, x.From.Version)
 	if from == nil {
@@ -130,7 +132,7 @@ func (x *WriteReplica) linkSource(b *objects.BucketState, o *objects.Object, old
 		return nil, txn.Refuse(txn.ErrInvalid), nil
 	case from.Damaged || from.Stub != objects.NoStub:
 		return nil, txn.Refuse(txn.ErrNotAppendable), nil
-	case o.Appendable != from.Appendable || from.Appendable && stays: // the parts of such an object are never shared
+	case o.Appendable != from.Appendable || from.Appendable && stays: // an appendable object never shares its parts
 		return nil, txn.Refuse(txn.ErrNotAppendable), nil
 	case x.From.Remove:
 		r, err := x.mayDestroy(b, from)

@@ -15,22 +15,25 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReplicaState is what a replica knows about its source. It needs Version8.
+// ReplicaState is what a replica knows about its source. A replica is a read-only copy of a source bucket in
+// another cluster. The state is stored from cluster version 8 on. See "Replicas" in DESIGN.md.
 type ReplicaState struct {
-	// Checkpoint is the last one that the source has announced. Once it is set, only writes that name
-	// its link are accepted. A reused bucket starts with a link that no source has, and the number 0.
+	// Checkpoint is the last checkpoint that the source has reported. It lets the replica detect a source that has
+	// gone back to an earlier state. Once it is set, only writes that carry the same Link are accepted. A bucket
+	// that was not empty when it became a replica starts with a Link that no source has, and Number 0.
 	Checkpoint
 
-	// Copy identifies the contents. It changes whenever the source must compare all of them again.
+	// Copy is a random ID for the replica's contents. It changes whenever the source must compare all objects
+	// again.
 	Copy    layout.RequestID
-	Writes  uint64 // counts the source's writes, so that it notices if the replica loses any
+	Writes  uint64 // counts the source's writes, so that the source notices if the replica loses any
 	Damaged uint64 // counts the versions that were found unreadable
 
 	Heard    time.Time // when the source last wrote or reported
-	Complete time.Time // when the source first reported that this copy has everything
-	Refused  time.Time // since when a source with another history is being refused
+	Complete time.Time // when the source first reported that all objects were replicated, under the current Copy
+	Refused  time.Time // when the replica began to reject a source with a diverged history; zero if it does not
 
-	Defaults SourceDefaults // as the source last reported them
+	Defaults SourceDefaults // as last reported by the source
 }
 
 func (s *ReplicaState) Code(c *codec.Coder) {
@@ -44,10 +47,11 @@ func (s *ReplicaState) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &s.Defaults, (*SourceDefaults).Code)
 }
 
-// SourceDefaults is how a source protects new objects. A replica only stores it, so that it is known
-// when the source is unreachable. It needs Version9.
+// SourceDefaults holds the default retention and encryption settings of the source bucket. The replica does not
+// apply them. It stores them so that an operator can see them when the source is unreachable. They need cluster
+// version 9.
 type SourceDefaults struct {
-	Known      bool // the other fields are set only then
+	Known      bool // if false, the other fields are not set
 	Retention  objects.DefaultRetention
 	Encryption bool
 }
@@ -66,7 +70,7 @@ func replicaState(b *objects.BucketState) (s ReplicaState, err error) {
 	return s, err
 }
 
-// saveReplicaState writes nothing below Version8.
+// saveReplicaState stores s. It does nothing below cluster version 8.
 func saveReplicaState(b *objects.BucketState, s ReplicaState) error {
 	if b.M.Meta.Version() < txn.Version8 {
 		return nil
@@ -74,17 +78,17 @@ func saveReplicaState(b *objects.BucketState, s ReplicaState) error {
 	return b.M.Put(ReplicaStateKey(b.Name), s.Code)
 }
 
-// ReplicaReport is what a source tells its replica apart from versions.
+// ReplicaReport is the status that a source sends to its replica, separately from object versions.
 type ReplicaReport struct {
 	Bucket string
 	Source objects.FeedID
-	Known  Checkpoint // the source's last one within the replica's link
-	To     Checkpoint // replaces the replica's, unless it is zero
+	Known  Checkpoint // the source's last checkpoint with the same Link as the replica's
+	To     Checkpoint // the replica's new checkpoint; zero keeps the current one
 
-	NewCopy    bool // the source is about to compare everything; needs To
-	Complete   bool // the replica has got everything once
+	NewCopy    bool // the source is about to compare all objects; requires To
+	Complete   bool // every object has been replicated at least once
 	Versioning objects.VersioningState
-	Defaults   SourceDefaults // replaces the stored ones, if it is Known
+	Defaults   SourceDefaults // replaces the stored defaults if Defaults.Known is set
 }
 
 type ReportToReplica struct {
@@ -123,7 +127,7 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 		return txn.Result{}, err
 	case !x.Known.Includes(s.Checkpoint):
 		s.Refused = cmp.Or(s.Refused, m.Now)
-		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s) // a refusal could not change the row
+		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s) // not a rejection, because a rejected command must not write
 	case x.NewCopy && !moves, moves && (x.To.Link == layout.RequestID{} || x.To.Number == 0), moves && x.To != s.Checkpoint && s.Includes(x.To):
 		return txn.Refuse(txn.ErrInvalid), nil
 	case moves:
@@ -141,13 +145,14 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 	s.Heard, s.Refused = m.Now, time.Time{}
 	before := b.Bucket
 	b.Source = x.Source
-	if followVersioning(b, x.Versioning); b.Bucket != before { // writing the row empties its cache on every node
+	if followVersioning(b, x.Versioning); b.Bucket != before { // write only on change, to keep every node's bucket cache valid
 		err = b.SaveBucket()
 	}
 	return txn.Result{}, errors.Join(err, saveReplicaState(b, s))
 }
 
-// followVersioning gives a replica the versioning state of its source, as far as that is possible.
+// followVersioning gives a replica the versioning state of its source. It never makes a bucket unversioned again,
+// and does not change a bucket with object lock.
 func followVersioning(b *objects.BucketState, source objects.VersioningState) {
 	if source == objects.Unversioned || b.ObjectLock {
 		return
@@ -158,7 +163,7 @@ func followVersioning(b *objects.BucketState, source objects.VersioningState) {
 	b.Versioning = source
 }
 
-// ReportToReplica takes a source's report, and binds the replica to that source if it is its first.
+// ReportToReplica applies a source's report to a replica. A replica that has no source yet is bound to this one.
 // It returns ErrHistoryDiverged unless report.Known includes the replica's checkpoint.
 func (r *Catalog) ReportToReplica(ctx context.Context, report ReplicaReport) error {
 	diverged, err := r.db.Propose(ctx, &ReportToReplica{layout.NewRequestID(), report})
@@ -168,8 +173,7 @@ func (r *Catalog) ReportToReplica(ctx context.Context, report ReplicaReport) err
 	return err
 }
 
-// ReplicaState returns a bucket, and what it knows about its source. The state is zero unless the
-// bucket is or was a replica.
+// ReplicaState returns a bucket and its ReplicaState. The state is zero unless the bucket is or was a replica.
 func (r *Catalog) ReplicaState(ctx context.Context, bucket string) (b objects.Bucket, s ReplicaState, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		_, err := txn.GetRow(rows, ReplicaStateKey(bucket), s.Code)

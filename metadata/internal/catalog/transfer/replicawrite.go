@@ -13,47 +13,49 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReplicaOp says what a ReplicaWrite does. The values are part of the formats.
+// ReplicaOp selects what a ReplicaWrite does to a replica, which is a read-only copy of a source bucket in another
+// cluster. The values are stored and must not change.
 type ReplicaOp uint8
 
-// The operations on a replica.
+// These are the operations on a replica. The null version is the version with the ID "null", which writes to an
+// unversioned bucket create. A change number (Seq) orders the versions of a key.
 const (
-	ReplicaPut    ReplicaOp = iota + 1 // adds a version at its change number, or replaces the null version
+	ReplicaPut    ReplicaOp = iota + 1 // adds a version with the source's change number, or replaces the null version
 	ReplicaUpdate                      // sets the tags, ACL and lock of a version
 	ReplicaDelete                      // removes a version permanently
 
-	// These need Version8.
-	ReplicaRetain  // notes that the source no longer has a version
-	ReplicaRecover // is a put in the source bucket, of a version that only its replica still has
+	// The following operations need cluster version 8.
+	ReplicaRetain  // keeps a version, but marks it as deleted at the source
+	ReplicaRecover // copies a version back from a replica to the source bucket, which has lost it
 
-	// These need Version9.
+	// The following operations need cluster version 9.
 	ReplicaAppend // adds one part to the null version
-	ReplicaLink   // is a put of a version whose data the replica has under another key
+	ReplicaLink   // like ReplicaPut, but reuses the data of another version in the replica
 )
 
-// ReplicaWrite changes one version of a bucket in replica mode.
+// ReplicaWrite changes one object version in a replica.
 type ReplicaWrite struct {
 	Op     ReplicaOp
 	Source objects.FeedID
-	Link   layout.RequestID // must be that of the replica's checkpoint; needs Version8
+	Link   layout.RequestID // must equal ReplicaState.Link, which rejects a source that has lost changes; needs Version8
 	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
 	Version objects.Object
-	// Seen is what the replica had under that ID when it was read, or nil. If that has changed
-	// since, the write is refused with ErrObjectChanged.
+	// Seen is the replica's version with the same key and ID as the caller read it, or nil if there was none. If
+	// that version has changed since, the write is rejected with ErrObjectChanged.
 	Seen   *objects.Object
-	Bypass bool // governance retention may be shortened or ignored
+	Bypass bool // bypass object lock retention in governance mode
 
-	// The rest is only for the operations that write data.
+	// The remaining fields are used only by the operations that write data.
 	Content    *objects.Content        // nil for a delete marker and for ReplicaLink
 	Superseded time.Time               // when the version became noncurrent at the source; zero if it is current
-	Versioning objects.VersioningState // of the source bucket, which the replica takes over
+	Versioning objects.VersioningState // the source bucket's versioning state, which the replica adopts
 	From       LinkSource              // only for ReplicaLink
 }
 
 type WriteReplica struct {
 	Request layout.RequestID
 	ReplicaWrite
-	SeenDigest [16]byte // the digest of Seen, which is not encoded; zero for nil
+	SeenDigest [16]byte // encoded in place of Seen; zero if Seen is nil
 }
 
 func (*WriteReplica) CommandKind() txn.Kind { return txn.KindWriteReplica }
@@ -139,7 +141,7 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	case x.Op == ReplicaRetain && old != nil:
 		old.Retained = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
 		return txn.Result{}, b.M.PutVersion(old)
-	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source has it again
+	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source has the marker again
 		old.Retained = time.Time{}
 		return txn.Result{}, b.M.PutVersion(old)
 	case x.Op == ReplicaUpdate && old != nil && !old.DeleteMarker:
@@ -153,8 +155,9 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	return txn.Refuse(txn.ErrInvalid), nil
 }
 
-// mayDestroy enforces the replica's retention. It ignores a legal hold, which the source must have
-// turned off before the delete, and which the same caller could turn off here.
+// mayDestroy returns a rejection if object lock retention forbids deleting v. It ignores a legal hold. The source
+// must have removed the hold before it deleted the version, and the same caller could remove it here with
+// ReplicaUpdate.
 func (x *WriteReplica) mayDestroy(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
 	unheld := *v
 	unheld.Lock.Hold = 0
@@ -175,8 +178,8 @@ func (x *WriteReplica) update(b *objects.BucketState, v *objects.VersionRow) (tx
 	return txn.Result{}, b.Rewrite(v, &before)
 }
 
-// version returns the row that a put adds, without its content. It reports false if the row
-// check would not accept it.
+// version returns the object version that a put adds, without its data. valid is false if the version is
+// malformed, so that the registry's consistency check would report it.
 func (x *WriteReplica) version() (o objects.Object, valid bool) {
 	o = x.Version
 	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
@@ -220,9 +223,9 @@ func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn
 	return txn.Result{}, errors.Join(err, b.RecordChange(change, &o), insertAtSeq(b, &o, x.Superseded), b.SaveBucket())
 }
 
-// checkPosition refuses a version that does not fit among the others of its key. That happens only
-// if the source has lost changes, as in a registry restore. A recovered version must not replace or
-// hide one that was written later, nor replace a locked one.
+// checkPosition rejects a version that does not fit in the order of its key's versions. That happens only if the
+// source has lost changes, for example by restoring a backup. For ReplicaRecover, it also rejects a version that
+// would replace or hide a newer version, or replace a locked one.
 func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	recovers := x.Op == ReplicaRecover
 	if old != nil {
@@ -250,7 +253,7 @@ func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, 
 	return txn.Result{}, err
 }
 
-// checkData checks the lock, the content and the quota, and completes o.
+// checkData checks the lock, the content and the quota, and fills in the fields of o that describe its data.
 func (x *WriteReplica) checkData(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	if r := b.ImportLock(&o.Lock); r.Code != txn.CodeOK || x.Content == nil && old != nil {
 		return r, nil
@@ -282,7 +285,8 @@ func (x *WriteReplica) checkData(b *objects.BucketState, o *objects.Object, old 
 	return b.M.Admit(objects.UsageChange{Bucket: b, Delta: delta})
 }
 
-// insertAtSeq adds a version where its change number puts it, above or below the current one.
+// insertAtSeq inserts o among the versions of its key according to its change number. It becomes the current
+// version only if that number is the highest.
 func insertAtSeq(b *objects.BucketState, o *objects.Object, superseded time.Time) error {
 	current, err := b.Current(o.Key)
 	v := &objects.VersionRow{Object: *o, Current: current == nil || current.Seq < o.Seq}
@@ -302,7 +306,7 @@ func insertAtSeq(b *objects.BucketState, o *objects.Object, superseded time.Time
 	return errors.Join(err, b.Insert(v))
 }
 
-// WriteReplica changes one version of a replica, and binds the replica to the source if it is its first.
+// WriteReplica changes one version in a replica. A replica that has no source yet is bound to w.Source.
 func (r *Catalog) WriteReplica(ctx context.Context, w ReplicaWrite) (err error) {
 	x := &WriteReplica{Request: layout.NewRequestID(), ReplicaWrite: w}
 	if x.Seen = nil; w.Seen != nil {

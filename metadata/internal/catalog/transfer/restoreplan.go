@@ -15,21 +15,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of one step of a restore.
+// These are the limits on one step of a point-in-time restore, which returns a versioned bucket to its state at an
+// earlier time.
 const (
 	maxRestoreChanges = 256       // keys that change or are skipped
 	maxRestoreChecks  = 4096      // keys that are compared
-	maxRestoreBytes   = 256 << 10 // of the rows that it rewrites, which also keeps it below MaxCommandSize
+	maxRestoreBytes   = 256 << 10 // size of the rows that the step rewrites; also keeps the command below txn.MaxCommandSize
 )
 
 // RestoreChange gives a key a new current version.
 type RestoreChange struct {
 	Key     string
-	Delete  bool   // a delete marker; the other fields are empty
-	Seq     uint64 // of the noncurrent version to copy
-	DataKey []byte // for the copy; the caller of StepRestore may encrypt it again
+	Delete  bool   // add a delete marker; the fields below are then zero
+	Seq     uint64 // the change number of the noncurrent version to copy; it orders a key's versions
+	DataKey []byte // encrypted data key for the copy; the caller of StepRestore may re-encrypt it
 
-	// These describe the version to copy. They are not part of the command.
+	// Version and Upload describe the version to copy. They are not encoded in the command.
 	Version objects.VersionID
 	Upload  layout.UploadID
 }
@@ -42,21 +43,21 @@ func (x *RestoreChange) Code(c *codec.Coder) {
 	}
 }
 
-// RestorePlan is one step of a restore.
+// RestorePlan lists the changes for one step of a restore.
 type RestorePlan struct {
 	Changes []RestoreChange
-	Skipped []string // keys whose version of that time is known to be permanently deleted
-	Checked int64    // keys, including those that stay as they are
-	Next    string   // the last key that was checked; "" if no other follows
+	Skipped []string // keys that cannot be restored, because the version they had was permanently deleted
+	Checked int64    // number of keys that were compared, including unchanged ones
+	Next    string   // the last key that was compared; "" if no keys remain
 }
 
-// PlanRestore compares the next keys after the given one with their state at req.To. It does not
-// check whether a restore is allowed.
+// PlanRestore plans the next step of a restore. It compares the keys that follow the key after with their state at
+// req.To. It does not check whether a restore is allowed.
 func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, after) })
 }
 
-// openPast returns the state at req.To, and a cursor over the keys with req.Prefix.
+// openPast returns the PastState for req.To, and a cursor over the keys with req.Prefix.
 func openPast(rows pebble.Reader, req RestoreRequest) (PastState, *objects.VersionCursor, error) {
 	var u objects.UsageRow
 	if _, err := txn.GetRow(rows, objects.UsageKey(req.Bucket), u.Code); err != nil {
@@ -100,11 +101,11 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 	return plan, nil
 }
 
-// add compares a key's current version with the one at time to, which is nil if there was none.
-// It reports whether the key changes.
+// add plans the change for one key, and reports whether the key changes. The argument then is the key's newest
+// remaining version that was written no later than the time to, or nil if there is none.
 func (p *RestorePlan) add(current *objects.Object, then *objects.VersionRow, to time.Time) bool {
 	switch absent := then == nil || then.DeleteMarker; {
-	case then != nil && !then.Superseded.After(to): // its successor was current then, and is gone
+	case then != nil && !then.Superseded.After(to): // a later version was current at that time, and has been deleted
 		p.Skipped = append(p.Skipped, current.Key)
 		return false
 	case absent && current.DeleteMarker, !absent && sameContent(current, &then.Object):
@@ -117,45 +118,47 @@ func (p *RestorePlan) add(current *objects.Object, then *objects.VersionRow, to 
 	return true
 }
 
-// sameContent reports whether restoring b over a would change only the version ID and the time.
-// A restore that is repeated, or completed after an abort, then adds no versions twice.
+// sameContent reports whether restoring b over a would change only the version ID and the time. Skipping such keys
+// means that a restore can be repeated, for example after an abort, without adding duplicate versions.
 func sameContent(a, b *objects.Object) bool {
 	return !a.DeleteMarker && a.ID == b.ID && a.ETag == b.ETag && maps.Equal(a.Headers, b.Headers) && maps.Equal(a.Tags, b.Tags) &&
 		a.Owner == b.Owner && a.PublicRead == b.PublicRead && a.Checksum.Algorithm == b.Checksum.Algorithm && bytes.Equal(a.Checksum.Sum, b.Checksum.Sum)
 }
 
-// PastState finds the versions that were current at a time.
+// PastState finds the object versions that were current at the time To. Versions with a change number up to Base
+// have no reliable modification time, and normally count as older than To.
 type PastState struct {
 	To   time.Time
 	Base uint64
 
-	inexact  bool // to is before the horizon, and so possibly before the end of a migration's index
-	promoted bool // the bucket has been a replica
+	inexact  bool // To is before the bucket's horizon, the earliest time that can be restored exactly
+	promoted bool // the bucket used to be a replica of a bucket in another cluster
 }
 
-// includes reports whether a version existed at the time. If so, all older versions of its key did.
-// The times of imported and replicated versions are by another store's clock,
-// so only an inexact restore uses them.
+// includes reports whether a version had been written by s.To. If so, all older versions of its key had been too.
+// The modification times of migrated and replicated versions come from another system's clock, so only an inexact
+// restore uses them.
 func (s *PastState) includes(o *objects.Object) bool {
 	dated := o.Seq > s.Base || s.inexact && (o.Imported() || s.promoted && o.Seq > 0)
 	return !dated || !o.Modified.After(s.To)
 }
 
-// linearProbes is how many of the newest versions are tried before bisecting.
+// linearProbes is how many of the newest versions Noncurrent tries before it switches to binary search.
 const linearProbes = 8
 
-// Noncurrent returns the newest version below end of the cursor's key that existed at the time, or
-// nil, and the size of its row. It bisects the sequence numbers, so it needs at most 72 seeks however
-// many versions the key has.
+// Noncurrent returns the newest version of the cursor's key that had been written by s.To and has a change number
+// below end, or nil if there is none. It also returns the size of that version's row. It does a binary search on
+// the 64-bit change numbers, so it needs at most 72 seeks however many versions the key has.
 func (s *PastState) Noncurrent(cursor *objects.VersionCursor, end uint64) (newest *objects.VersionRow, size int, err error) {
-	// No version from end upwards existed then, and newest is the answer among those below begin.
+	// Invariant: all versions numbered end or higher were written after s.To, and newest is the result among the
+	// versions numbered below begin.
 	for begin, probes := uint64(0), 0; begin < end; probes++ {
 		probe := end - 1
 		if probes >= linearProbes {
 			probe = begin + (end-begin)/2
 		}
 		if !cursor.SeekOlder(probe) {
-			if err := cursor.Older.Error(); err != nil { // the next seek would clear it
+			if err := cursor.Older.Error(); err != nil { // the next seek would clear the error
 				return nil, 0, err
 			}
 			begin = probe + 1

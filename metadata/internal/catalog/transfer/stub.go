@@ -16,7 +16,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// StubRef identifies a stub by what never changes in it.
+// StubRef identifies a stub by its immutable fields. A stub is an object version whose data has not been copied
+// from the source of a migration yet. It starts with only the metadata from the source's listing. DescribeStub
+// adds the remaining metadata, and FillStub adds the data.
 type StubRef struct {
 	Bucket, Key string
 	ID          objects.VersionID
@@ -38,14 +40,15 @@ func (s *StubRef) Code(c *codec.Coder) {
 	c.Time(&s.Modified)
 }
 
-// openedStub is a stub during a command.
+// openedStub holds a stub, its bucket and its migration while a command is applied.
 type openedStub struct {
 	*objects.VersionRow
 	b   *objects.BucketState
 	job objects.Migration
 }
 
-// openStub refuses with ErrStubGone unless that very stub still exists.
+// openStub reads the stub that ref identifies. It rejects the command with ErrStubGone if the version is gone,
+// differs from ref, or is no longer a stub.
 func openStub(m *objects.Machine, ref StubRef) (*openedStub, txn.Result, error) {
 	v, err := objects.FindVersion(m.Batch, ref.Bucket, ref.Key, cmp.Or(ref.ID, objects.NullVersion))
 	if v == nil || v.Stub == objects.NoStub || v.Size != ref.Size || v.ETag != ref.ETag || !v.Modified.Equal(ref.Modified) {
@@ -62,12 +65,12 @@ func openStub(m *objects.Machine, ref StubRef) (*openedStub, txn.Result, error) 
 	return s, txn.Result{}, txn.Find(m.Batch, objects.MigrationKey(ref.Bucket), s.job.Code, codec.ErrMalformed)
 }
 
-// Description is what a listing does not say about a version.
+// Description is the metadata of a version that the source's listing does not include.
 type Description struct {
 	Headers  objects.Headers
 	Tags     objects.Tags
-	Lock     objects.Lock     // its date may have passed
-	Checksum objects.Checksum // optional; a composite one is ignored, because it depends on the parts
+	Lock     objects.Lock     // the retention date may be in the past
+	Checksum objects.Checksum // optional; a composite checksum is ignored, because it depends on the source's part sizes
 }
 
 func (d *Description) Code(c *codec.Coder) {
@@ -77,7 +80,8 @@ func (d *Description) Code(c *codec.Coder) {
 	objects.CodeOptionalChecksum(c, &d.Checksum)
 }
 
-// describe changes only a stub that is not described yet, so it never undoes a client's change.
+// describe applies d to a stub that has no description yet. It leaves any other stub unchanged, so it never undoes
+// a client's later change.
 func (s *openedStub) describe(d *Description) txn.Result {
 	if s.Stub != objects.StubListed {
 		return txn.Result{}
@@ -114,17 +118,17 @@ func (x *DescribeStub) Apply(m *objects.Machine) (txn.Result, error) {
 	return objects.ObjectResult(&s.Object, m.PutVersion(s.VersionRow))
 }
 
-// DescribeStub stores the headers, tags and lock of a stub, unless it has them, and returns it. Like
-// every change of a stub, it returns ErrStubGone if the version no longer exists or is no stub.
+// DescribeStub stores the headers, tags and lock of a stub, unless it already has them, and returns the stub. Like
+// all methods that change a stub, it returns ErrStubGone if the version no longer exists or is no longer a stub.
 func (r *Catalog) DescribeStub(ctx context.Context, stub objects.Object, d Description) (objects.Object, error) {
 	return objects.ProposeObject(ctx, r.db, &DescribeStub{refOfStub(&stub), d})
 }
 
-// Fill gives a stub its bytes.
+// Fill is the data that FillStub attaches to a stub.
 type Fill struct {
 	Content     objects.Content // must have the size of the stub
-	Description *Description    // required if the stub is StubListed, and ignored otherwise
-	SizeOnly    bool            // the bytes could not be verified against the ETag
+	Description *Description    // required if the stub has no description yet, and ignored otherwise
+	SizeOnly    bool            // only the size was verified; the data could not be checked against the ETag
 }
 
 type FillStub struct {
@@ -168,14 +172,15 @@ func (x *FillStub) fill(m *objects.Machine) (txn.Result, error) {
 		m.EndStub(&s.job, &s.Object, &s.job.Copied), m.Put(objects.MigrationKey(s.Bucket), s.job.Code))
 }
 
-// FillStub turns a stub into an ordinary version with the same ID, ETag and time. If a client has
-// deleted or overwritten it, the content is not adopted and the error is ErrStubGone.
+// FillStub turns a stub into an ordinary version with the same ID, ETag and time. If a client has deleted or
+// overwritten the stub, FillStub does not attach the content and returns ErrStubGone.
 func (r *Catalog) FillStub(ctx context.Context, stub objects.Object, f Fill) error {
 	return r.db.Do(ctx, &FillStub{layout.NewRequestID(), refOfStub(&stub), f})
 }
 
-// CommitContent implements object.ContentCommitter. Like PutObject, it leaves the part's write quorum to
-// the command. A node wraps both, to check the redundancy against its drives.
+// CommitContent implements ContentCommitter of package node/object. It only calls adopt, which proposes the
+// command that attaches the content. That command checks that enough chunks are durable. A node wraps this method
+// to also check the redundancy against the current state of the drives.
 func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func() error) error {
 	return adopt()
 }
@@ -209,7 +214,7 @@ func (x *FailStub) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(m.Put(objects.StubKey(&s.Object), objects.CodeFailure(&x.Failure)), m.Put(objects.MigrationKey(s.Bucket), s.job.Code))
 }
 
-// FailStub records why a stub could not be copied. "" clears that.
+// FailStub records why the data of a stub could not be copied. An empty failure clears the record.
 func (r *Catalog) FailStub(ctx context.Context, stub objects.Object, failure string) error {
 	return r.db.Do(ctx, &FailStub{refOfStub(&stub), objects.Clip(failure, objects.MaxMigrationError)})
 }
@@ -231,9 +236,9 @@ func (x *DropStub) Apply(m *objects.Machine) (txn.Result, error) {
 		s.b.TraceEnd(s.Key, s.Version(), s.VersionRow, false), s.b.Destroy(s.VersionRow), s.b.Save())
 }
 
-// DropStub gives up a stub, even one that is locked at the source: no data of this cluster is lost.
-// As after a delete by version ID, the next older version of the key takes its place. Since
-// Version8, it returns ErrObjectLocked for a stub that a client has locked here.
+// DropStub deletes a stub without copying its data. It does so even if the version is locked at the source,
+// because this cluster loses no data. As after a delete by version ID, the next older version of the key takes its
+// place. From cluster version 8 on, it returns ErrObjectLocked if a client has locked the stub in this cluster.
 func (r *Catalog) DropStub(ctx context.Context, stub objects.Object) error {
 	return r.db.Do(ctx, &DropStub{refOfStub(&stub)})
 }
@@ -251,7 +256,7 @@ type StubQuery struct {
 	Limit  int
 }
 
-// Stubs lists stubs by key, and newest first within a key. A page shorter than the limit is the last.
+// Stubs lists stubs in key order, and newest first within a key. A page with fewer than q.Limit stubs is the last.
 func (r *Catalog) Stubs(ctx context.Context, bucket string, q StubQuery) ([]Stub, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) ([]Stub, error) { return listStubs(rows, bucket, q) })
 }
