@@ -1,6 +1,6 @@
-// Package codec encodes the registry's values and server names for logs, rows, files and messages.
-// The encoding is canonical: equal values have equal bytes, and the decoder rejects bytes that the
-// encoder would not produce.
+// Package codec encodes the values and Raft server IDs of the registry, the cluster's metadata store, for log
+// entries, database rows, files and messages. The encoding is canonical: equal values have equal bytes, and the
+// decoder rejects bytes that the encoder would not produce.
 package codec
 
 import (
@@ -13,42 +13,41 @@ import (
 	"time"
 )
 
-// ErrMalformed reports bytes that no encoder of the registry wrote. It reaches
-// callers of the registry only inside ErrInvalid or as the reason a node stopped.
+// ErrMalformed reports bytes that are not a valid encoding, or a value that cannot be encoded. Callers of the
+// registry see it only wrapped in ErrInvalid, or as the reason why a node stopped.
 var ErrMalformed = errors.New("malformed encoding")
 
-// Castagnoli is the table of the checksum that all formats of the registry have, CRC-32C.
+// Castagnoli is the table for CRC-32C, the checksum that all formats of the registry use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A Coder writes or reads one value, depending on Decoding. Every type has a
-// single code method that visits its fields in order, so an encoder and its
-// decoder cannot drift apart. The first error sticks; later visits do nothing.
-// Encoding only reads the value: several goroutines may encode one.
+// A Coder encodes or decodes one value, depending on Decoding. Each encodable type has a single Code method that
+// passes its fields to the Coder in order, so its encoder and decoder cannot drift apart. The first error is kept
+// in Err, and the result must then be discarded. Encoding does not modify the value, so several goroutines may
+// encode the same value concurrently, each with its own Coder.
 //
-// Decoding accepts exactly what encoding writes: integers in their shortest
-// form, map keys ascending, nothing left over. So equal values have equal
-// bytes, and a digest of the bytes is a digest of the value.
+// Decoding accepts exactly what encoding writes: integers in their shortest form, map keys in ascending order, and
+// no trailing bytes. Equal values therefore have equal bytes, and a digest of the bytes identifies the value.
 type Coder struct {
-	Buf      []byte // what was written, or is left to read
+	Buf      []byte // the output when encoding; the unread input when decoding
 	Decoding bool
-	Needs    uint8 // the version of the cluster that whoever reads this must know
-	Err      error // the first
+	Needs    uint8 // the lowest cluster version (data format version) that can decode the value
+	Err      error // the first error
 }
 
-// Encode returns the bytes of what code writes.
+// Encode calls code with an encoding Coder, and returns the encoded bytes.
 func Encode(code func(*Coder)) ([]byte, error) {
 	c := &Coder{}
 	code(c)
 	return c.Buf, c.Err
 }
 
-// Decode reads b whole.
+// Decode calls code with a Coder that decodes b. It fails unless code consumes all of b.
 func Decode(b []byte, code func(*Coder)) error {
 	c := &Coder{Buf: b, Decoding: true}
 	return c.DecodeAll(code)
 }
 
-// DecodeAll reads what is left, and fails if code leaves some of it.
+// DecodeAll calls code, and fails unless code consumes all remaining input.
 func (c *Coder) DecodeAll(code func(*Coder)) error {
 	code(c)
 	if c.Err == nil && len(c.Buf) != 0 {
@@ -57,14 +56,14 @@ func (c *Coder) DecodeAll(code func(*Coder)) error {
 	return c.Err
 }
 
-// Fail ends the coding with ErrMalformed, unless it has failed already.
+// Fail sets c.Err to an error that wraps ErrMalformed, unless c.Err is already set.
 func (c *Coder) Fail(format string, args ...any) {
 	if c.Err == nil {
 		c.Err = fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
 	}
 }
 
-// Take returns the next n bytes to decode, or nil after an error.
+// Take consumes and returns the next n bytes of input. It returns nil after an error.
 func (c *Coder) Take(n int) []byte {
 	if c.Err == nil && n > len(c.Buf) {
 		c.Fail("want %d bytes, have %d", n, len(c.Buf))
@@ -77,7 +76,7 @@ func (c *Coder) Take(n int) []byte {
 	return b
 }
 
-// Fixed codes an array or any slice whose length both sides know.
+// Fixed encodes or decodes exactly len(b) bytes, without a length prefix.
 func (c *Coder) Fixed(b []byte) {
 	if c.Decoding {
 		copy(b, c.Take(len(b)))
@@ -86,7 +85,7 @@ func (c *Coder) Fixed(b []byte) {
 	c.Buf = append(c.Buf, b...)
 }
 
-// Byte codes a byte.
+// Byte encodes or decodes one byte.
 func (c *Coder) Byte(v *uint8) {
 	b := [1]byte{*v}
 	c.Fixed(b[:])
@@ -95,7 +94,7 @@ func (c *Coder) Byte(v *uint8) {
 	}
 }
 
-// Bool codes a boolean, as 0 or 1.
+// Bool encodes or decodes a boolean as the byte 0 or 1.
 func (c *Coder) Bool(v *bool) {
 	var b uint8
 	if *v {
@@ -110,7 +109,7 @@ func (c *Coder) Bool(v *bool) {
 	}
 }
 
-// Uint codes an unsigned integer in its shortest form.
+// Uint encodes or decodes an unsigned integer as a varint of minimal length.
 func (c *Coder) Uint(v *uint64) {
 	if !c.Decoding {
 		c.Buf = binary.AppendUvarint(c.Buf, *v)
@@ -127,7 +126,7 @@ func (c *Coder) Uint(v *uint64) {
 	*v, c.Buf = x, c.Buf[n:]
 }
 
-// uintMax codes an unsigned integer that must not exceed limit.
+// uintMax is like Uint, but fails if the integer exceeds limit. It returns the integer.
 func (c *Coder) uintMax(v, limit uint64) uint64 {
 	c.Uint(&v)
 	if v > limit {
@@ -137,17 +136,17 @@ func (c *Coder) uintMax(v, limit uint64) uint64 {
 	return v
 }
 
-// Uint32 is Uint for a smaller one.
+// Uint32 is like Uint, for a uint32.
 func (c *Coder) Uint32(v *uint32) { Uint(c, v, math.MaxUint32) }
 
-// Uint codes an integer between 0 and limit.
+// Uint encodes or decodes an integer between 0 and limit, inclusive.
 func Uint[T ~int | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32](c *Coder, v *T, limit T) {
 	if n := c.uintMax(uint64(*v), uint64(limit)); c.Decoding {
 		*v = T(n)
 	}
 }
 
-// Size codes a byte count: an int64 that is never negative.
+// Size encodes or decodes an int64 that must not be negative, such as a byte count.
 func (c *Coder) Size(v *int64) {
 	if *v < 0 {
 		c.Fail("negative size %d", *v)
@@ -155,10 +154,10 @@ func (c *Coder) Size(v *int64) {
 	Uint(c, v, math.MaxInt64)
 }
 
-// Count codes the length of a list.
+// Count encodes the length n of a list, or decodes a length, and returns it. It fails if the length exceeds limit.
 func (c *Coder) Count(n, limit int) int { return int(c.uintMax(uint64(n), uint64(max(0, limit)))) }
 
-// Bytes codes a slice of at most limit bytes. Empty and nil are the same.
+// Bytes encodes or decodes a slice of at most limit bytes. Empty and nil slices have the same encoding.
 func (c *Coder) Bytes(v *[]byte, limit int) {
 	n := c.Count(len(*v), limit)
 	if !c.Decoding {
@@ -168,7 +167,7 @@ func (c *Coder) Bytes(v *[]byte, limit int) {
 	}
 }
 
-// String codes a text of at most limit bytes.
+// String encodes or decodes a string of at most limit bytes.
 func (c *Coder) String(v *string, limit int) {
 	n := c.Count(len(*v), limit)
 	if !c.Decoding {
@@ -178,7 +177,7 @@ func (c *Coder) String(v *string, limit int) {
 	}
 }
 
-// Time codes a wall-clock time to the microsecond, without its zone.
+// Time encodes or decodes a wall-clock time with microsecond precision. The decoded time is in UTC.
 func (c *Coder) Time(v *time.Time) {
 	var b [8]byte
 	binary.BigEndian.PutUint64(b[:], uint64(v.UnixMicro()))
@@ -188,8 +187,8 @@ func (c *Coder) Time(v *time.Time) {
 	}
 }
 
-// List codes a list of at most limit elements. A decoded list grows with
-// the bytes that are there, never with the length that is claimed.
+// List encodes or decodes a list of at most limit elements. When decoding, it appends one element at a time, so a
+// corrupt length prefix cannot cause a large allocation.
 func List[T any](c *Coder, v *[]T, limit int, code func(*T, *Coder)) {
 	n := c.Count(len(*v), limit)
 	for i := 0; i < n && c.Err == nil; i++ {

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// everything has a field for each method of a Coder.
+// allFields has a field for each method of a Coder.
 type everything struct {
 	flag  bool
 	small uint8
@@ -46,8 +46,9 @@ func sample() everything {
 	}
 }
 
-// Property: bytes are refused or are exactly those of the value that they are read as,
-// whoever wrote them; and a list grows with the bytes that are there.
+// FuzzCoder checks that any input is either rejected with ErrMalformed, or decodes to a value that encodes to the
+// same bytes. The list has a huge limit, so the test also shows that a large length prefix causes no large
+// allocation.
 func FuzzCoder(f *testing.F) {
 	e := sample()
 	whole, err := Encode(e.code)

@@ -10,13 +10,14 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Generation counts the copies of the registry a node has had, from 1 on.
+// Generation numbers the copies of the registry (the Raft log and state) that a node has had, starting at 1. A
+// node that discards its copy also loses its term and vote, so it must rejoin Raft as a new server with the next
+// generation.
 type Generation uint32
 
-// Server is one generation of a node: what has a place in Raft's
-// configuration, a term and a vote. Its ID and its address there are the same
-// text, the node ID in hex, a dot, and the generation. Where a node is today is
-// the StreamLayer's business, so a new IP address changes no configuration.
+// Server identifies a Raft server, which is one generation of a node. Its Raft ID and its Raft address are the
+// same string: the node ID in hex, a dot, and the generation. The transport resolves the node ID to a network
+// address when it dials, so a new IP address needs no change to Raft's configuration.
 type Server struct {
 	Node       layout.NodeID
 	Generation Generation
@@ -26,19 +27,20 @@ func (s Server) String() string {
 	return s.Node.String() + "." + strconv.FormatUint(uint64(s.Generation), 10)
 }
 
-// ID is what Raft calls the server.
+// ID returns the server's Raft ID.
 func (s Server) ID() raft.ServerID { return raft.ServerID(s.String()) }
 
-// Address is where Raft finds it.
+// Address returns the server's Raft address.
 func (s Server) Address() raft.ServerAddress { return raft.ServerAddress(s.String()) }
 
-// Code writes or reads the server.
+// Code encodes or decodes the server.
 func (s *Server) Code(c *Coder) {
 	c.Fixed(s.Node[:])
 	c.Uint32((*uint32)(&s.Generation))
 }
 
-// ParseServer is the inverse of String and accepts nothing else.
+// ParseServer is the inverse of Server.String. It rejects any text that String would not produce, and generation
+// 0.
 func ParseServer(text string) (Server, error) {
 	node, generation, _ := strings.Cut(text, ".")
 	id, err := layout.ParseNodeID(node)
@@ -53,8 +55,7 @@ func ParseServer(text string) (Server, error) {
 	return s, nil
 }
 
-// ServerOf is ParseServer for what Raft gives us; the zero server for text that
-// is none.
+// ServerOf parses a Raft server ID. It returns the zero Server if the ID is invalid.
 func ServerOf(id raft.ServerID) Server {
 	s, err := ParseServer(string(id))
 	if err != nil {
@@ -63,10 +64,10 @@ func ServerOf(id raft.ServerID) Server {
 	return s
 }
 
-// NodeOf is the node of a server ID; the zero NodeID for text that is none.
+// NodeOf returns the node in a Raft server ID, or the zero NodeID if the ID is invalid.
 func NodeOf(id raft.ServerID) layout.NodeID { return ServerOf(id).Node }
 
-// Owner is whose files a registry directory holds.
+// Owner identifies the cluster and the Raft server that a registry directory belongs to.
 type Owner struct {
 	Cluster layout.ClusterID
 	Server  Server
