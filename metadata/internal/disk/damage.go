@@ -1,6 +1,6 @@
-// Package disk classifies the registry's storage errors and writes files durably. Data that differs
-// from what was written is damage, which is permanent. A failed operation is a fault, which may be
-// temporary.
+// Package disk classifies the storage errors of the registry, the cluster's metadata store, and writes files
+// durably. It distinguishes damage from faults. Damage means that stored data differs from what was written, and
+// is permanent. A fault is a failed disk operation, and may be temporary.
 package disk
 
 import (
@@ -10,14 +10,14 @@ import (
 	"runtime/debug"
 )
 
-// ErrDamaged reports bytes that are not those that were written, or that are
-// missing. An I/O error and a full disk are not damage.
+// ErrDamaged reports stored data that is corrupt or missing. I/O errors and a full disk are not damage.
 var ErrDamaged = errors.New("registry damaged")
 
-// ErrLost reports that a registry that must be there is gone as a whole.
+// ErrLost reports that a registry that should exist is missing entirely.
 var ErrLost = errors.New("the registry is missing")
 
-// Damaged says what is damaged, and how that shows.
+// Damaged returns an error that wraps both ErrDamaged and err. The argument what names the damaged file or
+// structure.
 func Damaged(what string, err error) error {
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%s: %w", what, err)
@@ -25,13 +25,13 @@ func Damaged(what string, err error) error {
 	return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)
 }
 
-// Damagef is Damaged with a new error.
+// Damagef is like Damaged, but formats the underlying error with fmt.Errorf.
 func Damagef(what, format string, args ...any) error {
 	return Damaged(what, fmt.Errorf(format, args...))
 }
 
-// Guarded runs f, which is somebody else's code on bytes of a mapped file. A
-// panic or a page fault in it means that the bytes are not what it wrote.
+// Guarded runs f, and converts a panic or memory fault in f into ErrDamaged. It is meant for third-party code that
+// parses stored data, possibly in a memory-mapped file, and that crashes if the data is corrupt.
 func Guarded(what string, f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

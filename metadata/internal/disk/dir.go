@@ -6,7 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// MakeDir makes sure that a directory is there to stay.
+// MakeDir creates a directory if it does not exist, and syncs its parent so that it survives a power loss.
 func MakeDir(fs vfs.FS, path string) error {
 	if err := fs.MkdirAll(path, 0o700); err != nil {
 		return err
@@ -14,7 +14,7 @@ func MakeDir(fs vfs.FS, path string) error {
 	return SyncDir(fs, fs.PathDir(path))
 }
 
-// SyncDir makes durable which names a directory has.
+// SyncDir syncs a directory, so that files that were created, renamed or removed in it stay so after a power loss.
 func SyncDir(fs vfs.FS, path string) error {
 	d, err := fs.OpenDir(path)
 	if err != nil {
@@ -23,5 +23,5 @@ func SyncDir(fs vfs.FS, path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// NewSuffix marks a file that is still being made.
+// NewSuffix is appended to the name of a file while it is being written. The complete file is then renamed.
 const NewSuffix = ".new"

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A sector is what was written last, or damaged: whichever byte is another, and however
-// much of the file is left.
+// Reading a sector returns the payload that was written last. If any byte of the file is changed, or the file is
+// truncated to any length, it returns ErrDamaged.
 func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sector")
 	read := func() ([]byte, error) {
@@ -57,12 +57,13 @@ func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 	}
 }
 
-// What is damaged stays so, and is no fault; a full disk is neither.
+// Fault wraps every system call error in ErrFault, unless the error is already marked as damage. OpenFault wraps
+// only errors that indicate a broken disk.
 func TestDamageIsNoFault(t *testing.T) {
 	broken := &os.PathError{Op: "read", Path: "log", Err: syscall.EIO}
 	for _, tc := range []struct {
 		err             error
-		damaged, opened bool // it is a fault unless it is damage; opened: also where files are opened
+		damaged, opened bool // whether err is ErrDamaged, and whether OpenFault(err) is ErrFault
 	}{
 		{broken, false, true},
 		{&os.PathError{Op: "open", Path: "log", Err: syscall.EACCES}, false, false},

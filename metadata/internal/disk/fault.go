@@ -10,11 +10,12 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// ErrFault reports that the disk did not do as it was told. Unlike damage it may
-// pass.
+// ErrFault reports that a disk operation failed. Unlike ErrDamaged, which reports corrupt data, the condition may
+// be temporary.
 var ErrFault = errors.New("disk fault")
 
-// Fault makes ErrFault of an error of the disk that is no damage.
+// Fault wraps a system call error in ErrFault. It returns err unchanged if it is not a system call error, or is
+// already ErrDamaged or ErrFault.
 func Fault(err error) error {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrFault) {
@@ -23,8 +24,8 @@ func Fault(err error) error {
 	return fmt.Errorf("%w: %w", ErrFault, err)
 }
 
-// OpenFault is Fault where files are looked for and opened: there, most
-// errors mean that an operator is needed.
+// OpenFault is like Fault, but wraps only the errors that IsFault accepts. It is used when opening files, where
+// other errors, such as a missing permission, will not go away without an operator.
 func OpenFault(err error) error {
 	if IsFault(err) {
 		return Fault(err)
@@ -32,22 +33,22 @@ func OpenFault(err error) error {
 	return err
 }
 
-// IsFault reports an error that says that a disk, or the way to it, is broken.
+// IsFault reports whether err indicates that a disk, or the connection to it, is broken.
 func IsFault(err error) bool {
 	faults := []error{syscall.EIO, syscall.EROFS, syscall.ENODEV, syscall.ENXIO}
 	return slices.ContainsFunc(faults, func(fault error) bool { return errors.Is(err, fault) })
 }
 
-// IsFull reports an error for want of room.
+// IsFull reports whether err means that the disk has no free space.
 func IsFull(err error) bool { return vfs.IsFull(err) }
 
-// IsOutOfFiles reports an error for want of file descriptors.
+// IsOutOfFiles reports whether err means that the process or system has run out of file descriptors.
 func IsOutOfFiles(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// IsRefusal reports an error that says nothing about the contents of a file: the process lacks
-// a permission or a resource.
+// IsRefusal reports whether err means that the process lacks a permission or a resource. Such an error does not
+// imply that the file is damaged.
 func IsRefusal(err error) bool {
 	return errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EROFS) || IsOutOfFiles(err) || IsFull(err)
 }

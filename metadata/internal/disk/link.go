@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// LinkFS is a file system on which every table can be linked: where that cannot be
-// done, as on FAT and on some network and overlay file systems, it is copied. A snapshot
-// then takes as much room and time as the rows do.
+// LinkFS is a file system whose Link method copies the file if it cannot create a hard link, as on FAT and on some
+// network and overlay file systems. Snapshots of the registry hard-link Pebble's table files. On such file
+// systems, each snapshot takes the space and time of a full copy of the database.
 type LinkFS struct{ vfs.FS }
 
 // Unwrap implements vfs.FS.
@@ -20,7 +20,7 @@ func (f LinkFS) Link(from, to string) error {
 	err := f.FS.Link(from, to)
 	for _, cannot := range []syscall.Errno{syscall.EPERM, syscall.ENOTSUP, syscall.ENOSYS, syscall.EMLINK, syscall.EXDEV} {
 		if errors.Is(err, cannot) {
-			return vfs.Copy(f.FS, from, to) // and syncs it
+			return vfs.Copy(f.FS, from, to) // Copy also syncs the new file
 		}
 	}
 	return err

@@ -14,22 +14,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A sector is a small record that is overwritten in place: 512 bytes, which a
-// drive writes whole or not at all, the last four being the CRC-32C of the
-// others. Its file never grows, so it can be written when the disk is full.
+// A sector is a small record that is overwritten in place. It has 512 bytes, which a drive writes atomically. The
+// last four bytes are the CRC-32C of the payload before them. The file never grows, so it can be written when the
+// disk is full.
 const (
 	SectorSize    = 512
 	SectorPayload = SectorSize - 4
 )
 
-// Sector is a sector in a file of its own; what it holds is for errors.
+// Sector is an open file that holds one sector. The field what describes the contents in error messages.
 type Sector struct {
 	f    vfs.File
 	what string
 }
 
-// CreateSector makes the file of a sector, durably: under another name first,
-// so that it is there as a whole or not at all.
+// CreateSector durably creates a sector file. It writes a temporary file and renames it, so that a crash leaves
+// either a complete file or none.
 func CreateSector(fs vfs.FS, path string, payload []byte) error {
 	f, err := fs.Create(path+NewSuffix, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -48,7 +48,7 @@ func CreateSector(fs vfs.FS, path string, payload []byte) error {
 	return SyncDir(fs, filepath.Dir(path))
 }
 
-// OpenSector opens the file of a sector. Without one, that is ErrDamaged.
+// OpenSector opens a sector file. It returns ErrDamaged if the file does not exist.
 func OpenSector(fs vfs.FS, path, what string) (*Sector, error) {
 	if _, err := fs.Stat(path); errors.Is(err, os.ErrNotExist) {
 		return nil, Damaged(what, err)
@@ -60,7 +60,8 @@ func OpenSector(fs vfs.FS, path, what string) (*Sector, error) {
 	return &Sector{f, what}, nil
 }
 
-// Read returns the payload. Anything but what was written is ErrDamaged.
+// Read returns the payload, padded with zeros to SectorPayload bytes. It returns ErrDamaged if the size or
+// checksum of the file is wrong.
 func (s *Sector) Read() ([]byte, error) {
 	b := make([]byte, SectorSize+1)
 	n, err := s.f.ReadAt(b, 0)
@@ -74,8 +75,7 @@ func (s *Sector) Read() ([]byte, error) {
 	return b, nil
 }
 
-// Write replaces the payload. With sync, it returns once that would survive
-// power loss.
+// Write replaces the payload. If sync is true, it returns only when the new payload would survive a power loss.
 func (s *Sector) Write(b []byte, sync bool) error {
 	if _, err := s.f.WriteAt(sealSector(b), 0); err != nil {
 		return fmt.Errorf("write %s: %w", s.what, err)
@@ -89,7 +89,7 @@ func (s *Sector) Write(b []byte, sync bool) error {
 	return nil
 }
 
-// Close releases the file.
+// Close closes the file.
 func (s *Sector) Close() error { return s.f.Close() }
 
 func sealSector(payload []byte) []byte {
@@ -109,8 +109,7 @@ func unsealSector(b []byte) ([]byte, error) {
 	return b[:SectorPayload], nil
 }
 
-// CheckKind checks how a record begins: with four bytes that say what it is, and its
-// version.
+// CheckKind checks that a record begins with the four-byte magic string, followed by the version byte.
 func CheckKind(b []byte, magic string, version byte) error {
 	switch {
 	case len(b) < 5 || string(b[:4]) != magic:
