@@ -2,20 +2,18 @@ package link
 
 import "github.com/hashicorp/raft"
 
-// Who may be elected is decided by the configuration in the candidate's log,
-// which is at least as long as that of each server that votes for it. Raft's
-// library asks the voter's own configuration too, and refuses a candidate that
-// has no vote there. So voters that were away while others got their vote
-// would elect nobody: who knows of the change is refused by them, and they by
-// it, for their logs are shorter. A majority would be there, and no leader,
-// for ever.
+// In Raft, the configuration in the candidate's log decides whether it may be elected. That is safe because a
+// voter only votes for a candidate whose log is at least as up to date as its own. hashicorp/raft also checks the
+// voter's configuration, and rejects a candidate that is not a voter there. This can block elections. Voters that
+// missed a membership change reject the new voter, and it rejects them because their logs are shorter. No leader
+// could ever be elected, although a majority is online.
 //
-// So the library is not told who the candidate is. It skips its check of a
-// request for a vote without an ID, as from versions that sent none; that of a
-// request for a pre-vote is passed by any voter's. Elections without need are
-// kept off by pre-votes: who hears a leader gives none, to members and others.
+// The transport therefore hides the candidate's ID from the library. For a vote request it clears the ID. The
+// library then skips the check, for compatibility with its old versions that sent no ID. For a pre-vote request,
+// it substitutes the ID of any known voter. Pre-votes still prevent disruptive elections, because a server that is
+// in contact with a leader rejects them, whether or not the candidate is a member.
 
-// hideCandidate makes a request for a vote, or a pre-vote, that of anybody.
+// hideCandidate changes the ID in a vote or pre-vote request as described above. It ignores other commands.
 func (t *Transport) hideCandidate(command any) {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:
@@ -29,7 +27,8 @@ func (t *Transport) hideCandidate(command any) {
 	}
 }
 
-// checkCandidate returns an error for a request for a vote, or a pre-vote, that must not pass.
+// checkCandidate returns an error if command is a vote or pre-vote request from a candidate that Config.Electable
+// rejects.
 func (t *Transport) checkCandidate(command any) error {
 	if t.cfg.Electable == nil {
 		return nil

@@ -9,11 +9,13 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// firstRetry is the pause after a heartbeat failed, maybe only on a stale connection.
+// firstRetry is the delay before the first retry of a failed heartbeat. It is short because the cause may be only
+// a stale pooled connection.
 const firstRetry = 10 * time.Millisecond
 
-// heartbeat tries until a member is reached, or there is no use in it any more. After failures
-// Raft would pause for five intervals, in which a member that is back knows no leader.
+// heartbeat sends a heartbeat, and retries until it succeeds or this server no longer leads the member. If the
+// failures were returned, hashicorp/raft would back off for up to five heartbeat intervals, and a member that came
+// back during that time would not know the leader.
 func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	call := func(resp *raft.AppendEntriesResponse) error {
 		if err := t.lanes.send(id, target, args, resp); err != nil {
@@ -41,9 +43,11 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 	}
 }
 
-// leaderBeats are the heartbeats under way, one to each member. The library's leader
-// steps down when those to a majority take longer than its lease. So while a member's
-// silence is tolerated, its heartbeat counts as answered, and goes on by itself.
+// heartbeatSender tracks the heartbeats in flight, at most one for each member.
+//
+// The leader in hashicorp/raft steps down if a majority does not respond within its lease, and the lease cannot be
+// extended when machines are merely slow. So while Config.Tolerates allows a member to be late, send reports
+// success immediately and lets the heartbeat finish in the background.
 type leaderBeats struct {
 	cfg Config
 
@@ -69,7 +73,8 @@ func (b *leaderBeat) over() bool {
 	}
 }
 
-// send sends a heartbeat, unless the last one is still under way.
+// send sends a heartbeat by invoking call. If the previous heartbeat of this term is still in flight, send uses
+// its result instead of sending another.
 func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
 	tolerated := b.cfg.Tolerates(id, args.Term)
 	b.mu.Lock()
@@ -100,7 +105,7 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 	}
 	b.mu.Unlock()
 	if tolerated {
-		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // nothing of args: the next answer is decoded over it
+		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // share no slices with args: Raft decodes the next response into resp
 		return nil
 	}
 	<-beat.done
@@ -113,7 +118,8 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 	return beat.err
 }
 
-// close waits for those under way, which the network's end ends.
+// close waits for the heartbeats in flight. The caller must close the network transport first, which makes them
+// fail.
 func (b *leaderBeats) close() {
 	b.mu.Lock()
 	b.closed = true

@@ -8,8 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft uses one request and one answer for all heartbeats to a member, and decodes into the bytes
-// that the answer has. Were those the request's, the member would hear that it leads itself.
+// hashicorp/raft reuses one request and one response for all heartbeats to a member, and decodes each response
+// into the existing byte slices. If the response that the transport makes up for a late member shared its header
+// with the request, the next real response would overwrite the leader's ID in the request. The member would then
+// be told that it is the leader itself.
 func TestAnAnswerLeavesTheHeartbeatAlone(t *testing.T) {
 	listen := func() *raft.NetworkTransport {
 		network, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)

@@ -6,12 +6,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// commits tells members what is committed. Raft says that with the next entries or, if none
-// follow, after its CommitTimeout, which is too long for a read after a write to wait. So a
-// member that should know is told at once, by one more append without entries.
+// commitNotifier tells members promptly that entries are committed. hashicorp/raft sends the commit index only
+// with the next entries or, if none follow, after its CommitTimeout. That is too long for a read on a follower
+// that waits for a recent write. The notifier therefore sends an extra AppendEntries request without entries.
 //
-// An append that begins where a member's log ends may overtake others, and stays true: a
-// log that has that entry is the same as here up to there.
+// That request may overtake Raft's own requests, which is safe. Its previous entry is the last one that the member
+// acknowledged. By Raft's log matching property, a log that contains this entry is identical to the leader's up to
+// it.
 type commits struct {
 	cfg  Config
 	send func(raft.ServerID, *raft.AppendEntriesRequest) error
@@ -22,20 +23,20 @@ type commits struct {
 	going  sync.WaitGroup
 }
 
-// knowledge is what a member knows, as far as this server does.
+// memberProgress is what the leader knows about one member's log and commit index.
 type knowledge struct {
-	end     raft.AppendEntriesRequest // begins where its log ends
-	knows   uint64                    // up to here, that entries are committed
-	should  uint64                    // up to here, it should
+	end     raft.AppendEntriesRequest // an empty request whose previous entry is the last one that the member acknowledged
+	knows   uint64                    // the commit index that the member has received
+	should  uint64                    // the commit index that the member needs to learn
 	telling bool
 }
 
-// tell has a member know that entries up to index are committed, once it has them.
+// tell arranges for a member to learn that the entries up to index are committed, as soon as it has stored them.
 func (c *commits) tell(id raft.ServerID, index uint64) {
 	c.update(id, func(k *knowledge) { k.should = max(k.should, index) })
 }
 
-// took notes that a member took an append.
+// acknowledged records that a member accepted an AppendEntries request.
 func (c *commits) took(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	end := *args
 	if n := len(args.Entries); n > 0 {
@@ -50,8 +51,9 @@ func (c *commits) took(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	})
 }
 
-// update changes what is known of a member, and tells it what it should know and can.
-// What is committed stays so; that the term is still this server's is looked at last.
+// update applies change to a member's progress. It then sends the wanted commit index, if the member has stored
+// that entry but does not know that it is committed. A commit index never becomes invalid, but only the current
+// leader may send it, so leadership is checked last, just before sending.
 func (c *commits) update(id raft.ServerID, change func(*knowledge)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +80,8 @@ func (c *commits) update(id raft.ServerID, change func(*knowledge)) {
 	})
 }
 
-// close waits for what is under way, which the network's end ends.
+// close waits for the requests in flight. The caller must close the network transport first, which makes them
+// fail.
 func (c *commits) close() {
 	c.mu.Lock()
 	c.closed = true

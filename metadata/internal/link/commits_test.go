@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// follower takes every append unless it is away, and notes what it was told.
+// follower is a fake transport to a member that accepts every append while it is online. It records the commit
+// indexes that the member receives.
 type follower struct {
 	remoteMember
 	told []uint64
@@ -25,8 +26,8 @@ func (f *follower) AppendEntries(id raft.ServerID, address raft.ServerAddress, a
 	return err
 }
 
-// A member hears of a commit once, as soon as it has the entry. If it was away, it hears with
-// the first append that reaches it.
+// A member is notified of a commit once, as soon as it has the entry. If it was offline, it is notified after the
+// first append that reaches it.
 func TestAMemberHearsOfACommitOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")

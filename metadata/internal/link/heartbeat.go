@@ -6,16 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft answers heartbeats beside its main loop, so that they wait for no disk.
-// But one of a term that is new here begins that term, just as the main loop
-// may be beginning another: it has decided on the higher one of two that come
-// at once, and stores the lower one after it. A server that forgot a term votes
-// and acknowledges as if it had never begun, for a leader that it had left, and
-// after its log has gone on, its vote looks damaged.
+// This file handles incoming Raft requests.
 //
-// So only a heartbeat of the term that is stored already is answered beside the
-// main loop, and the term stays while it is. The others wait for the main loop,
-// which alone changes the term.
+// hashicorp/raft handles heartbeats outside its main loop, so that they do not wait for the disk. But a heartbeat
+// with a newer term also stores that term, and this races with the main loop. The heartbeat handler can decide to
+// store term 5, the main loop can then store term 6, and the handler's write can land last. The server has then
+// forgotten term 6. It would vote and acknowledge entries in term 5, for a leader that it had already left. If its
+// log has entries of term 6, the lower stored term would also be mistaken for corruption.
+//
+// Therefore only a heartbeat whose term equals the stored term is handled outside the main loop, and Config.InTerm
+// keeps the term from changing meanwhile. All other heartbeats go to the main loop, which is the only place where
+// the term changes.
 
 // SetHeartbeatHandler implements raft.Transport.
 func (t *Transport) SetHeartbeatHandler(answer func(raft.RPC)) {
@@ -35,7 +36,7 @@ func (t *Transport) SetHeartbeatHandler(answer func(raft.RPC)) {
 	})
 }
 
-// Consumer implements raft.Transport: what Raft's main loop gets.
+// Consumer implements raft.Transport. It returns the channel of requests for Raft's main loop.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer() }
 
 func (t *Transport) consume() <-chan raft.RPC {
@@ -56,8 +57,8 @@ func (t *Transport) consume() <-chan raft.RPC {
 	return t.toRaft
 }
 
-// CallElection has Raft stand for election at once, as if its leader had handed over to
-// it: the others vote though they may still follow somebody.
+// CallElection makes this server start an election immediately, as in a leadership transfer. Other servers then
+// grant their votes even if they still have a leader.
 func (t *Transport) CallElection() {
 	t.toMainLoop(raft.RPC{
 		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
@@ -88,16 +89,16 @@ func (t *Transport) toMainLoop(rpc raft.RPC) {
 	}
 }
 
-// ErrLaterTerm refuses entries of a later term than that of the leader who sends them.
+// ErrLaterTerm rejects entries whose term is later than the term of the leader that sends them.
 //
-// A leader that has lost its office may still be sending: it reads on in its log,
-// where the next leader's entries are by now, and sends them in its own term. Who
-// stored them would have a log of a term that it never began.
+// A deposed leader's replication goroutines may still be running. They keep reading its log, which by now contains
+// the new leader's entries, and send those entries under the old term. A follower that stored them would have
+// entries in its log from a term later than its own current term.
 var ErrLaterTerm = errors.New("entries of a later term than their sender's")
 
 func isOfALaterTerm(a *raft.AppendEntriesRequest) bool {
 	n := len(a.Entries)
-	return n > 0 && a.Entries[n-1].Term > a.Term // terms ascend
+	return n > 0 && a.Entries[n-1].Term > a.Term // the last entry has the highest term
 }
 
 func (t *Transport) refuse(a *raft.AppendEntriesRequest) error {

@@ -13,19 +13,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A hello begins every Raft connection. Without it, a node that gave up its
-// copy could answer, as its next generation, for the one before: a vote or an
-// acknowledgement would count that nobody gave.
+// A hello is the first message on every Raft connection. It identifies both servers by node and generation. A node
+// gets a new generation when it discards its Raft log and state. Without the hello, the new generation could
+// respond to requests that are addressed to the old one. Its votes and acknowledgements would then be counted for
+// a server that never gave them.
 //
 //	offset  size  field
 //	0       4     magic "PSRH"
 //	4       1     version, 1
-//	5       16    cluster
-//	21      20    server that dials: node, generation (4)
-//	41      20    server that is meant: node, generation (4)
+//	5       16    cluster ID
+//	21      20    dialing server: node ID (16), generation (4)
+//	41      20    addressed server: node ID (16), generation (4)
 //	61      4     CRC-32C of bytes 0-60
 //
-// Numbers are little-endian. A server that is not meant closes the connection.
+// Numbers are little-endian. A server closes the connection if the hello is addressed to another server or
+// cluster.
 type hello struct {
 	cluster  layout.ClusterID
 	from, to codec.Server
@@ -65,7 +67,8 @@ func decodeHello(b []byte) (h hello, err error) {
 	return h, nil
 }
 
-// accepted is a connection that is only read from if it is meant for us.
+// accepted is an incoming connection. Its first Read consumes the hello. If the hello is not addressed to this
+// server, every Read fails.
 type accepted struct {
 	net.Conn
 	cfg Config

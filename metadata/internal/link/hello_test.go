@@ -10,8 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Property: a Raft connection is only read from by the server it is meant for,
-// and a silent one holds up nobody else.
+// A server reads from a Raft connection only if the hello names its cluster, node and generation.
 func TestConnectionsSayWhomTheyMean(t *testing.T) {
 	us := codec.Owner{Cluster: layout.ClusterID{1}, Server: codec.Server{Node: layout.NodeID{1}, Generation: 2}}
 	good := hello{us.Cluster, codec.Server{Node: layout.NodeID{2}, Generation: 1}, us.Server}
@@ -56,7 +55,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// A hello is the same to an earlier release.
+// The previous release decodes a hello and encodes it to the same bytes.
 func TestReleaseReadsAHello(t *testing.T) {
 	b := encodeHello(hello{layout.ClusterID{1}, codec.Server{Node: layout.NodeID{2}, Generation: 1}, codec.Server{Node: layout.NodeID{3}, Generation: 4}})
 	released.Beside(t, func(_ *testing.T, old *released.Reader) { old.Repeats("hello", b) })

@@ -9,14 +9,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// spareLanes is how many extra connections a leader has to a member for heartbeats.
+// spareLanes is the number of extra connections that a leader keeps to each member for heartbeats.
 const spareLanes = 4
 
-// lanes repeats a late heartbeat on other connections. A full link drops packets, and TCP takes
-// longer to resend a lone packet than the leader's lease allows.
+// lanes sends copies of a late heartbeat on other connections. A saturated network link drops packets, and TCP
+// takes longer to retransmit a lone packet than the leader's lease allows.
 //
-// A lane is a transport that carries one heartbeat to each member at a time. The first is Raft's
-// own. The others have separate pools, so that no vote or append meets their stale connections.
+// A lane is a transport that carries one heartbeat to each member at a time. The first lane is the transport that
+// Raft uses for all other requests. The spare lanes have their own connection pools, so that a vote or append
+// request never picks up one of their stale connections.
 type lanes struct {
 	cfg        Config
 	transports []networkTransport
@@ -27,15 +28,15 @@ type lanes struct {
 	going  sync.WaitGroup
 }
 
-// route is the state of the lanes to one member in one term. lanes.mu guards it.
+// route is the state of the lanes to one member in one term. It is guarded by lanes.mu.
 type route struct {
 	term    uint64
 	busy    [1 + spareLanes]bool
 	open    [1 + spareLanes]bool // the lane's last heartbeat succeeded
-	fastest time.Duration        // shortest round trip
+	fastest time.Duration        // the shortest round trip so far
 }
 
-// flight is one heartbeat with all its copies.
+// flight is one heartbeat together with all its copies.
 type flight struct {
 	*route
 	id      raft.ServerID
@@ -51,7 +52,8 @@ type laneResult struct {
 	err  error
 }
 
-// send sends a heartbeat and returns the first response to any copy, or the error of the first copy.
+// send sends a heartbeat, and further copies while it is late. It returns the first response to any copy. If the
+// original fails before a response arrives, send returns that error.
 func (l *lanes) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	l.mu.Lock()
 	r := l.routes[id]
@@ -82,7 +84,7 @@ func (l *lanes) send(id raft.ServerID, target raft.ServerAddress, args *raft.App
 	}
 }
 
-// sendCopy uses the first free lane that has not carried this heartbeat, if there is one.
+// sendCopy sends the heartbeat on the first idle lane that has not carried it yet, if there is one.
 func (l *lanes) sendCopy(f *flight) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,8 +96,9 @@ func (l *lanes) sendCopy(f *flight) {
 	}
 }
 
-// finish opens one more lane to a voter that responded, because a handshake on a full link would
-// take too long. After an error the member may have restarted, so all lanes are opened again.
+// finish runs when a heartbeat has a result. If a voter responded, finish connects one more lane to it by sending
+// a copy there. Lanes are connected in advance because a handshake on a saturated link would take too long. After
+// an error the member may have restarted, so all lanes are marked as not connected.
 func (l *lanes) finish(f *flight, err error) {
 	votes := slices.ContainsFunc(l.cfg.Servers(), func(s raft.Server) bool { return s.ID == f.id && s.Suffrage == raft.Voter })
 	l.mu.Lock()
@@ -112,7 +115,7 @@ func (l *lanes) finish(f *flight, err error) {
 	}
 }
 
-// start sends a copy on a free lane. It needs l.mu.
+// start sends a copy on an idle lane. The caller must hold l.mu.
 func (l *lanes) start(f *flight, lane int) {
 	if l.closed {
 		f.report(laneResult{err: raft.ErrTransportShutdown})
@@ -143,7 +146,8 @@ func (f *flight) report(result laneResult) {
 	}
 }
 
-// close waits for all copies. Close the first transport before, which closes every connection.
+// close closes the spare lanes and waits for all copies in flight. The caller must close the first lane's
+// transport beforehand, which closes the connections of all lanes.
 func (l *lanes) close() {
 	l.mu.Lock()
 	l.closed = true

@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// lossyLane is a connection that responds, fails at once, or times out.
+// lossyLane is a fake lane (a transport for heartbeats) that responds, fails immediately, or times out.
 type lossyLane struct {
-	networkTransport // not used
+	networkTransport // nil; only completes the interface
 	lost, broken     atomic.Bool
 	beats            atomic.Int64
 }

@@ -1,9 +1,10 @@
-// Package link implements the transport between Raft servers. It adds these guarantees to what
-// hashicorp/raft requires:
+// Package link implements the transport between Raft servers. It adds these guarantees to what hashicorp/raft
+// requires:
 //
-//   - Only the addressed server, in the addressed generation, accepts a message.
+//   - Only the addressed server accepts a message. A node that has discarded its Raft state counts as a different
+//     server.
 //   - The term changes only in Raft's main loop.
-//   - A voter does not learn of its demotion before that is committed.
+//   - A voter does not learn of its demotion before the demotion is committed.
 //   - No call blocks indefinitely on an offline member, an incomplete message or a stuck disk.
 package link
 
@@ -18,73 +19,78 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Config says who talks, over what, and what a transport asks of its server and tells
-// it. Every field is required, unless it says otherwise. Raft begins to use its transport before it is ready itself,
-// so the functions must be ready for that.
+// Config holds the identity of this server, the network to use, and the callbacks through which a Transport
+// queries and notifies the server. Every field is required unless it is marked as optional. Raft starts to use its
+// transport before raft.NewRaft returns, so the callbacks must work before the Raft instance exists.
 type Config struct {
 	Self   codec.Owner
 	Layer  Layer
 	Logger hclog.Logger
 
-	// Interval is the longest pause before a failed heartbeat is retried. A late one is
-	// repeated after half of it.
+	// Interval is the longest delay before a failed heartbeat is retried. A heartbeat without a response is
+	// repeated on another connection after half of this time.
 	Interval time.Duration
 
-	// Meet is called before anything is said to a server, or heard of it. With an error
-	// nothing is.
+	// Meet is called for each connection to or from another server, before any Raft message is exchanged. If it
+	// returns an error, the connection is not used.
 	Meet func(codec.Server) error
 
-	// Admitted is closed once this server may take part in elections and take entries.
+	// Admitted is closed once this server may take part in elections and accept entries.
 	Admitted <-chan struct{}
 
-	// Servers are those of the latest configuration here.
+	// Servers returns the servers in this server's latest Raft configuration.
 	Servers func() []raft.Server
 
-	// Committed is the index up to which this server knows entries to be.
+	// Committed returns this server's commit index.
 	Committed func() uint64
 
-	// BringsUp reports whether this server leads a term, and has to bring a member up to date.
+	// BringsUp reports whether this server must replicate to a member: it is the leader in the given term, and the
+	// member is in its configuration.
 	BringsUp func(term uint64, member raft.ServerID) bool
 
-	// Stuck reports whether this server's disk is, so that its log goes nowhere.
+	// Stuck reports whether this server's disk is stuck, so that it cannot append to its log.
 	Stuck func() bool
 
-	// Tolerates reports whether the silence of a member in a term means nothing yet.
+	// Tolerates reports whether the leader of a term may still count a member as responsive although its heartbeat
+	// response is late.
 	Tolerates func(member raft.ServerID, term uint64) bool
 
-	// InTerm does something if the stored term is this one, and keeps it meanwhile.
+	// InTerm calls do if term equals the stored term, and reports whether it did. The stored term does not change
+	// while do runs.
 	InTerm func(term uint64, do func()) bool
 
-	// Check returns an error for entries of a leader that must not be taken.
+	// Check returns an error if entries from a leader must not be accepted.
 	Check func([]*raft.Log) error
 
-	// Electable returns an error for a candidate, this server or another, that must get no
-	// vote with a log that ends so. Optional.
+	// Electable returns an error if a candidate whose log ends with the given index and term must not get votes.
+	// The candidate may be this server or another one. Electable is optional.
 	Electable func(lastIndex, lastTerm uint64) error
 
-	// Heard hears of each word of another server in a term.
+	// Heard is called for each AppendEntries request from another server, and for each response to a heartbeat.
 	Heard func(from raft.ServerID, term uint64)
 
-	// Sending is called before a snapshot is sent, and its result afterwards. Optional.
+	// Sending is called before a snapshot is sent. The function that it returns is called afterwards, with whether
+	// the member accepted the snapshot. Sending is optional.
 	Sending func() (end func(sent bool))
 
-	// Stored hears up to where a member has stored the log of this leader, and the term.
+	// Stored is called on the leader when a member confirms that it has stored the log up to index. term is the
+	// leader's term.
 	Stored func(member raft.ServerID, index, term uint64)
 }
 
-// Layer carries connections between nodes. Close makes Accept return.
+// Layer provides the connections between nodes. Close must make a blocked Accept return.
 type Layer interface {
 	Accept() (net.Conn, error)
 	Close() error
 	Dial(node layout.NodeID, timeout time.Duration) (net.Conn, error)
 }
 
-// CallTimeout is how long Raft waits for the answer to one message.
+// CallTimeout is how long Raft waits for the response to one request.
 const CallTimeout = 3 * time.Second
 
-// MaxEntries is how many entries Raft is to put into one message.
+// MaxEntries is the maximum number of entries that Raft should put in one request.
 const MaxEntries = 64
 
-// snapshotTimeoutScale is how many bytes of a snapshot the leader allows each
-// CallTimeout for.
+// snapshotTimeoutScale sets the timeout for sending a snapshot, which is one CallTimeout for every
+// snapshotTimeoutScale bytes.
 const snapshotTimeoutScale = 4 << 20

@@ -6,12 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AppendEntriesPipeline implements raft.Transport, with a defect taken out. Once
-// a follower refuses an append or its stream breaks, Raft stops to listen to the
-// pipeline's answers; if it happens to send one more before it looks, the sender
-// waits for ever for somebody who listens. The leader goes on with its heartbeats
-// and never sends that follower another entry, and shutting down waits for the
-// sender.
+// AppendEntriesPipeline implements raft.Transport, and works around a deadlock in hashicorp/raft. Once a follower
+// rejects an append or the connection breaks, Raft stops reading the pipeline's responses. If its replication
+// goroutine sends another append before it notices, it blocks forever, because the responses are no longer
+// consumed. The leader then keeps sending heartbeats but never sends that follower another entry, and shutdown
+// hangs on the blocked goroutine.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	p, err := t.networkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
@@ -22,12 +21,12 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		close(own.done)
 		return p.Close()
 	})
-	go own.forward() // until Close, which Raft always calls
+	go own.forward() // runs until Close, which Raft always calls
 	return own, nil
 }
 
-// pipeline closes itself after the first answer that ends it, so that nobody
-// can wait in it.
+// pipeline wraps Raft's pipeline and closes it after the first unsuccessful response, so that further sends fail
+// instead of blocking.
 type pipeline struct {
 	raft.AppendPipeline
 	transport *Transport
@@ -47,7 +46,7 @@ func (p *pipeline) forward() {
 			case <-p.done:
 				return
 			}
-			if !f.Response().Success { // nor is it after an error
+			if !f.Response().Success { // Success is also false after an error
 				_ = p.Close()
 				return
 			}

@@ -14,8 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// quiet is a configuration of a server whose rafts ask for nothing and tell nothing: it
-// leads, and has committed nothing.
+// testConfig returns a Config with trivial callbacks, for a server that is the leader and has committed nothing.
 func quiet() Config {
 	open := make(chan struct{})
 	close(open)
@@ -36,10 +35,10 @@ func quiet() Config {
 	}
 }
 
-// wires are connections within a process, each end of which is a place in a channel.
+// pipeNetwork is an in-process network. It maps each node to the channel of its incoming connections.
 type wires map[layout.NodeID]chan net.Conn
 
-// end is the layer of one node.
+// pipeLayer is the Layer of one node in a pipeNetwork.
 type end struct {
 	wires wires
 	node  layout.NodeID
@@ -63,9 +62,9 @@ func (e end) Dial(node layout.NodeID, _ time.Duration) (net.Conn, error) {
 	return near, nil
 }
 
-// Raft's own pipeline blocks its sender for ever if one more append is sent
-// after the answer that made Raft stop to listen. The leader then never sends
-// that follower another entry, although its heartbeats go on.
+// The pipeline in hashicorp/raft blocks its sender forever if another append is sent after Raft has stopped
+// reading responses. The leader then never sends that follower another entry, although its heartbeats continue.
+// Our pipeline must return an error instead.
 func TestAnEndedPipelineBlocksNobody(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		network := wires{{1}: make(chan net.Conn), {2}: make(chan net.Conn)}
@@ -78,7 +77,7 @@ func TestAnEndedPipelineBlocksNobody(t *testing.T) {
 		node := layout.NodeID{2}
 		leader, follower := open(layout.NodeID{1}), open(node)
 		stop := make(chan struct{})
-		go func() { // refuses everything
+		go func() { // the follower rejects every append
 			for {
 				select {
 				case rpc := <-follower.Consumer():
@@ -104,7 +103,7 @@ func TestAnEndedPipelineBlocksNobody(t *testing.T) {
 		}
 		sent := make(chan error)
 		go func() {
-			for range 3 { // nobody listens any more
+			for range 3 { // the responses are no longer read
 				err = send()
 			}
 			sent <- err

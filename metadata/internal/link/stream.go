@@ -11,9 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// streams makes a StreamLayer what Raft's transport wants. It knows every open
-// connection, so that Close ends calls that would otherwise sit out their
-// timeouts.
+// streams adapts a Layer to raft.StreamLayer. It tracks every open connection, so that Close can interrupt calls
+// that would otherwise wait for their timeouts.
 type streams struct {
 	cfg Config
 
@@ -28,11 +27,11 @@ func newStreams(cfg Config) *streams {
 	return &streams{cfg: cfg, open: map[*stream]struct{}{}}
 }
 
-// stream is a connection that its streams can close.
+// stream is a connection that is tracked in owner.open until it is closed.
 type stream struct {
 	net.Conn
 	owner    *streams
-	accepted bool // the other end dialed
+	accepted bool // the connection is incoming
 }
 
 func (c *stream) Close() error {
@@ -57,8 +56,9 @@ func (s *streams) track(conn net.Conn, err error, accepted bool) (net.Conn, erro
 	return c, nil
 }
 
-// Accept returns the next connection. Whether it is meant for this server shows
-// when Raft first reads from it, so a silent one holds nobody up.
+// Accept returns the next incoming connection. The connection begins with a hello message that names the addressed
+// server. That message is checked on the first Read and not here, so a peer that sends nothing cannot block other
+// connections.
 func (s *streams) Accept() (net.Conn, error) {
 	conn, err := s.cfg.Layer.Accept()
 	if conn, err = s.track(conn, err, true); err != nil {
@@ -67,7 +67,7 @@ func (s *streams) Accept() (net.Conn, error) {
 	return &accepted{Conn: conn, cfg: s.cfg}, nil
 }
 
-// Dial connects to a server and says which one is meant.
+// Dial connects to a server and sends the hello message, which names both servers.
 func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	other, err := codec.ParseServer(string(to))
 	if err != nil {
@@ -93,9 +93,8 @@ func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	return conn, nil
 }
 
-// hangUp closes the connections that others opened; they open new ones. It
-// ends a message that has begun and does not go on, for which Raft would wait
-// without an end.
+// hangUp closes all incoming connections; the peers will reconnect. This aborts a message that has stalled
+// halfway, such as a snapshot, for which Raft would otherwise wait forever.
 func (s *streams) hangUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,7 +117,7 @@ func (s *streams) Close() error {
 	return s.cfg.Layer.Close()
 }
 
-// Addr is what Raft takes for this server's address.
+// Addr returns this server's Raft address.
 func (s *streams) Addr() net.Addr { return serverAddr(s.cfg.Self.Server) }
 
 type serverAddr codec.Server

@@ -13,33 +13,32 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// networkTransport is what a transport must be for Raft to use it in full:
-// without WithPreVote it would silently hold elections the old way.
+// networkTransport lists the interfaces that Raft looks for in a transport. Without WithPreVote, Raft would
+// silently hold elections without a pre-vote phase.
 type networkTransport interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
 }
 
-// Transport is a network transport with patience. Raft pauses after each failed
-// attempt to bring a member up to date, twice as long every time, up to ten
-// seconds, and nothing ends such a pause: a member that was away for half a
-// minute would be left without entries for as long as that after its return.
-// So a failed attempt ends only once a heartbeat has reached the member again.
-// Raft sends those from elsewhere, and hears of no failure there either.
+// Transport wraps the network transport of hashicorp/raft and works around several of the library's behaviours:
 //
-// It keeps silent while this node's disk is stuck: a leader that cannot append
-// would otherwise be followed for ever, for its heartbeats need no disk, and
-// its main loop, which might hand over, waits in the append.
-//
-// It also keeps from a voter that it loses its vote until that is certain (see
-// hold), keeps heartbeats from changing the term and entries from coming in
-// another than theirs (see heartbeat.go), and lets voters elect whom they do not
-// know (see ballot.go).
+//   - After each failed attempt to replicate to a member, the library backs off exponentially, up to ten seconds,
+//     and nothing interrupts that wait. A member that returns after 30 seconds could go without entries for
+//     another ten. So when an append fails, Transport waits until a heartbeat reaches the member, and then
+//     retries. Raft sends heartbeats from a separate goroutine, and Transport retries those too instead of
+//     returning their errors.
+//   - Transport sends no heartbeats or entries while this node's disk is stuck. Otherwise a leader that cannot
+//     append would stay leader forever: its heartbeats need no disk, and its main loop, which could transfer
+//     leadership, is blocked in the append.
+//   - A voter does not receive its own demotion until that is committed; see delayDemotion.
+//   - Heartbeats change the term only in Raft's main loop, and entries from a later term than their sender's are
+//     rejected; see receive.go.
+//   - A voter can elect a candidate that is missing from its own configuration; see election.go.
 type Transport struct {
 	networkTransport
 	cfg     Config
-	ctx     context.Context // of the registry; ends all waiting
+	ctx     context.Context // canceling it ends all waits
 	streams *streams
 	beats   *leaderBeats
 	lanes   *lanes
@@ -52,15 +51,15 @@ type Transport struct {
 	forwarding sync.WaitGroup
 
 	mu      sync.Mutex
-	reached map[raft.ServerID]chan struct{} // closed by the next heartbeat that arrives
+	reached map[raft.ServerID]chan struct{} // guarded by mu; closed by the next successful heartbeat to the member
 }
 
-// New returns the transport of one server. Its waiting ends with ctx.
+// New returns the transport for one server. Canceling ctx ends all waits and retries.
 func New(ctx context.Context, cfg Config) *Transport {
 	s := newStreams(cfg)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
-		MaxPool: 2, // for a heartbeat and an append; each has 256 KiB of buffer at both ends
+		MaxPool: 2, // one for heartbeats and one for appends; each has a 256 KiB buffer at both ends
 		Timeout: CallTimeout,
 		Logger:  cfg.Logger,
 	})
@@ -88,7 +87,7 @@ func newTransport(ctx context.Context, inner networkTransport, cfg Config, spare
 	return t
 }
 
-// HangUp closes the connections that others opened; they open new ones.
+// HangUp closes all incoming connections, which aborts stalled messages. The peers will reconnect.
 func (t *Transport) HangUp() { t.streams.hangUp() }
 
 // AppendEntries implements raft.Transport.
@@ -103,7 +102,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.hold(id, args); err != nil {
 		return err
 	}
-	reached := t.nextReach(id) // one that arrives while we fail counts
+	reached := t.nextReach(id) // before the call, so that a heartbeat that succeeds during it counts
 	err := t.networkTransport.AppendEntries(id, target, args, resp)
 	if err != nil && t.await(reached, args.Term, id) {
 		err = t.networkTransport.AppendEntries(id, target, args, resp)
@@ -115,8 +114,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return nil
 }
 
-// TellCommit has a member hear soon that entries up to index are committed, unless it knows.
-// It returns at once.
+// TellCommit arranges for a member to learn soon that the entries up to index are committed, unless it knows
+// already. It does not block.
 func (t *Transport) TellCommit(id raft.ServerID, index uint64) { t.commits.tell(id, index) }
 
 var errRefused = errors.New("the member refused the request")
@@ -130,7 +129,7 @@ func (t *Transport) tellCommit(id raft.ServerID, args *raft.AppendEntriesRequest
 	return err
 }
 
-// noteAck tells what a member has, if it took entries, or has those before them.
+// noteAck records how much of the log a member has stored, if resp reports success.
 func (t *Transport) noteAck(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	if resp.Success {
 		t.commits.took(id, args)
@@ -178,7 +177,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	return t.networkTransport.RequestVote(id, target, args, resp)
 }
 
-// awaitAdmission returns nil once this server may take part.
+// awaitAdmission blocks until Config.Admitted allows this server to take part in Raft. It returns an error if the
+// transport shuts down first.
 func (t *Transport) awaitAdmission() error {
 	select {
 	case <-t.cfg.Admitted:
@@ -189,7 +189,7 @@ func (t *Transport) awaitAdmission() error {
 	return raft.ErrTransportShutdown
 }
 
-// isHeartbeat tells heartbeats as Raft's own transport does.
+// isHeartbeat reports whether a request is a heartbeat, by the same criteria as Raft's own transport.
 func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return a.Term != 0 && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }
@@ -212,11 +212,12 @@ func (t *Transport) reach(id raft.ServerID) {
 	}
 }
 
-// patienceLook is how often a failed attempt looks whether it is still worth
-// while to be patient.
+// pollInterval is how often a waiting call rechecks whether this server is still the leader, or whether its disk
+// is still stuck.
 const patienceLook = 50 * time.Millisecond
 
-// await waits until a member is reached. It returns false if there is no use in it any more.
+// awaitHeartbeat waits until reached is closed by a successful heartbeat, and then returns true. It returns false
+// if this server no longer replicates to the member, or shuts down.
 func (t *Transport) await(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
 	look := time.NewTicker(patienceLook)
 	defer look.Stop()
@@ -232,7 +233,7 @@ func (t *Transport) await(reached <-chan struct{}, term uint64, id raft.ServerID
 	return false
 }
 
-// silence waits for as long as the disk is stuck.
+// waitWhileStuck blocks while this server's disk is stuck.
 func (t *Transport) silence() error {
 	for t.cfg.Stuck() {
 		if err := tick.Sleep(t.ctx, patienceLook); err != nil {
@@ -244,16 +245,16 @@ func (t *Transport) silence() error {
 
 var errHeld = errors.New("the demotion is not committed yet")
 
-// hold waits until a configuration in which the member has no vote is
-// committed. The member's vote is not needed for that, but it may be needed
-// to elect the next leader, should this one be lost before: a member that had
-// the configuration would neither vote for a voter whose log lacks it, nor, not
-// being a voter in it, stand itself.
+// delayDemotion blocks a request that would tell a member that it is not a voter, until that configuration is
+// committed. The member's acknowledgement is not needed for the commit. But if this leader fails before the
+// commit, the member's vote may be needed to elect the next one. A member that had stored the configuration would
+// not vote for a candidate whose log lacks it. As a non-voter, it would not become a candidate either.
 //
-// One that has a vote in the latest configuration loses none by an entry of an earlier
-// leader: that is older, and so committed, whether this one knows that yet or not. It may
-// need this very member to find out. Of its own entries a leader knows; and for a moment
-// Raft sends a configuration that it does not call its latest yet.
+// There is one exception: the entry is from an earlier term, and the member is a voter in the latest
+// configuration. A later configuration has then superseded the entry, so it is committed, even if this leader does
+// not know that yet. The leader may need this very member to advance its commit index, so waiting could deadlock.
+// The exception does not cover entries of the current term. The leader knows whether those are committed, and Raft
+// may send a new configuration just before Config.Servers reports it.
 func (t *Transport) hold(id raft.ServerID, args *raft.AppendEntriesRequest) error {
 	entry := unseats(id, args.Entries)
 	if entry == nil || entry.Term < args.Term && slices.ContainsFunc(t.cfg.Servers(), func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
@@ -274,11 +275,10 @@ func (t *Transport) hold(id raft.ServerID, args *raft.AppendEntriesRequest) erro
 	return nil
 }
 
-// holdLook is how often hold looks: a commit takes a few milliseconds.
+// commitPollInterval is how often delayDemotion checks the commit index. A commit takes a few milliseconds.
 const holdLook = time.Millisecond
 
-// unseats is the last configuration among the entries that has the member without a
-// vote, or nil.
+// lastDemotion returns the last configuration entry in which the member is a non-voter, or nil if there is none.
 func unseats(id raft.ServerID, entries []*raft.Log) (last *raft.Log) {
 	for _, e := range entries {
 		if e.Type != raft.LogConfiguration {

@@ -12,11 +12,11 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// remoteMember is a transport to members that are away or not.
+// remoteMember is a fake network transport to a member that is either online or offline.
 type remoteMember struct {
-	networkTransport // not used
+	networkTransport // nil; only completes the interface
 	away             atomic.Bool
-	calls            atomic.Int64 // that are no heartbeats
+	calls            atomic.Int64 // counts requests other than heartbeats
 }
 
 var errAway = errors.New("member is away")
@@ -31,9 +31,8 @@ func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args
 	return nil
 }
 
-// A member that was away for long is brought up to date as soon as a heartbeat
-// reaches it: Raft hears of no failure however long it was away, so that it makes
-// no pause before the next attempt.
+// A member that was offline for a long time receives entries as soon as a heartbeat reaches it. The transport
+// reports no failure to Raft during the outage, so Raft does not back off.
 func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member, away = raft.ServerID("member"), 10 * time.Minute
@@ -65,7 +64,7 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	})
 }
 
-// Patience ends with the leadership, or the membership, it was for.
+// The transport stops retrying, and returns the error, once this server no longer leads the member.
 func TestPatienceEndsWithTheLeadership(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var leads atomic.Bool
@@ -84,8 +83,9 @@ func TestPatienceEndsWithTheLeadership(t *testing.T) {
 	})
 }
 
-// A voter that is so far behind that it has yet to hear that it once had no vote hears
-// it of a leader that knows of no commit yet, and may need its vote for the first.
+// A lagging voter may still have to receive an old configuration in which it was a non-voter. A new leader must
+// send that entry without waiting for its commit index to reach it, because it may need this voter to commit
+// anything. A real demotion must still be delayed.
 func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
@@ -94,7 +94,7 @@ func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 		}
 		for _, tc := range []struct {
 			now  raft.ServerSuffrage
-			term uint64 // of the entry; the leader's is 2
+			term uint64 // the term of the entry; the leader's term is 2
 			held bool
 		}{{raft.Voter, 1, false}, {raft.Nonvoter, 1, true}, {raft.Voter, 2, true}} {
 			entry := &raft.Log{Index: 5, Term: tc.term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(with(raft.Nonvoter))}
@@ -112,14 +112,13 @@ func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 	})
 }
 
-// A transport that does not say that it can hold pre-votes makes Raft hold
-// none, without a word.
+// Raft silently disables pre-votes if the transport does not implement WithPreVote.
 var (
 	_ raft.WithPreVote = (*Transport)(nil)
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// A leader that has lost its office does not send what the next one wrote.
+// A deposed leader does not send a snapshot that contains entries of a later term.
 func TestASnapshotOfALaterTermIsNotSent(t *testing.T) {
 	snapshot := &raft.InstallSnapshotRequest{Term: 1, LastLogTerm: 2}
 	if err := newTransport(t.Context(), &remoteMember{}, quiet()).InstallSnapshot("", "", snapshot, nil, nil); !errors.Is(err, ErrLaterTerm) {
@@ -135,7 +134,7 @@ func TestMessagesAreTrimmed(t *testing.T) {
 		{nil, 0},
 		{[]int{1, 2, 3}, 3},
 		{[]int{trimSize / 2, trimSize / 2, 0, 1}, 3},
-		{[]int{2 * trimSize, 0}, 1}, // or it would never be sent
+		{[]int{2 * trimSize, 0}, 1}, // an oversized first entry must still be sent
 	} {
 		var args raft.AppendEntriesRequest
 		for _, size := range tc.sizes {

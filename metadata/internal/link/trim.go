@@ -2,13 +2,13 @@ package link
 
 import "github.com/hashicorp/raft"
 
-// trimSize is what the entries of one message may have together, in bytes. Raft
-// gives a message up after CallTimeout and sends the same again; one of 64 large
+// trimSize limits the total size of the entries in one AppendEntries request, in bytes. hashicorp/raft limits only
+// their number. It abandons a request after CallTimeout and then resends the same entries, so MaxEntries large
 // entries would never arrive over a slow link.
 const trimSize = 1 << 20
 
-// trim leaves entries for the next message. Raft goes on after the last entry that it
-// finds in the request.
+// trim drops the entries that exceed trimSize from a request, but always keeps the first. Raft continues after the
+// last entry that remains in the request, so it sends the dropped entries next.
 func trim(args *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range args.Entries {
