@@ -1,4 +1,5 @@
-// Package memory runs the registry's real state machine in memory, without Raft.
+// Package memory runs the real state machine of the registry, the cluster's metadata store, in memory and without
+// Raft. It is meant for tests.
 package memory
 
 import (
@@ -17,8 +18,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Registry has the commands and queries of metadata.Raft, and is safe for concurrent use. It
-// starts empty: call StartNode and CreateGroups before you commit a part that has chunks.
+// Registry offers the same commands and queries as metadata.Raft, and is safe for concurrent use. It starts empty:
+// call StartNode and CreateGroups before you commit a part that has chunks.
 type Registry struct {
 	*catalog.Catalog
 
@@ -31,10 +32,11 @@ type Registry struct {
 	readers sync.WaitGroup
 
 	generations txn.Generations
-	reader      txn.Database // that queries use
+	reader      txn.Database // the database that queries read; db unless ReadThrough replaced it
 }
 
-// Open returns a registry of a cluster at version v. The caller must close it.
+// Open returns a registry at cluster version v, which selects the data formats that it may use. The caller must
+// close it.
 func Open(ctx context.Context, v txn.Version) (*Registry, error) {
 	db, err := pebble.Open("", snapshot.Options(vfs.NewMem()))
 	if err != nil {
@@ -62,10 +64,10 @@ func (r *Registry) Close() error {
 	return r.db.Close()
 }
 
-// Database returns the rows of a registry.
+// Database returns the Pebble database of a registry.
 func Database(r *Registry) *pebble.DB { return r.db }
 
-// ReadThrough has the queries of a registry use a wrapper of its Database.
+// ReadThrough makes the queries of a registry read from reader, which must wrap Database(r).
 func ReadThrough(r *Registry, reader txn.Database) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,14 +82,16 @@ func (r *Registry) SetHook(hook func(write bool) error) {
 	r.hook = hook
 }
 
-// SetClock replaces the wall clock that commands carry from Version7 on. The default is time.Now.
+// SetClock replaces the source of the wall-clock time that commands carry from cluster version 7 on. The default
+// is time.Now.
 func (r *Registry) SetClock(now func() time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock = now
 }
 
-// SetTime moves registry time forward. It starts at zero and does not advance otherwise.
+// SetTime advances registry time, the monotonic clock that the state machine uses for expiry. That clock starts at
+// zero and advances only through this method.
 func (r *Registry) SetTime(now layout.RegistryTime) error {
 	_, err := r.apply(txn.Pack{Time: now})
 	return err
@@ -102,7 +106,7 @@ func (r *Registry) Knows(v txn.Version) bool { return r.position().Version >= v 
 // Require returns ErrNotYet unless the cluster has reached version v.
 func (r *Registry) Require(v txn.Version) error { return txn.Require(r.position().Version, v) }
 
-// Topology returns the nodes, stores and groups.
+// Topology returns the nodes, drives and placement groups.
 func (r *Registry) Topology(context.Context) (topology.Topology, error) {
 	t, _ := r.LocalTopology()
 	return t, r.callHook(false)
@@ -121,7 +125,7 @@ func (r *Registry) position() txn.Position {
 	return r.machine.Position()
 }
 
-// callHook holds no lock during the call, so the hook may use the registry.
+// callHook calls the hook, if one is set. It holds no lock during the call, so the hook may use the registry.
 func (r *Registry) callHook(write bool) error {
 	r.mu.Lock()
 	hook := r.hook
@@ -148,7 +152,8 @@ func (r *Registry) apply(p txn.Pack) ([]txn.Result, error) {
 	return results, r.machine.Commit(r.machine.Position().Index+1, 1)
 }
 
-// replica implements catalog.Replica for a single copy, which is never behind.
+// replica implements txn.Replica, the interface through which a Catalog reaches the registry. There is only one
+// copy of the data, so it never lags.
 type replica struct{ *Registry }
 
 func (replica) Sync(context.Context) error     { return nil }
@@ -161,7 +166,8 @@ func (replica) AwaitCopy(context.Context, uint64) error { return nil }
 
 func (r replica) Release(txn.Database) { r.readers.Done() }
 
-// Generations invalidates the caches while a hook is set, so that the hook sees every query.
+// Generations returns the change counters that validate cached query results. While a hook is set, it invalidates
+// the caches on every call, so that the hook sees every query.
 func (r replica) Generations() *txn.Generations {
 	r.mu.Lock()
 	defer r.mu.Unlock()
