@@ -106,13 +106,13 @@ var registryMutants = []mutant{
 		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.index, m.Meta.term = index, term\n",
 		tests: virtual,
 	}, {
-		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/fence.go",
+		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/attemptfence.go",
 		old:   "return m.Live[a.Incarnation()] && began",
 		new:   "return began",
 		tests: "TestAttemptsAreFenced",
 		in:    catalog,
 	}, {
-		name: "an attempt never gets too old", file: "metadata/internal/catalog/topology/fence.go",
+		name: "an attempt never gets too old", file: "metadata/internal/catalog/topology/attemptfence.go",
 		old:   "began <= m.Meta.Time && m.Meta.Time-began <= txn.AttemptLifetime",
 		new:   "began <= m.Meta.Time",
 		tests: "TestAttemptsAreFenced",

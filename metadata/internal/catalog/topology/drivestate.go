@@ -122,14 +122,14 @@ func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 		m.Duties[d.Store] = d
 		m.Meta.TopologyVersion++
 		m.MembersChanged = true // the new state may change whether the node should be a voter
-		if err := m.Put(dutyKey(d.Store), d.Code); err != nil {
+		if err := m.Put(driveStateKey(d.Store), d.Code); err != nil {
 			return txn.Result{}, err
 		}
 		return txn.Result{}, m.Note(Event{Kind: EventDuty, Node: m.Stores[d.Store].Node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason, At: x.At})
 	})
 }
 
-func dutyKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDuty, id[:]) }
+func driveStateKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDuty, id[:]) }
 
 // Departures returns the drives that are draining, out or dead. Their slots must move to other drives.
 func (t Topology) Departures() map[layout.StoreID]layout.Departure {

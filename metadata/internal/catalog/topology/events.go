@@ -68,7 +68,7 @@ const (
 
 func (e *Event) Code(c *codec.Coder) {
 	c.Uint((*uint64)(&e.Time))
-	e.codeNews(c)
+	e.codeProposed(c)
 	codeEventTime(c, &e.At)
 }
 
@@ -93,7 +93,7 @@ func EventTime(db *txn.Client) time.Time {
 }
 
 // codeProposed encodes or decodes the fields that the proposer supplies, except for At.
-func (e *Event) codeNews(c *codec.Coder) {
+func (e *Event) codeProposed(c *codec.Coder) {
 	c.String(&e.Kind, txn.MaxNameSize)
 	c.Fixed(e.Node[:])
 	c.Fixed(e.Store[:])
@@ -134,7 +134,7 @@ type RecordEvents struct {
 func (*RecordEvents) CommandKind() txn.Kind { return txn.KindRecordEvents }
 func (x *RecordEvents) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
-	codec.List(c, &x.Events, MaxEventsAtOnce, (*Event).codeNews)
+	codec.List(c, &x.Events, MaxEventsAtOnce, (*Event).codeProposed)
 	for i := range x.Events { // either all events have a time, or none does
 		codeEventTime(c, &x.Events[i].At)
 	}

@@ -48,7 +48,7 @@ func (x *CreateGroups) Apply(m *Machine) (txn.Result, error) {
 		m.Meta.Scheme = x.Scheme
 		var errs []error
 		for i, g := range x.Groups {
-			x.Groups[i].Purpose = m.purpose()
+			x.Groups[i].Purpose = m.defaultPurpose()
 			errs = append(errs, m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }))
 		}
 		m.Groups = x.Groups
@@ -125,7 +125,7 @@ func (x *AddGroups) Code(c *codec.Coder) {
 
 func (x *AddGroups) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
-		if len(x.Groups) == 0 || !m.takes(x.Groups) {
+		if len(x.Groups) == 0 || !m.canAddGroups(x.Groups) {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
 		if int64(x.Groups[0].ID) != int64(len(m.Groups)) {
@@ -144,7 +144,7 @@ func (x *AddGroups) Apply(m *Machine) (txn.Result, error) {
 // canAddGroups reports whether groups are valid additions. They need consecutive IDs, one slot for each shard of
 // their scheme, and a distinct registered drive in each slot. As an exception, a group whose scheme has one data
 // shard, and so stores plain copies, may have a drive in its first slot only.
-func (m *Machine) takes(groups []layout.Group) bool {
+func (m *Machine) canAddGroups(groups []layout.Group) bool {
 	for i, g := range groups {
 		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
 			return false

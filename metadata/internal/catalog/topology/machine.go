@@ -44,7 +44,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 		txn.Each(m.DB, txn.RowMember, (*Member).Code, func(n Member) { m.Members[n.ID], m.Live[n.Incarnation] = n, true }),
 		txn.Each(m.DB, txn.RowStore, (*Store).Code, func(s Store) { m.Stores[s.ID] = s }),
 		txn.Scan(m.DB, []byte{txn.RowGroup}, func(_, v []byte) error {
-			g := layout.Group{Purpose: m.purpose()}
+			g := layout.Group{Purpose: m.defaultPurpose()}
 			err := codec.Decode(v, func(c *codec.Coder) { CodeGroup(&g, c) })
 			m.Groups = append(m.Groups, g)
 			return err

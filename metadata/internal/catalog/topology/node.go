@@ -68,8 +68,8 @@ func (x *StartNodeCommand) Code(c *codec.Coder) {
 }
 
 func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
-	var given layout.Incarnation
-	code := func(c *codec.Coder) { c.Uint32((*uint32)(&given)) }
+	var assigned layout.Incarnation
+	code := func(c *codec.Coder) { c.Uint32((*uint32)(&assigned)) }
 	r, err := m.Once(x.Request, func() (txn.Result, error) { return x.start(m) })
 	if err != nil || r.Code != txn.CodeOK {
 		return r, err
@@ -77,7 +77,7 @@ func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
 	if err := codec.Decode(r.Payload, code); err != nil {
 		return txn.Result{}, err
 	}
-	if m.Members[x.Node].Incarnation != given {
+	if m.Members[x.Node].Incarnation != assigned {
 		return txn.Refuse(txn.ErrIncarnationStale), nil // a delayed duplicate; the node has started again since
 	}
 	return r, nil

@@ -29,7 +29,7 @@ func (w Wish) String() string {
 	return [...]string{"none", "vote", "no-vote", "gone"}[min(w, WishGone)]
 }
 
-// MemberWish is the desired role of one member.
+// MemberRole is the desired role of one member.
 type MemberWish struct {
 	Node layout.NodeID
 	Wish Wish
@@ -51,8 +51,8 @@ type WishList struct {
 	Of      map[layout.NodeID]Wish
 }
 
-func WishesKey() []byte               { return []byte{txn.RowWish} }
-func wishKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowWish, id[:]) }
+func WishesKey() []byte                      { return []byte{txn.RowWish} }
+func desiredRoleKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowWish, id[:]) }
 
 // ReadDesiredRoles reads all desired roles and the membership version.
 func ReadWishes(rows pebble.Reader) (w WishList, err error) {
@@ -66,9 +66,9 @@ func ReadWishes(rows pebble.Reader) (w WishList, err error) {
 			return codec.ErrMalformed
 		}
 		copy(node[:], k[1:])
-		var wish Wish
-		err := codec.Decode(v, wish.Code)
-		w.Of[node] = wish
+		var role Wish
+		err := codec.Decode(v, role.Code)
+		w.Of[node] = role
 		return err
 	})
 	return w, err
@@ -100,9 +100,9 @@ func (x *SetWishes) Apply(m *Machine) (txn.Result, error) {
 			return txn.Refuse(txn.ErrMembersChanged), nil
 		}
 		for _, w := range x.Wishes {
-			err := m.Delete(wishKey(w.Node))
+			err := m.Delete(desiredRoleKey(w.Node))
 			if w.Wish != WishNone {
-				err = m.Put(wishKey(w.Node), w.Wish.Code)
+				err = m.Put(desiredRoleKey(w.Node), w.Wish.Code)
 			}
 			if err != nil {
 				return txn.Result{}, err

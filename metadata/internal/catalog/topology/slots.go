@@ -128,7 +128,7 @@ func (x *MoveSlotCommand) move(m *Machine) (txn.Result, error) {
 	if x.One {
 		former = m.oneFormer(g, x)
 	} else {
-		g.Past = m.past(g, x.Slot, x.To)
+		g.Past = m.pastHolders(g, x.Slot, x.To)
 	}
 	g.Moves[x.Slot] = layout.Move{Former: former, Epoch: g.Epoch, At: m.Meta.Time}
 	g.Slots[x.Slot] = x.To
@@ -161,14 +161,14 @@ const MaxPast = 64
 //
 // From cluster version 9 on, the first holder is never removed and stays the slot's first entry, so that
 // Group.Origin is correct even after the slot has returned to that drive.
-func (m *Machine) past(g layout.Group, slot uint8, now layout.StoreID) (past []layout.Past) {
+func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.StoreID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
 		held = append(held, layout.Past{Slot: slot, Store: g.Moves[slot].Former})
 	}
 	var origin layout.StoreID
 	for _, p := range held {
-		gone := p.Store.IsZero() || p.Store == now || m.Duties[p.Store].State == DutyDead
+		gone := p.Store.IsZero() || p.Store == newHolder || m.Duties[p.Store].State == DutyDead
 		if p.Slot == slot && !p.Store.IsZero() && m.Meta.Version() >= txn.Version9 {
 			if origin.IsZero() {
 				origin, gone = p.Store, false
@@ -262,7 +262,7 @@ func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	if g.Moves = slices.Clone(g.Moves); g.Moves == nil {
 		g.Moves = make([]layout.Move, len(g.Slots))
 	}
-	g.Past = m.past(g, x.Slot, x.With)
+	g.Past = m.pastHolders(g, x.Slot, x.With)
 	g.Moves[x.Slot].Former, g.Moves[x.Slot].Settled = x.With, 0
 	return txn.Result{}, m.putGroup(g)
 }

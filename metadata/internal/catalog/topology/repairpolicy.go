@@ -54,17 +54,17 @@ func (p *RepairPolicy) Code(c *codec.Coder) {
 	c.Uint(&p.Bandwidth)
 	later := []func(){func() { c.Uint(&p.Total) }, func() { c.Uint(&p.AtOnce) }, func() { c.Bool(&p.Hurries) }}
 	n := 0
-	for ; n < len(later) && (c.Decoding && len(c.Buf) > 0 || !c.Decoding && n < p.laterFields()); n++ {
+	for ; n < len(later) && (c.Decoding && len(c.Buf) > 0 || !c.Decoding && n < p.optionalFields()); n++ {
 		later[n]()
 	}
-	if n != p.laterFields() {
+	if n != p.optionalFields() {
 		c.Fail("the last field is not set")
 	}
 }
 
 // optionalFields returns how many of the optional fields Total, AtOnce and Hurries are encoded: all up to the last
 // nonzero one.
-func (p *RepairPolicy) laterFields() int {
+func (p *RepairPolicy) optionalFields() int {
 	switch {
 	case p.Hurries:
 		return 3

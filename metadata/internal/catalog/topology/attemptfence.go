@@ -21,9 +21,9 @@ func (m *Machine) AttemptMayCommit(a layout.AttemptID) bool {
 // fence holds what is needed to decide which attempts may still be committed, as read from one snapshot of the
 // registry.
 type fence struct {
-	time  layout.RegistryTime
-	given layout.Incarnation // the highest incarnation assigned to any node
-	live  map[layout.Incarnation]bool
+	time     layout.RegistryTime
+	assigned layout.Incarnation // the highest incarnation assigned to any node
+	live     map[layout.Incarnation]bool
 }
 
 func ReadFence(rows pebble.Reader) (fence, error) {
@@ -32,7 +32,7 @@ func ReadFence(rows pebble.Reader) (fence, error) {
 	if _, err := txn.GetRow(rows, txn.MetaKey(), m.Code); err != nil {
 		return f, err
 	}
-	f.time, f.given = m.Time, m.Incarnation
+	f.time, f.assigned = m.Time, m.Incarnation
 	return f, txn.Each(rows, txn.RowMember, (*Member).Code, func(n Member) { f.live[n.Incarnation] = true })
 }
 
@@ -44,7 +44,7 @@ func (f fence) MayEverCommit(a layout.AttemptID) bool {
 }
 
 // Ended reports whether the node that had this incarnation has restarted or left the cluster.
-func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.given && !f.live[inc] }
+func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.assigned && !f.live[inc] }
 
 // IsClosed reports whether a class is closed, which means that no attempt can be committed to a placement group
 // with one of the class's previous erasure coding schemes. The CloseClass command closes a class by setting Since

@@ -134,7 +134,7 @@ func (m *Machine) Class(name string) layout.Class {
 }
 
 // defaultPurpose returns the purpose of groups that have no purpose row.
-func (m *Machine) purpose() layout.Purpose {
+func (m *Machine) defaultPurpose() layout.Purpose {
 	return layout.Purpose{Class: layout.StandardClass, Scheme: m.Meta.Scheme, Survives: layout.LevelNode}
 }
 
