@@ -102,17 +102,17 @@ func skipEntries(m *objects.Machine, c *ConsumerRow, feed *objects.FeedRow, thro
 	if err := errors.Join(err, err2); err != nil {
 		return err
 	}
-	skipped, news := kept.Offset.Entries-first.Offset.Entries, false
+	skipped, firstLoss := kept.Offset.Entries-first.Offset.Entries, false
 	switch {
 	case skipped == 0:
 	case c.Kind == objects.ConsumerReplication:
-		news = !c.Scan.CatchUp
+		firstLoss = !c.Scan.CatchUp
 		c.Scan.BeginCatchUp(c.Cursor, first.Time)
 	default:
-		news = c.Lost == c.LostSeen
+		firstLoss = c.Lost == c.LostSeen
 		c.Lost += uint64(skipped)
 	}
-	if news {
+	if firstLoss {
 		result := "their notifications are lost"
 		if c.Kind == objects.ConsumerReplication {
 			result = "replication must compare both buckets to catch up"
