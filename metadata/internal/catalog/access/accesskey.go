@@ -266,10 +266,10 @@ func (r *Catalog) Keys(ctx context.Context) (keys []AccessKey, err error) {
 // Key returns an access key. The key may be stale by up to txn.RightsAge, but ErrKeyNotFound is always confirmed
 // by a linearizable read.
 func (r *Catalog) Key(ctx context.Context, id string) (k AccessKey, err error) {
-	look := func(rows pebble.Reader) error {
+	find := func(rows pebble.Reader) error {
 		return txn.Find(rows, AccessKeyKey(id), k.Code, txn.ErrKeyNotFound)
 	}
-	err = r.db.Recent(ctx, txn.ErrKeyNotFound, look)
+	err = r.db.Recent(ctx, txn.ErrKeyNotFound, find)
 	return k, err
 }
 

@@ -20,11 +20,11 @@ type Names struct{ encoded string }
 // NewNames returns the set of the given names.
 func NewNames(names ...string) Names {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return Names{packList(names, codeAnyText)}
+	return Names{encodeList(names, codeAnyText)}
 }
 
 // List returns the names in ascending order.
-func (n Names) List() []string { return unpackList(n.encoded, codeAnyText) }
+func (n Names) List() []string { return decodeList(n.encoded, codeAnyText) }
 
 // Has reports whether the set contains name.
 func (n Names) Has(name string) bool { return slices.Contains(n.List(), name) }
@@ -70,10 +70,10 @@ type TrustRule = map[string]string
 type TrustRules struct{ encoded string }
 
 // NewTrustRules returns the list of the given rules.
-func NewTrustRules(rules ...TrustRule) TrustRules { return TrustRules{packList(rules, codeAnyRule)} }
+func NewTrustRules(rules ...TrustRule) TrustRules { return TrustRules{encodeList(rules, codeAnyRule)} }
 
 // List returns a copy of the rules, in their original order.
-func (r TrustRules) List() []TrustRule { return unpackList(r.encoded, codeAnyRule) }
+func (r TrustRules) List() []TrustRule { return decodeList(r.encoded, codeAnyRule) }
 
 // String implements fmt.Stringer.
 func (r TrustRules) String() string { return fmt.Sprint(r.List()) }
@@ -137,7 +137,7 @@ func codeAnyRule(r *TrustRule, c *codec.Coder) {
 
 // encodeList encodes a list as a string, or as "" if the list is empty. It ignores errors, so code must not
 // enforce any limit.
-func packList[T any](list []T, code func(*T, *codec.Coder)) string {
+func encodeList[T any](list []T, code func(*T, *codec.Coder)) string {
 	var c codec.Coder
 	for i := range list {
 		code(&list[i], &c)
@@ -145,7 +145,7 @@ func packList[T any](list []T, code func(*T, *codec.Coder)) string {
 	return string(c.Buf)
 }
 
-func unpackList[T any](encoded string, code func(*T, *codec.Coder)) (list []T) {
+func decodeList[T any](encoded string, code func(*T, *codec.Coder)) (list []T) {
 	for c := (codec.Coder{Buf: []byte(encoded), Decoding: true}); len(c.Buf) > 0 && c.Err == nil; {
 		var v T
 		code(&v, &c)
