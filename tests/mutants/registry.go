@@ -83,7 +83,7 @@ var registryMutants = []mutant{
 		tests: "TestSupersededAttemptIsNotReinstated|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
-		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/widen.go",
+		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/reencode.go",
 		old:   "	if !found || p.Layout.Attempt != x.Attempt {",
 		new:   "	if !found {",
 		tests: "TestWhatIsNoWideningIsRefused",

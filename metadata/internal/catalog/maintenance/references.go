@@ -59,8 +59,8 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 		return nil, err
 	}
 	named = make([]bool, len(entries))
-	unindexed := map[layout.UploadID][]keptOf{} // entries that the index could not decide, which need a scan of all versions
-	parts := map[layout.UploadID][]int{}        // positions in entries of the entries for single parts
+	unindexed := map[layout.UploadID][]keptParts{} // entries that the index could not decide, which need a scan of all versions
+	parts := map[layout.UploadID][]int{}           // positions in entries of the entries for single parts
 	for i, g := range entries {
 		if g.Part != nil {
 			parts[g.Upload] = append(parts[g.Upload], i)
@@ -72,7 +72,7 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 		}
 		decided := named[i]
 		if err == nil && !decided && complete {
-			named[i], decided, err = namedInIndex(rows, g, k)
+			named[i], decided, err = referencedInIndex(rows, g, k)
 		}
 		if err != nil {
 			return nil, err
@@ -81,7 +81,7 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 			unindexed[g.Upload] = append(unindexed[g.Upload], k)
 		}
 	}
-	if err := markNamedParts(rows, entries, parts, named); err != nil || len(unindexed) == 0 {
+	if err := markReferencedParts(rows, entries, parts, named); err != nil || len(unindexed) == 0 {
 		return named, err
 	}
 	return named, EachStoredVersion(rows, func(o *objects.Object) {
@@ -93,13 +93,13 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 
 // markReferencedParts checks the entries for single parts. It reads the rows of each upload once, however many
 // entries the upload has.
-func markNamedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
-	for upload, its := range byUpload {
+func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
+	for upload, positions := range byUpload {
 		attempts := map[layout.AttemptID]bool{}
 		if err := eachAttempt(rows, objects.PartsPrefix(upload), func(a layout.AttemptID) { attempts[a] = true }); err != nil {
 			return err
 		}
-		for _, i := range its {
+		for _, i := range positions {
 			named[i] = attempts[entries[i].Part.Layout.Attempt]
 		}
 	}
@@ -109,7 +109,7 @@ func markNamedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[
 // referencedInIndex reports whether the index lists an object that needs parts that the entry g would delete. If
 // the index lacks g itself, it may lack such an object too. In that case decided is false, unless an object was
 // found.
-func namedInIndex(rows pebble.Reader, g objects.Garbage, k keptOf) (named, decided bool, err error) {
+func referencedInIndex(rows pebble.Reader, g objects.Garbage, k keptParts) (named, decided bool, err error) {
 	own := objects.GarbageKey(g.Since, g.Sequence)
 	err = objects.EachReference(rows, g.Upload, func(row, value []byte) error {
 		if row[0] == txn.RowGarbage {
@@ -147,18 +147,18 @@ func EachStoredVersion(rows pebble.Reader, visit func(*objects.Object)) error {
 }
 
 // keptParts summarizes the parts of an upload that a garbage entry does not delete.
-type keptOf struct {
+type keptParts struct {
 	entry int // position of the entry in the argument of StillNamed
 	parts int
 	bytes int64
 }
 
 // covers reports whether the kept parts match an object in number and total size.
-func (k keptOf) covers(ref objects.Reference) bool {
+func (k keptParts) covers(ref objects.Reference) bool {
 	return k.parts > 0 && k.parts == ref.Parts && k.bytes == ref.Size
 }
 
-func readKept(rows pebble.Reader, entry int, g objects.Garbage) (k keptOf, err error) {
+func readKept(rows pebble.Reader, entry int, g objects.Garbage) (k keptParts, err error) {
 	if k.entry = entry; g.Kept == nil {
 		return k, nil
 	}

@@ -43,7 +43,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 			continue
 		}
 		if open {
-			if err := r.closeOld(ctx, class, t.Groups, old); errors.Is(err, errNamed) {
+			if err := r.closeIfEmpty(ctx, class, t.Groups, old); errors.Is(err, errGroupInUse) {
 				continue // some parts have not been re-encoded yet
 			} else if err != nil {
 				return ended, err
@@ -65,11 +65,11 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 }
 
 // closeIfEmpty closes a class if all its old groups are empty, and otherwise returns errGroupInUse.
-func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout.Group, old map[layout.GroupID]bool) error {
+func (r *Catalog) closeIfEmpty(ctx context.Context, class layout.Class, all []layout.Group, old map[layout.GroupID]bool) error {
 	err := r.db.Read(ctx, func(rows pebble.Reader) error {
 		return eachGroup(rows, all, func(id layout.GroupID) error {
 			if old[id] {
-				return errNamed
+				return errGroupInUse
 			}
 			return nil
 		})
@@ -80,7 +80,7 @@ func (r *Catalog) closeOld(ctx context.Context, class layout.Class, all []layout
 	return err
 }
 
-var errNamed = errors.New("a part still uses a group of the old scheme")
+var errGroupInUse = errors.New("a part still uses a group of the old scheme")
 
 // RemoveUsedGroups removes from the set groups every group that contains a part, including parts that are queued
 // for deletion. all lists every group of the cluster.

@@ -43,12 +43,12 @@ type WidenPart struct{ WidenedPart }
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
 
 func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
-	return storedAnew(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
+	return replaceLayout(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
 // replaceLayout gives a part the layout of the new attempt in x. It rejects the command unless may returns true
 // for the stored part.
-func storedAnew(m *objects.Machine, x WidenedPart, may func(old objects.Part) bool) (txn.Result, error) {
+func replaceLayout(m *objects.Machine, x WidenedPart, allowed func(old objects.Part) bool) (txn.Result, error) {
 	key := objects.PartKey(x.Upload, x.Number)
 	var p objects.Part
 	found, err := m.Get(key, p.Code)
@@ -64,7 +64,7 @@ func storedAnew(m *objects.Machine, x WidenedPart, may func(old objects.Part) bo
 	if !found || p.Layout.Attempt != x.Attempt {
 		return txn.Refuse(txn.ErrPartChanged), nil
 	}
-	if !x.isFull(m, p) || !may(p) {
+	if !x.isFull(m, p) || !allowed(p) {
 		return txn.Refuse(txn.ErrInvalid), nil
 	}
 	if !m.AttemptMayCommit(x.Layout.Attempt) {
@@ -109,5 +109,5 @@ type ReencodePart struct{ WidenedPart }
 func (*ReencodePart) CommandKind() txn.Kind { return txn.KindReencodePart }
 
 func (x *ReencodePart) Apply(m *objects.Machine) (txn.Result, error) {
-	return storedAnew(m, x.WidenedPart, func(objects.Part) bool { return !m.IsOld(*m.GroupOf(x.Layout)) })
+	return replaceLayout(m, x.WidenedPart, func(objects.Part) bool { return !m.IsOld(*m.GroupOf(x.Layout)) })
 }
