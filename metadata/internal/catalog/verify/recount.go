@@ -134,8 +134,8 @@ func (k *rowCheck) mayLackObjects() bool {
 			return true
 		}
 	}
-	for bucket, said := range k.said {
-		if held := k.held[bucket]; said.Objects != held.Objects || said.NoncurrentObjects != held.NoncurrentObjects {
+	for bucket, stored := range k.stored {
+		if actual := k.actual[bucket]; stored.Objects != actual.Objects || stored.NoncurrentObjects != actual.NoncurrentObjects {
 			return true
 		}
 	}

@@ -105,8 +105,8 @@ type rowCheck struct {
 	access    accessCheck
 	versions  versionCheck
 	stubs     stubCheck
-	said      map[string]objects.UsageRow // usage by bucket, according to its stored counters
-	held      map[string]objects.Usage    // usage by bucket, computed from its objects and open uploads
+	stored    map[string]objects.UsageRow // usage by bucket, according to its stored counters
+	actual    map[string]objects.Usage    // usage by bucket, computed from its objects and open uploads
 	quotas    map[string]objects.UserQuota
 	members   map[layout.NodeID]bool
 	stores    map[layout.StoreID]bool
@@ -125,7 +125,7 @@ type rowCheck struct {
 func NewRowCheck(source rowSource) *rowCheck {
 	return &rowCheck{
 		cursors: Cursors{source: source}, index: indexCheck{sums: NewLedger()}, stubs: newStubCheck(),
-		buckets: map[string]bool{}, users: map[string]bool{}, said: map[string]objects.UsageRow{}, held: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
+		buckets: map[string]bool{}, users: map[string]bool{}, stored: map[string]objects.UsageRow{}, actual: map[string]objects.Usage{}, members: map[layout.NodeID]bool{},
 		stores: map[layout.StoreID]bool{}, uploads: newUploadsCheck(), quotas: map[string]objects.UserQuota{}, versions: newVersionCheck(),
 		access: accessCheck{items: map[string]bool{}, roles: map[string]bool{}},
 	}
@@ -150,11 +150,11 @@ func (k *rowCheck) Row(key, value []byte) error {
 		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
 	}
 	k.Counts.add(key)
-	look, known := rowChecks[key[0]]
+	check, known := rowChecks[key[0]]
 	if !known {
 		return fmt.Errorf("%w: row %q has an unknown type", codec.ErrMalformed, key)
 	}
-	if err := look(k, key[1:], value); err != nil {
+	if err := check(k, key[1:], value); err != nil {
 		return fmt.Errorf("row %q: %w", key, err)
 	}
 	return k.expectDerived(key, value)
@@ -214,7 +214,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		k.members[m.ID] = true
 		return err
 	},
-	txn.RowNames:   (*rowCheck).named,
+	txn.RowNames:   (*rowCheck).refCount,
 	txn.RowObject:  (*rowCheck).currentObject,
 	txn.RowPart:    (*rowCheck).part,
 	txn.RowRest:    (*rowCheck).rest,
@@ -229,7 +229,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 	},
 	txn.RowUpload:  (*rowCheck).openUpload,
 	txn.RowUsage:   (*rowCheck).usage,
-	txn.RowWish:    (*rowCheck).wish,
+	txn.RowWish:    (*rowCheck).desiredRole,
 	txn.RowExpiry:  (*rowCheck).expiry,
 	txn.RowMoves:   (*rowCheck).moves,
 	txn.RowPurpose: (*rowCheck).purpose,
@@ -347,11 +347,11 @@ func (k *rowCheck) layout(p *objects.Part) {
 func (k *rowCheck) usage(key, value []byte) error {
 	var u objects.UsageRow
 	err := codec.Decode(value, u.Code)
-	k.said[string(key)] = u
+	k.stored[string(key)] = u
 	return err
 }
 
-func (k *rowCheck) wish(key, value []byte) error {
+func (k *rowCheck) desiredRole(key, value []byte) error {
 	if len(key) == 0 {
 		var version uint64
 		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&version) })
@@ -400,7 +400,7 @@ func (k *rowCheck) finish(index uint64) {
 			k.problem("domain %s is bound to bucket %q, which does not exist", d.Name, d.Bucket)
 		}
 	}
-	for bucket := range k.said {
+	for bucket := range k.stored {
 		if !k.buckets[bucket] {
 			k.problem("bucket %q has usage counters but does not exist", bucket)
 		}
@@ -428,12 +428,12 @@ func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 
 // eventCheck holds the stored sequence number of the last event in the cluster's event log, and the numbers of the
 // first and last event that were found.
-type eventCheck struct{ said, first, last uint64 }
+type eventCheck struct{ stored, first, last uint64 }
 
 // event checks a row of the event log: either an event, or the sequence number of the last one.
 func (k *rowCheck) event(key, value []byte) error {
 	if len(key) == 0 {
-		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.events.said) })
+		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.events.stored) })
 	}
 	if len(key) != 8 {
 		return fmt.Errorf("%w: event", codec.ErrMalformed)
@@ -447,8 +447,8 @@ func (k *rowCheck) finishEvents() {
 	switch e := k.events; {
 	case e.last-e.first >= topology.MaxEvents:
 		k.problem("event %d is kept, the last one is %d", e.first, e.last)
-	case e.last > e.said, e.last > 0 && e.said-e.first >= topology.MaxEvents:
+	case e.last > e.stored, e.last > 0 && e.stored-e.first >= topology.MaxEvents:
 		fix := correction{[]byte{txn.RowEvent}, func(c *codec.Coder) { c.Uint(&e.last) }}
-		k.derivedProblem(fix, "the last event is number %d, but its counter is at %d", e.last, e.said)
+		k.derivedProblem(fix, "the last event is number %d, but its counter is at %d", e.last, e.stored)
 	}
 }

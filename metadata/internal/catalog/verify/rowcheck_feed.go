@@ -129,7 +129,7 @@ func (k *rowCheck) finishFeeds() {
 			if !c.hasRules {
 				k.problem("consumer %q of bucket %q has no rules", target, ref.Bucket)
 			}
-			if said := c.Retries; said.Count != c.found.Count || said.Failed != c.found.Failed || !said.Oldest.Equal(c.found.Oldest) {
+			if stored := c.Retries; stored.Count != c.found.Count || stored.Failed != c.found.Failed || !stored.Oldest.Equal(c.found.Oldest) {
 				c.Retries = c.found
 				k.derivedProblem(correction{c.Key(txn.RowConsumer), c.Code}, "the retries of consumer %q of bucket %q do not match its counters", target, ref.Bucket)
 			}

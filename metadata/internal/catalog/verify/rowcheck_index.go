@@ -98,14 +98,14 @@ func (k *rowCheck) tallyRow(key, value []byte) error {
 }
 
 func (k *rowCheck) finishIndex() {
-	for key, lacks := range k.index.sums.named() {
+	for key, diff := range k.index.sums.named() {
 		switch row := describeIndexRow([]byte(key)); {
 		case key[0] == txn.RowTally:
 			k.indexProblem("index row %s is off by %+d rows, %+d bytes, %+d chunk bytes and %+d bytes of overhead",
-				row, -lacks.Count, -lacks.Bytes, -lacks.ChunkBytes, -lacks.Overhead)
-		case lacks.Count > 0:
+				row, -diff.Count, -diff.Bytes, -diff.ChunkBytes, -diff.Overhead)
+		case diff.Count > 0:
 			k.indexProblem("index row %s is missing", row)
-		case lacks.Count < 0:
+		case diff.Count < 0:
 			k.indexProblem("index row %s should not exist", row)
 		default:
 			k.indexProblem("index row %s has the wrong value", row)

@@ -20,30 +20,30 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 // any in its versions or change feed.
 func (k *rowCheck) finishUsage() {
 	for name, b := range k.versions.buckets {
-		said, held := k.said[name], k.held[name]
-		want := said
-		want.Usage, want.Seq = held, max(said.Seq, k.lastChange(&b))
+		stored, actual := k.stored[name], k.actual[name]
+		want := stored
+		want.Usage, want.Seq = actual, max(stored.Seq, k.lastChange(&b))
 		fix := correction{objects.UsageKey(name), want.Code}
-		if said.Objects != held.Objects || said.Bytes != held.Bytes {
-			k.derivedProblem(fix, "bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", name, held.Objects, held.Bytes, said.Objects, said.Bytes)
+		if stored.Objects != actual.Objects || stored.Bytes != actual.Bytes {
+			k.derivedProblem(fix, "bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", name, actual.Objects, actual.Bytes, stored.Objects, stored.Bytes)
 		}
-		if said.NoncurrentObjects != held.NoncurrentObjects || said.NoncurrentBytes != held.NoncurrentBytes || said.DeleteMarkers != held.DeleteMarkers {
+		if stored.NoncurrentObjects != actual.NoncurrentObjects || stored.NoncurrentBytes != actual.NoncurrentBytes || stored.DeleteMarkers != actual.DeleteMarkers {
 			k.derivedProblem(fix, "bucket %q has %d noncurrent versions of %d bytes and %d delete markers, but its counters say %d, %d and %d", name,
-				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
+				actual.NoncurrentObjects, actual.NoncurrentBytes, actual.DeleteMarkers, stored.NoncurrentObjects, stored.NoncurrentBytes, stored.DeleteMarkers)
 		}
-		if said.UploadBytes != held.UploadBytes {
-			k.derivedProblem(fix, "bucket %q has %d bytes in open uploads, but its counter says %d", name, held.UploadBytes, said.UploadBytes)
+		if stored.UploadBytes != actual.UploadBytes {
+			k.derivedProblem(fix, "bucket %q has %d bytes in open uploads, but its counter says %d", name, actual.UploadBytes, stored.UploadBytes)
 		}
-		if said.Uploads != held.Uploads || said.UploadParts != held.UploadParts {
-			k.derivedProblem(fix, "bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, held.Uploads, held.UploadParts, said.Uploads, said.UploadParts)
+		if stored.Uploads != actual.Uploads || stored.UploadParts != actual.UploadParts {
+			k.derivedProblem(fix, "bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, actual.Uploads, actual.UploadParts, stored.Uploads, stored.UploadParts)
 		}
 		const behind = "bucket %q has change number %d, but its counter is at %d"
 		switch {
-		case want.Seq == said.Seq:
-		case said.Seq == 0: // the row's timestamps are lost too, and cannot be recomputed
-			k.problem(behind, name, want.Seq, said.Seq)
+		case want.Seq == stored.Seq:
+		case stored.Seq == 0: // the row's timestamps are lost too, and cannot be recomputed
+			k.problem(behind, name, want.Seq, stored.Seq)
 		default:
-			k.derivedProblem(fix, behind, name, want.Seq, said.Seq)
+			k.derivedProblem(fix, behind, name, want.Seq, stored.Seq)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
 func (k *rowCheck) finishQuotas() {
 	owned := map[string]objects.Charge{}
 	for name, b := range k.versions.buckets {
-		owned[b.Owner] = owned[b.Owner].Plus(k.held[name].Charge())
+		owned[b.Owner] = owned[b.Owner].Plus(k.actual[name].Charge())
 	}
 	for user, q := range k.quotas {
 		sum, want := owned[user], q

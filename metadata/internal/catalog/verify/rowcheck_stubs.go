@@ -94,8 +94,8 @@ func (k *rowCheck) finishStubs() {
 				name, left.Versions, left.Bytes, failed, j.Left.Versions, j.Left.Bytes, j.Failed)
 		}
 	}
-	for entry, lacks := range k.stubs.rows.named() {
-		if lacks.Count < 0 {
+	for entry, diff := range k.stubs.rows.named() {
+		if diff.Count < 0 {
 			k.problem("migration entry %q has no stub", entry)
 		} else {
 			k.derivedProblem(correction{txn.RowKey(txn.RowStub, []byte(entry)), objects.CodeFailure(new(string))}, "stub %q is unknown to its migration", entry)

@@ -39,7 +39,7 @@ type uploadsCheck struct {
 
 	last  layout.UploadID   // the upload of the last part row
 	parts objects.Reference // number and size of that upload's parts so far
-	names *cursor           // rereads the reference counts in step with the part rows
+	refs  *cursor           // rereads the reference counts in step with the part rows
 }
 
 func newUploadsCheck() uploadsCheck {
@@ -53,13 +53,13 @@ type uploadCheck struct {
 	open    bool
 	object  *objects.Object // one of the versions that reference the upload
 	objects uint64          // how many versions reference the upload
-	names   uint64          // the stored reference count; 0 if there is no RowNames
+	refs    uint64          // the stored reference count; 0 if there is no RowNames
 	parts   int
 	bytes   int64
 
-	rest []byte           // the key of the garbage entry for its unused parts
-	left *objects.Garbage // that garbage entry
-	more int              // how many part rows that entry covers
+	rest        []byte           // the key of the garbage entry for its unused parts
+	unusedEntry *objects.Garbage // that garbage entry
+	unused      int              // how many part rows that entry covers
 }
 
 // uploadSet is a set of upload IDs that takes 16 bytes for each. It is split into the same hash buckets as a
@@ -130,10 +130,10 @@ func (k *rowCheck) garbage(key, value []byte) error {
 		k.layout(g.Part)
 	case objects.GarbageRest:
 		u := k.upload(g.Upload)
-		if u.left != nil {
+		if u.unusedEntry != nil {
 			k.unsafeProblem("upload %s has its unused parts in the garbage queue twice", g.Upload)
 		}
-		if u.left = &g; !bytes.Equal(u.rest, key) {
+		if u.unusedEntry = &g; !bytes.Equal(u.rest, key) {
 			u.rest = bytes.Clone(key)
 			fix := correction{objects.RestKey(g.Upload), func(c *codec.Coder) { c.Fixed(u.rest) }}
 			k.unsafeDerivedProblem(fix, "upload %s has an inconsistent position in the garbage queue", g.Upload)
@@ -202,16 +202,16 @@ func (k *rowCheck) object(o *objects.Object) {
 }
 
 // refCount checks the reference count row of an upload. endParts rereads the row later.
-func (k *rowCheck) named(key, value []byte) error {
+func (k *rowCheck) refCount(key, value []byte) error {
 	if len(key) != len(layout.UploadID{}) {
 		return codec.ErrMalformed
 	}
-	names, err := summarize(txn.RowNames, value)
-	if err == nil && names < 2 {
+	refs, err := summarize(txn.RowNames, value)
+	if err == nil && refs < 2 {
 		// If several versions do share the upload, finishUploadCounters adds a correction that overrides this one.
-		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), names)
+		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
 	}
-	k.cursors.Remember(txn.RowNames, key, names)
+	k.cursors.Remember(txn.RowNames, key, refs)
 	return err
 }
 
@@ -230,8 +230,8 @@ func (k *rowCheck) part(key, value []byte) error {
 	if id != k.uploads.last {
 		k.endParts()
 	}
-	if u := k.uploads.tracked[id]; u != nil && u.left != nil && !u.left.Kept.Has(p.Number) {
-		u.more++
+	if u := k.uploads.tracked[id]; u != nil && u.unusedEntry != nil && !u.unusedEntry.Kept.Has(p.Number) {
+		u.unused++
 		return err
 	}
 	k.uploads.last = id
@@ -244,7 +244,7 @@ func (k *rowCheck) part(key, value []byte) error {
 func (k *rowCheck) endParts() {
 	c := &k.uploads
 	if c.parts.Parts > 0 {
-		k.account(c.last, c.parts, k.namesUpTo(c.last[:]))
+		k.account(c.last, c.parts, k.refCountUpTo(c.last[:]))
 		c.parts = objects.Reference{}
 	}
 }
@@ -252,43 +252,43 @@ func (k *rowCheck) endParts() {
 // refCountUpTo advances the cursor over the reference counts to the upload id, and returns that upload's count, or
 // 0 if it has none. The counts that it skips belong to uploads without parts, and it accounts for those. If id is
 // nil, it advances to the end.
-func (k *rowCheck) namesUpTo(id []byte) uint64 {
-	if k.uploads.names == nil {
-		k.uploads.names = k.cursors.Open(txn.RowNames)
+func (k *rowCheck) refCountUpTo(id []byte) uint64 {
+	if k.uploads.refs == nil {
+		k.uploads.refs = k.cursors.Open(txn.RowNames)
 	}
-	for at := k.uploads.names; at.valid && (id == nil || bytes.Compare(at.Key, id) <= 0); {
-		names, found := at.Summary(), bytes.Equal(at.Key, id)
+	for at := k.uploads.refs; at.valid && (id == nil || bytes.Compare(at.Key, id) <= 0); {
+		refs, found := at.Summary(), bytes.Equal(at.Key, id)
 		if !found && len(at.Key) == len(layout.UploadID{}) {
-			k.account(layout.UploadID(at.Key), objects.Reference{}, names)
+			k.account(layout.UploadID(at.Key), objects.Reference{}, refs)
 		}
 		if at.advance(); found {
-			return names
+			return refs
 		}
 	}
 	return 0
 }
 
 // account records the parts and the stored reference count of an upload.
-func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, names uint64) {
+func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, refs uint64) {
 	if u := k.tracked(id, parts.Parts); u != nil {
-		u.parts, u.bytes, u.names = parts.Parts, parts.Size, names
+		u.parts, u.bytes, u.refs = parts.Parts, parts.Size, refs
 	} else if !k.uploads.isDiscarded(id) {
-		k.uploads.sum(id, parts, -int64(max(names, 1)))
-	} else if names != 0 {
+		k.uploads.sum(id, parts, -int64(max(refs, 1)))
+	} else if refs != 0 {
 		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // a deleted upload must have no count; force a mismatch
 	}
 }
 
 func (k *rowCheck) finishUploads() {
 	k.endParts()
-	k.namesUpTo(nil)
+	k.refCountUpTo(nil)
 	for id, u := range k.uploads.tracked {
 		garbage := k.uploads.isDiscarded(id)
 		switch {
 		case u.listed != nil && !u.open:
 			k.unsafeProblem("upload %s is listed and not open", id)
-		case u.rest != nil && (u.left == nil || u.object == nil):
-			k.unsafeProblem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.more, u.object != nil)
+		case u.rest != nil && (u.unusedEntry == nil || u.object == nil):
+			k.unsafeProblem("upload %s left parts to the garbage queue; there are %d, an object: %t", id, u.unused, u.object != nil)
 		case u.object != nil && (u.object.Parts != u.parts || u.object.Size != u.bytes):
 			k.unsafeProblem("object %q has %d parts of %d bytes in all; there are %d of %d", u.object.Key, u.object.Parts, u.object.Size, u.parts, u.bytes)
 		case u.object != nil && (u.open || garbage), u.open && garbage:
@@ -310,13 +310,13 @@ func (k *rowCheck) finishUploadCounters() {
 	for _, u := range k.uploads.tracked {
 		if u.listed != nil {
 			bucket := u.listed.ChargedBucket()
-			k.held[bucket] = k.held[bucket].Plus(u.trueCount().Usage())
+			k.actual[bucket] = k.actual[bucket].Plus(u.trueCount().Usage())
 		}
 	}
 	lacksObjects := false
-	for bucket, said := range k.said {
-		held := k.held[bucket]
-		lacksObjects = lacksObjects || said.Objects > held.Objects || said.NoncurrentObjects > held.NoncurrentObjects
+	for bucket, stored := range k.stored {
+		actual := k.actual[bucket]
+		lacksObjects = lacksObjects || stored.Objects > actual.Objects || stored.NoncurrentObjects > actual.NoncurrentObjects
 	}
 	for id, u := range k.uploads.tracked {
 		k.checkPartCount(id, u)
@@ -325,15 +325,15 @@ func (k *rowCheck) finishUploadCounters() {
 			if u.objects > 1 {
 				fix.code = func(c *codec.Coder) { c.Uint(&u.objects) }
 			}
-			k.unsafeDerivedProblem(fix, "upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.names, u.example())
+			k.unsafeDerivedProblem(fix, "upload %s is referenced by %d objects, but its reference count is %d%s", id, u.objects, u.refs, u.example())
 		}
-		if u.names > u.objects && lacksObjects {
+		if u.refs > u.objects && lacksObjects {
 			k.unsafeProblem("an object that references upload %s is missing%s", id, u.example())
 		}
-		if u.left != nil && u.left.Left != u.more {
-			want := *u.left
-			want.Left = u.more
-			k.unsafeDerivedProblem(correction{txn.RowKey(txn.RowGarbage, u.rest), want.Code}, "upload %s left %d parts to the garbage queue; there are %d", id, u.left.Left, u.more)
+		if u.unusedEntry != nil && u.unusedEntry.Left != u.unused {
+			want := *u.unusedEntry
+			want.Left = u.unused
+			k.unsafeDerivedProblem(correction{txn.RowKey(txn.RowGarbage, u.rest), want.Code}, "upload %s left %d parts to the garbage queue; there are %d", id, u.unusedEntry.Left, u.unused)
 		}
 	}
 }
@@ -351,7 +351,7 @@ func (k *rowCheck) checkPartCount(id layout.UploadID, u *uploadCheck) {
 		k.derivedProblem(fix, "upload %s has %d bytes, but its counter says %d", id, want.Bytes, u.count.Bytes)
 	}
 	if u.listed != nil && u.count.Parts > want.Parts {
-		if bucket := u.listed.ChargedBucket(); k.said[bucket].UploadBytes > k.held[bucket].UploadBytes {
+		if bucket := u.listed.ChargedBucket(); k.stored[bucket].UploadBytes > k.actual[bucket].UploadBytes {
 			k.unsafeProblem("a part of the open upload %s in bucket %q is missing", id, bucket)
 		}
 	}
@@ -372,7 +372,7 @@ func (u *uploadCheck) trueCount() *objects.PartCount {
 // miscounted reports whether the stored reference count differs from the number of versions found. A count of 1 is
 // not stored.
 func (u *uploadCheck) miscounted() bool {
-	return u.objects != u.names && (u.objects != 1 || u.names != 0)
+	return u.objects != u.refs && (u.objects != 1 || u.refs != 0)
 }
 
 // example returns a suffix for a message, which names one object that references the upload.

@@ -171,7 +171,7 @@ func (k *rowCheck) version(o *objects.Object, current bool) {
 	found.lastSeq = max(found.lastSeq, o.Seq)
 	found.versioned = found.versioned || !current || o.HasVersion()
 	found.locked = found.locked || o.Lock != objects.Lock{}
-	k.held[o.Bucket] = k.held[o.Bucket].Plus((&objects.VersionRow{Object: *o, Current: current}).Usage())
+	k.actual[o.Bucket] = k.actual[o.Bucket].Plus((&objects.VersionRow{Object: *o, Current: current}).Usage())
 	if seq, inID := o.VersionID.Seq(); inID && seq != o.Seq && !o.Imported() {
 		k.problem("the ID of version %s of %q in bucket %q does not match its change number %d", o.VersionID, o.Key, o.Bucket, o.Seq)
 	}
@@ -197,13 +197,13 @@ func (k *rowCheck) finishVersions() {
 			k.problem("bucket %q has locked versions, but no object lock", name)
 		}
 	}
-	for entry, lacks := range k.versions.byID.named() {
+	for entry, diff := range k.versions.byID.named() {
 		const unlisted = "version %q cannot be found by its ID"
 		switch {
-		case lacks.Count < 0:
+		case diff.Count < 0:
 			k.problem("version index entry %q has no noncurrent version", entry)
-		case lacks.Count == 1:
-			k.derivedProblem(correction{txn.RowKey(txn.RowVersionID, []byte(entry)), objects.CodeSeq(new(uint64(lacks.Bytes)))}, unlisted, entry)
+		case diff.Count == 1:
+			k.derivedProblem(correction{txn.RowKey(txn.RowVersionID, []byte(entry)), objects.CodeSeq(new(uint64(diff.Bytes)))}, unlisted, entry)
 		default:
 			k.problem(unlisted, entry)
 		}
