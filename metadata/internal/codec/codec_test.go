@@ -11,7 +11,7 @@ import (
 )
 
 // allFields has a field for each method of a Coder.
-type everything struct {
+type allFields struct {
 	flag  bool
 	small uint8
 	whole uint64
@@ -25,7 +25,7 @@ type everything struct {
 	from  Server
 }
 
-func (e *everything) code(c *Coder) {
+func (e *allFields) code(c *Coder) {
 	c.Bool(&e.flag)
 	c.Byte(&e.small)
 	c.Uint(&e.whole)
@@ -39,8 +39,8 @@ func (e *everything) code(c *Coder) {
 	e.from.Code(c)
 }
 
-func sample() everything {
-	return everything{
+func sample() allFields {
+	return allFields{
 		true, 7, math.MaxUint64, 300, 1 << 40, [3]byte{1, 2, 3}, []byte("raw"), "text",
 		time.UnixMicro(1700000000123456), []int{0, 299, 300}, Server{layout.NodeID{2}, 17},
 	}
@@ -59,7 +59,7 @@ func FuzzCoder(f *testing.F) {
 	f.Add(whole[:len(whole)-1])
 	f.Add(append(bytes.Clone(whole), 0))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var e everything
+		var e allFields
 		if err := Decode(b, e.code); err != nil {
 			if !errors.Is(err, ErrMalformed) {
 				t.Fatalf("%x: %v, want ErrMalformed", b, err)
@@ -73,12 +73,12 @@ func FuzzCoder(f *testing.F) {
 	})
 }
 
-func TestWhatIsAboveItsLimitIsNotWritten(t *testing.T) {
-	for name, change := range map[string]func(*everything){
-		"integer": func(e *everything) { e.some[0] = 301 },
-		"bytes":   func(e *everything) { e.raw = make([]byte, 11) },
-		"text":    func(e *everything) { e.text = "eleven char" },
-		"size":    func(e *everything) { e.size = -1 },
+func TestEncodeRejectsValuesOutOfRange(t *testing.T) {
+	for name, change := range map[string]func(*allFields){
+		"integer": func(e *allFields) { e.some[0] = 301 },
+		"bytes":   func(e *allFields) { e.raw = make([]byte, 11) },
+		"text":    func(e *allFields) { e.text = "eleven char" },
+		"size":    func(e *allFields) { e.size = -1 },
 	} {
 		e := sample()
 		change(&e)
