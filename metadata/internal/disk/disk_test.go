@@ -13,7 +13,7 @@ import (
 
 // Reading a sector returns the payload that was written last. If any byte of the file is changed, or the file is
 // truncated to any length, it returns ErrDamaged.
-func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
+func TestSectorDetectsCorruption(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sector")
 	read := func() ([]byte, error) {
 		s, err := OpenSector(vfs.Default, path, "sector")
@@ -39,14 +39,14 @@ func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 	if b, err := read(); err != nil || !bytes.HasPrefix(b, []byte("second\x00")) || len(b) != SectorPayload {
 		t.Errorf("read %q, %v", b, err)
 	}
-	sound, err := os.ReadFile(path)
+	intact, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for at := range sound {
-		other := bytes.Clone(sound)
+	for at := range intact {
+		other := bytes.Clone(intact)
 		other[at] ^= 1
-		for _, b := range [][]byte{other, sound[:at]} {
+		for _, b := range [][]byte{other, intact[:at]} {
 			if err := os.WriteFile(path, b, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -59,7 +59,7 @@ func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 
 // Fault wraps every system call error in ErrFault, unless the error is already marked as damage. OpenFault wraps
 // only errors that indicate a broken disk.
-func TestDamageIsNoFault(t *testing.T) {
+func TestErrorClassification(t *testing.T) {
 	broken := &os.PathError{Op: "read", Path: "log", Err: syscall.EIO}
 	for _, tc := range []struct {
 		err             error

@@ -35,7 +35,7 @@ func CreateSector(fs vfs.FS, path string, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(sealSector(payload))
+	_, err = f.Write(encodeSector(payload))
 	if err == nil {
 		err = f.Sync()
 	}
@@ -68,7 +68,7 @@ func (s *Sector) Read() ([]byte, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read %s: %w", s.what, err)
 	}
-	b, err = unsealSector(b[:n])
+	b, err = decodeSector(b[:n])
 	if err != nil {
 		return nil, Damaged(s.what, err)
 	}
@@ -77,7 +77,7 @@ func (s *Sector) Read() ([]byte, error) {
 
 // Write replaces the payload. If sync is true, it returns only when the new payload would survive a power loss.
 func (s *Sector) Write(b []byte, sync bool) error {
-	if _, err := s.f.WriteAt(sealSector(b), 0); err != nil {
+	if _, err := s.f.WriteAt(encodeSector(b), 0); err != nil {
 		return fmt.Errorf("write %s: %w", s.what, err)
 	}
 	if !sync {
@@ -92,14 +92,14 @@ func (s *Sector) Write(b []byte, sync bool) error {
 // Close closes the file.
 func (s *Sector) Close() error { return s.f.Close() }
 
-func sealSector(payload []byte) []byte {
+func encodeSector(payload []byte) []byte {
 	b := make([]byte, SectorSize)
 	copy(b[:SectorPayload], payload)
 	binary.LittleEndian.PutUint32(b[SectorPayload:], crc32.Checksum(b[:SectorPayload], codec.Castagnoli))
 	return b
 }
 
-func unsealSector(b []byte) ([]byte, error) {
+func decodeSector(b []byte) ([]byte, error) {
 	if len(b) != SectorSize {
 		return nil, fmt.Errorf("%w: sector of %d bytes", codec.ErrMalformed, len(b))
 	}
