@@ -124,26 +124,26 @@ var registryMutants = []mutant{
 		tests: virtual,
 	}, {
 		name: "an ended pipeline blocks its sender", file: "metadata/internal/link/pipeline.go",
-		old:   "			if !f.Response().Success { // nor is it after an error\n				_ = p.Close()\n				return\n			}\n",
+		old:   "			if !f.Response().Success { // Success is also false after an error\n				_ = p.Close()\n				return\n			}\n",
 		new:   "",
-		tests: "TestAnEndedPipelineBlocksNobody", in: "metadata/internal/link",
+		tests: "TestAFailedPipelineDoesNotBlock", in: "metadata/internal/link",
 	}, {
 		name: "a voter knows too early that it loses its vote", file: "metadata/internal/link/transport.go",
 		old:   "	for t.cfg.Committed() < entry.Index {",
 		new:   "	for false && t.cfg.Committed() < entry.Index {",
 		tests: "TestAVoteThatIsBeingTakenElectsTheNextLeader",
 	}, {
-		name: "a voter elects only whom it knows", file: "metadata/internal/link/heartbeat.go",
+		name: "a voter elects only whom it knows", file: "metadata/internal/link/receive.go",
 		old:   "	t.hideCandidate(rpc.Command)\n",
 		new:   "",
 		tests: "TestAVoterThatWasAwayElectsWhomItDoesNotKnow",
 	}, {
-		name: "a heartbeat changes the term", file: "metadata/internal/link/heartbeat.go",
-		old:   "		if ok && t.cfg.InTerm(beat.Term, func() { answer(rpc) }) {",
-		new:   "		if answer(rpc); ok && beat != nil {",
+		name: "a heartbeat changes the term", file: "metadata/internal/link/receive.go",
+		old:   "		if ok && t.cfg.InTerm(beat.Term, func() { handle(rpc) }) {",
+		new:   "		if handle(rpc); ok && beat != nil {",
 		tests: "TestAHeartbeatsTermIsNotTakenBack",
 	}, {
-		name: "entries of a later term are stored", file: "metadata/internal/link/heartbeat.go",
+		name: "entries of a later term are stored", file: "metadata/internal/link/receive.go",
 		old:   "	return n > 0 && a.Entries[n-1].Term > a.Term",
 		new:   "	return n < 0 && a.Entries[n-1].Term > a.Term",
 		tests: "TestEntriesOfALaterTermAreNotStored",

@@ -13,78 +13,78 @@ import (
 // That request may overtake Raft's own requests, which is safe. Its previous entry is the last one that the member
 // acknowledged. By Raft's log matching property, a log that contains this entry is identical to the leader's up to
 // it.
-type commits struct {
+type commitNotifier struct {
 	cfg  Config
 	send func(raft.ServerID, *raft.AppendEntriesRequest) error
 
-	mu     sync.Mutex
-	closed bool
-	of     map[raft.ServerID]*knowledge
-	going  sync.WaitGroup
+	mu      sync.Mutex
+	closed  bool
+	members map[raft.ServerID]*memberProgress
+	running sync.WaitGroup
 }
 
 // memberProgress is what the leader knows about one member's log and commit index.
-type knowledge struct {
+type memberProgress struct {
 	end     raft.AppendEntriesRequest // an empty request whose previous entry is the last one that the member acknowledged
-	knows   uint64                    // the commit index that the member has received
-	should  uint64                    // the commit index that the member needs to learn
-	telling bool
+	known   uint64                    // the commit index that the member has received
+	wanted  uint64                    // the commit index that the member needs to learn
+	sending bool
 }
 
 // tell arranges for a member to learn that the entries up to index are committed, as soon as it has stored them.
-func (c *commits) tell(id raft.ServerID, index uint64) {
-	c.update(id, func(k *knowledge) { k.should = max(k.should, index) })
+func (c *commitNotifier) tell(id raft.ServerID, index uint64) {
+	c.update(id, func(k *memberProgress) { k.wanted = max(k.wanted, index) })
 }
 
 // acknowledged records that a member accepted an AppendEntries request.
-func (c *commits) took(id raft.ServerID, args *raft.AppendEntriesRequest) {
+func (c *commitNotifier) acknowledged(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	end := *args
 	if n := len(args.Entries); n > 0 {
 		end.PrevLogEntry, end.PrevLogTerm = args.Entries[n-1].Index, args.Entries[n-1].Term
 	}
 	end.Entries, end.LeaderCommitIndex = nil, 0
-	c.update(id, func(k *knowledge) {
+	c.update(id, func(k *memberProgress) {
 		if end.Term > k.end.Term || end.Term == k.end.Term && end.PrevLogEntry > k.end.PrevLogEntry {
 			k.end = end
 		}
-		k.knows = max(k.knows, min(args.LeaderCommitIndex, end.PrevLogEntry))
+		k.known = max(k.known, min(args.LeaderCommitIndex, end.PrevLogEntry))
 	})
 }
 
 // update applies change to a member's progress. It then sends the wanted commit index, if the member has stored
 // that entry but does not know that it is committed. A commit index never becomes invalid, but only the current
 // leader may send it, so leadership is checked last, just before sending.
-func (c *commits) update(id raft.ServerID, change func(*knowledge)) {
+func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	k := c.of[id]
+	k := c.members[id]
 	if k == nil {
-		k = &knowledge{}
-		c.of[id] = k
+		k = &memberProgress{}
+		c.members[id] = k
 	}
 	change(k)
-	if c.closed || k.telling || k.knows >= k.should || k.should > k.end.PrevLogEntry || c.cfg.Stuck() || !c.cfg.BringsUp(k.end.Term, id) {
+	if c.closed || k.sending || k.known >= k.wanted || k.wanted > k.end.PrevLogEntry || c.cfg.Stuck() || !c.cfg.BringsUp(k.end.Term, id) {
 		return
 	}
 	args := k.end
-	args.LeaderCommitIndex = k.should
-	k.telling = true
-	c.going.Go(func() {
+	args.LeaderCommitIndex = k.wanted
+	k.sending = true
+	c.running.Go(func() {
 		err := c.send(id, &args)
 		c.mu.Lock()
-		k.telling = false
+		k.sending = false
 		c.mu.Unlock()
 		if err == nil {
-			c.took(id, &args)
+			c.acknowledged(id, &args)
 		}
 	})
 }
 
 // close waits for the requests in flight. The caller must close the network transport first, which makes them
 // fail.
-func (c *commits) close() {
+func (c *commitNotifier) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	c.going.Wait()
+	c.running.Wait()
 }

@@ -33,7 +33,7 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		const member = raft.ServerID("member")
 		f, leads := &follower{}, &atomic.Bool{}
 		leads.Store(true)
-		cfg := quiet()
+		cfg := testConfig()
 		cfg.BringsUp = func(term uint64, _ raft.ServerID) bool { return leads.Load() && term == 2 }
 		tr := newTransport(t.Context(), f, cfg)
 		expect := func(when string, want ...uint64) {
@@ -56,14 +56,14 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		expect("with the entry", 3, 5)
 		tr.TellCommit(member, 5)
 		expect("the same again", 3, 5)
-		f.away.Store(true)
+		f.offline.Store(true)
 		tr.TellCommit(member, 6)
-		expect("while it is away", 3, 5)
-		f.away.Store(false)
+		expect("while it is offline", 3, 5)
+		f.offline.Store(false)
 		send(5, &raft.Log{Index: 7, Term: 2})
 		expect("when it is back", 3, 5, 5, 6)
 		leads.Store(false)
 		tr.TellCommit(member, 7)
-		expect("by a leader of the past", 3, 5, 5, 6)
+		expect("by a deposed leader", 3, 5, 5, 6)
 	})
 }

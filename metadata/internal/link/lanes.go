@@ -22,10 +22,10 @@ type lanes struct {
 	cfg        Config
 	transports []networkTransport
 
-	mu     sync.Mutex
-	closed bool
-	routes map[raft.ServerID]*route
-	going  sync.WaitGroup
+	mu      sync.Mutex
+	closed  bool
+	routes  map[raft.ServerID]*route
+	running sync.WaitGroup
 }
 
 // route is the state of the lanes to one member in one term. It is guarded by lanes.mu.
@@ -123,7 +123,7 @@ func (l *lanes) start(f *flight, lane int) {
 	}
 	first := !f.sent
 	f.sent, f.used[lane], f.busy[lane] = true, true, true
-	l.going.Go(func() {
+	l.running.Go(func() {
 		var result laneResult
 		began := time.Now()
 		result.err = l.transports[lane].AppendEntries(f.id, f.target, f.args, &result.resp)
@@ -155,7 +155,7 @@ func (l *lanes) close() {
 	for _, spare := range l.transports[1:] {
 		_ = spare.Close() // never fails
 	}
-	l.going.Wait()
+	l.running.Wait()
 }
 
 // dialOnly is the stream layer of a spare lane. It accepts no connections.

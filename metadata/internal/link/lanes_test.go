@@ -24,7 +24,7 @@ func (l *lossyLane) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft
 		time.Sleep(CallTimeout)
 	}
 	if l.lost.Load() || l.broken.Load() {
-		return errAway
+		return errOffline
 	}
 	resp.Success = true
 	return nil
@@ -34,7 +34,7 @@ func TestALateHeartbeatIsRepeatedOnOpenConnections(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var first, second, third lossyLane
 		var stuck atomic.Bool
-		cfg := quiet()
+		cfg := testConfig()
 		cfg.Stuck = stuck.Load
 		cfg.Servers = func() []raft.Server { return []raft.Server{{ID: "member", Suffrage: raft.Voter}} }
 		tr := newTransport(t.Context(), &first, cfg, &second, &third)
@@ -45,7 +45,7 @@ func TestALateHeartbeatIsRepeatedOnOpenConnections(t *testing.T) {
 		}
 		want := func(when string, beats [3]int64) {
 			t.Helper()
-			tr.lanes.going.Wait()
+			tr.lanes.running.Wait()
 			if got := [3]int64{first.beats.Swap(0), second.beats.Swap(0), third.beats.Swap(0)}; got != beats {
 				t.Fatalf("%s: the lanes carried %v heartbeats, want %v", when, got, beats)
 			}
@@ -88,6 +88,6 @@ func TestALateHeartbeatIsRepeatedOnOpenConnections(t *testing.T) {
 		if !beat() {
 			t.Error("a broken spare lane failed the heartbeat")
 		}
-		tr.lanes.going.Wait()
+		tr.lanes.running.Wait()
 	})
 }

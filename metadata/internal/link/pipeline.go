@@ -16,7 +16,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	own := &pipeline{AppendPipeline: p, transport: t, to: id, answers: make(chan raft.AppendFuture), done: make(chan struct{})}
+	own := &pipeline{AppendPipeline: p, transport: t, to: id, responses: make(chan raft.AppendFuture), done: make(chan struct{})}
 	own.close = sync.OnceValue(func() error {
 		close(own.done)
 		return p.Close()
@@ -31,7 +31,7 @@ type pipeline struct {
 	raft.AppendPipeline
 	transport *Transport
 	to        raft.ServerID
-	answers   chan raft.AppendFuture
+	responses chan raft.AppendFuture
 	done      chan struct{}
 	close     func() error
 }
@@ -42,7 +42,7 @@ func (p *pipeline) forward() {
 		case f := <-p.AppendPipeline.Consumer():
 			p.transport.noteAck(p.to, f.Request(), f.Response())
 			select {
-			case p.answers <- f:
+			case p.responses <- f:
 			case <-p.done:
 				return
 			}
@@ -59,18 +59,18 @@ func (p *pipeline) forward() {
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	t := p.transport
-	if err := t.silence(); err != nil {
+	if err := t.waitWhileStuck(); err != nil {
 		return nil, err
 	}
 	trim(args)
-	if err := t.hold(p.to, args); err != nil {
+	if err := t.delayDemotion(p.to, args); err != nil {
 		return nil, err
 	}
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // Consumer implements raft.AppendPipeline.
-func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.responses }
 
 // Close implements raft.AppendPipeline.
 func (p *pipeline) Close() error { return p.close() }

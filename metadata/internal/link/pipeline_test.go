@@ -15,7 +15,7 @@ import (
 )
 
 // testConfig returns a Config with trivial callbacks, for a server that is the leader and has committed nothing.
-func quiet() Config {
+func testConfig() Config {
 	open := make(chan struct{})
 	close(open)
 	return Config{
@@ -36,41 +36,41 @@ func quiet() Config {
 }
 
 // pipeNetwork is an in-process network. It maps each node to the channel of its incoming connections.
-type wires map[layout.NodeID]chan net.Conn
+type pipeNetwork map[layout.NodeID]chan net.Conn
 
 // pipeLayer is the Layer of one node in a pipeNetwork.
-type end struct {
-	wires wires
-	node  layout.NodeID
+type pipeLayer struct {
+	pipeNetwork pipeNetwork
+	node        layout.NodeID
 }
 
-func (e end) Accept() (net.Conn, error) {
-	if conn, ok := <-e.wires[e.node]; ok {
+func (e pipeLayer) Accept() (net.Conn, error) {
+	if conn, ok := <-e.pipeNetwork[e.node]; ok {
 		return conn, nil
 	}
 	return nil, net.ErrClosed
 }
 
-func (e end) Close() error {
-	close(e.wires[e.node])
+func (e pipeLayer) Close() error {
+	close(e.pipeNetwork[e.node])
 	return nil
 }
 
-func (e end) Dial(node layout.NodeID, _ time.Duration) (net.Conn, error) {
+func (e pipeLayer) Dial(node layout.NodeID, _ time.Duration) (net.Conn, error) {
 	near, far := net.Pipe()
-	e.wires[node] <- far
+	e.pipeNetwork[node] <- far
 	return near, nil
 }
 
 // The pipeline in hashicorp/raft blocks its sender forever if another append is sent after Raft has stopped
 // reading responses. The leader then never sends that follower another entry, although its heartbeats continue.
 // Our pipeline must return an error instead.
-func TestAnEndedPipelineBlocksNobody(t *testing.T) {
+func TestAFailedPipelineDoesNotBlock(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		network := wires{{1}: make(chan net.Conn), {2}: make(chan net.Conn)}
+		network := pipeNetwork{{1}: make(chan net.Conn), {2}: make(chan net.Conn)}
 		open := func(node layout.NodeID) *Transport {
-			cfg := quiet()
-			cfg.Self.Server, cfg.Layer = codec.Server{Node: node, Generation: 1}, end{network, node}
+			cfg := testConfig()
+			cfg.Self.Server, cfg.Layer = codec.Server{Node: node, Generation: 1}, pipeLayer{network, node}
 			cfg.BringsUp = func(uint64, raft.ServerID) bool { return false }
 			return New(t.Context(), cfg)
 		}
@@ -99,7 +99,7 @@ func TestAnEndedPipelineBlocksNobody(t *testing.T) {
 			t.Fatal(err)
 		}
 		if f := <-p.Consumer(); f.Error() != nil || f.Response().Success {
-			t.Fatalf("answer = %+v, %v", f.Response(), f.Error())
+			t.Fatalf("response = %+v, %v", f.Response(), f.Error())
 		}
 		sent := make(chan error)
 		go func() {
@@ -112,10 +112,10 @@ func TestAnEndedPipelineBlocksNobody(t *testing.T) {
 		select {
 		case err := <-sent:
 			if err == nil {
-				t.Error("an ended pipeline takes appends")
+				t.Error("a failed pipeline accepts appends")
 			}
 		default:
-			t.Error("the sender waits for ever")
+			t.Error("the sender blocks forever")
 			_ = p.Close()
 			<-sent
 		}

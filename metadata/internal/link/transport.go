@@ -40,9 +40,9 @@ type Transport struct {
 	cfg     Config
 	ctx     context.Context // canceling it ends all waits
 	streams *streams
-	beats   *leaderBeats
+	beats   *heartbeatSender
 	lanes   *lanes
-	commits *commits
+	commits *commitNotifier
 
 	consumer   func() <-chan raft.RPC
 	toRaft     chan raft.RPC
@@ -78,11 +78,11 @@ func New(ctx context.Context, cfg Config) *Transport {
 func newTransport(ctx context.Context, inner networkTransport, cfg Config, spares ...networkTransport) *Transport {
 	t := &Transport{
 		networkTransport: inner, cfg: cfg, ctx: ctx,
-		beats:  &leaderBeats{cfg: cfg, way: map[raft.ServerID]*leaderBeat{}},
+		beats:  &heartbeatSender{cfg: cfg, inFlight: map[raft.ServerID]*pendingHeartbeat{}},
 		lanes:  &lanes{cfg: cfg, transports: append([]networkTransport{inner}, spares...), routes: map[raft.ServerID]*route{}},
 		toRaft: make(chan raft.RPC), done: make(chan struct{}), reached: map[raft.ServerID]chan struct{}{},
 	}
-	t.commits = &commits{cfg: cfg, of: map[raft.ServerID]*knowledge{}, send: t.tellCommit}
+	t.commits = &commitNotifier{cfg: cfg, members: map[raft.ServerID]*memberProgress{}, send: t.tellCommit}
 	t.consumer, t.close = sync.OnceValue(t.consume), sync.OnceValue(t.end)
 	return t
 }
@@ -95,16 +95,16 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
 	}
-	if err := t.silence(); err != nil {
+	if err := t.waitWhileStuck(); err != nil {
 		return err
 	}
 	trim(args)
-	if err := t.hold(id, args); err != nil {
+	if err := t.delayDemotion(id, args); err != nil {
 		return err
 	}
-	reached := t.nextReach(id) // before the call, so that a heartbeat that succeeds during it counts
+	reached := t.nextHeartbeat(id) // before the call, so that a heartbeat that succeeds during it counts
 	err := t.networkTransport.AppendEntries(id, target, args, resp)
-	if err != nil && t.await(reached, args.Term, id) {
+	if err != nil && t.awaitHeartbeat(reached, args.Term, id) {
 		err = t.networkTransport.AppendEntries(id, target, args, resp)
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func (t *Transport) tellCommit(id raft.ServerID, args *raft.AppendEntriesRequest
 // noteAck records how much of the log a member has stored, if resp reports success.
 func (t *Transport) noteAck(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	if resp.Success {
-		t.commits.took(id, args)
+		t.commits.acknowledged(id, args)
 		t.cfg.Stored(id, args.PrevLogEntry+uint64(len(args.Entries)), args.Term)
 	}
 }
@@ -142,7 +142,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if args.LastLogTerm > args.Term {
 		return ErrLaterTerm
 	}
-	reached := t.nextReach(id)
+	reached := t.nextHeartbeat(id)
 	end := func(bool) {}
 	if t.cfg.Sending != nil {
 		end = t.cfg.Sending()
@@ -150,7 +150,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	err := t.networkTransport.InstallSnapshot(id, target, args, resp, data)
 	end(err == nil && resp.Success)
 	if err != nil {
-		t.await(reached, args.Term, id)
+		t.awaitHeartbeat(reached, args.Term, id)
 	}
 	return err
 }
@@ -194,7 +194,7 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return a.Term != 0 && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }
 
-func (t *Transport) nextReach(id raft.ServerID) <-chan struct{} {
+func (t *Transport) nextHeartbeat(id raft.ServerID) <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reached[id] == nil {
@@ -203,7 +203,7 @@ func (t *Transport) nextReach(id raft.ServerID) <-chan struct{} {
 	return t.reached[id]
 }
 
-func (t *Transport) reach(id raft.ServerID) {
+func (t *Transport) markReached(id raft.ServerID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reached[id] != nil {
@@ -214,18 +214,18 @@ func (t *Transport) reach(id raft.ServerID) {
 
 // pollInterval is how often a waiting call rechecks whether this server is still the leader, or whether its disk
 // is still stuck.
-const patienceLook = 50 * time.Millisecond
+const pollInterval = 50 * time.Millisecond
 
 // awaitHeartbeat waits until reached is closed by a successful heartbeat, and then returns true. It returns false
 // if this server no longer replicates to the member, or shuts down.
-func (t *Transport) await(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
-	look := time.NewTicker(patienceLook)
-	defer look.Stop()
+func (t *Transport) awaitHeartbeat(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
 	for t.cfg.BringsUp(term, id) {
 		select {
 		case <-reached:
 			return true
-		case <-look.C:
+		case <-poll.C:
 		case <-t.ctx.Done():
 			return false
 		}
@@ -234,16 +234,16 @@ func (t *Transport) await(reached <-chan struct{}, term uint64, id raft.ServerID
 }
 
 // waitWhileStuck blocks while this server's disk is stuck.
-func (t *Transport) silence() error {
+func (t *Transport) waitWhileStuck() error {
 	for t.cfg.Stuck() {
-		if err := tick.Sleep(t.ctx, patienceLook); err != nil {
+		if err := tick.Sleep(t.ctx, pollInterval); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-var errHeld = errors.New("the demotion is not committed yet")
+var errDemotionPending = errors.New("the demotion is not committed yet")
 
 // delayDemotion blocks a request that would tell a member that it is not a voter, until that configuration is
 // committed. The member's acknowledgement is not needed for the commit. But if this leader fails before the
@@ -255,31 +255,31 @@ var errHeld = errors.New("the demotion is not committed yet")
 // not know that yet. The leader may need this very member to advance its commit index, so waiting could deadlock.
 // The exception does not cover entries of the current term. The leader knows whether those are committed, and Raft
 // may send a new configuration just before Config.Servers reports it.
-func (t *Transport) hold(id raft.ServerID, args *raft.AppendEntriesRequest) error {
-	entry := unseats(id, args.Entries)
+func (t *Transport) delayDemotion(id raft.ServerID, args *raft.AppendEntriesRequest) error {
+	entry := lastDemotion(id, args.Entries)
 	if entry == nil || entry.Term < args.Term && slices.ContainsFunc(t.cfg.Servers(), func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
 		return nil
 	}
-	look := time.NewTicker(holdLook)
-	defer look.Stop()
+	poll := time.NewTicker(commitPollInterval)
+	defer poll.Stop()
 	for t.cfg.Committed() < entry.Index {
 		select {
-		case <-look.C:
+		case <-poll.C:
 		case <-t.ctx.Done():
-			return errHeld
+			return errDemotionPending
 		}
 		if !t.cfg.BringsUp(args.Term, id) {
-			return errHeld
+			return errDemotionPending
 		}
 	}
 	return nil
 }
 
 // commitPollInterval is how often delayDemotion checks the commit index. A commit takes a few milliseconds.
-const holdLook = time.Millisecond
+const commitPollInterval = time.Millisecond
 
 // lastDemotion returns the last configuration entry in which the member is a non-voter, or nil if there is none.
-func unseats(id raft.ServerID, entries []*raft.Log) (last *raft.Log) {
+func lastDemotion(id raft.ServerID, entries []*raft.Log) (last *raft.Log) {
 	for _, e := range entries {
 		if e.Type != raft.LogConfiguration {
 			continue

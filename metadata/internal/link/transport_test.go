@@ -15,18 +15,18 @@ import (
 // remoteMember is a fake network transport to a member that is either online or offline.
 type remoteMember struct {
 	networkTransport // nil; only completes the interface
-	away             atomic.Bool
+	offline          atomic.Bool
 	calls            atomic.Int64 // counts requests other than heartbeats
 }
 
-var errAway = errors.New("member is away")
+var errOffline = errors.New("member is offline")
 
 func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
 	if !isHeartbeat(args) {
 		m.calls.Add(1)
 	}
-	if m.away.Load() {
-		return errAway
+	if m.offline.Load() {
+		return errOffline
 	}
 	return nil
 }
@@ -35,10 +35,10 @@ func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args
 // reports no failure to Raft during the outage, so Raft does not back off.
 func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		const member, away = raft.ServerID("member"), 10 * time.Minute
+		const member, offline = raft.ServerID("member"), 10 * time.Minute
 		inner := &remoteMember{}
-		inner.away.Store(true)
-		tr := newTransport(t.Context(), inner, quiet())
+		inner.offline.Store(true)
+		tr := newTransport(t.Context(), inner, testConfig())
 		ended := make(chan error)
 		heartbeat, entries := raft.AppendEntriesRequest{Term: 1}, raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 7}
 		for _, args := range []*raft.AppendEntriesRequest{&heartbeat, &entries} {
@@ -46,10 +46,10 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 		}
 		select {
 		case err := <-ended:
-			t.Fatalf("Raft hears of a failure while the member is away: %v", err)
-		case <-time.After(away):
+			t.Fatalf("Raft sees a failure while the member is offline: %v", err)
+		case <-time.After(offline):
 		}
-		inner.away.Store(false)
+		inner.offline.Store(false)
 		back := time.Now()
 		if err := <-ended; err != nil || time.Since(back) > tr.cfg.Interval {
 			t.Errorf("the member was reached %s after it was back, with %v", time.Since(back), err)
@@ -65,18 +65,18 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 }
 
 // The transport stops retrying, and returns the error, once this server no longer leads the member.
-func TestPatienceEndsWithTheLeadership(t *testing.T) {
+func TestRetriesEndWithTheLeadership(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var leads atomic.Bool
 		inner := &remoteMember{}
-		inner.away.Store(true)
-		cfg := quiet()
+		inner.offline.Store(true)
+		cfg := testConfig()
 		cfg.BringsUp = func(uint64, raft.ServerID) bool { return leads.Load() }
 		tr := newTransport(t.Context(), inner, cfg)
 		for _, args := range []raft.AppendEntriesRequest{{Term: 1, PrevLogEntry: 7}, {Term: 1}} {
 			leads.Store(true)
 			time.AfterFunc(time.Minute, func() { leads.Store(false) })
-			if err := tr.AppendEntries("member", "", &args, &raft.AppendEntriesResponse{}); !errors.Is(err, errAway) {
+			if err := tr.AppendEntries("member", "", &args, &raft.AppendEntriesResponse{}); !errors.Is(err, errOffline) {
 				t.Errorf("the attempt ended with %v", err)
 			}
 		}
@@ -86,7 +86,7 @@ func TestPatienceEndsWithTheLeadership(t *testing.T) {
 // A lagging voter may still have to receive an old configuration in which it was a non-voter. A new leader must
 // send that entry without waiting for its commit index to reach it, because it may need this voter to commit
 // anything. A real demotion must still be delayed.
-func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
+func TestASupersededDemotionIsNotDelayed(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		with := func(s raft.ServerSuffrage) raft.Configuration {
@@ -100,11 +100,11 @@ func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 			entry := &raft.Log{Index: 5, Term: tc.term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(with(raft.Nonvoter))}
 			inner := &remoteMember{}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			cfg := quiet()
+			cfg := testConfig()
 			cfg.Servers = func() []raft.Server { return with(tc.now).Servers }
 			tr := newTransport(ctx, inner, cfg)
 			err := tr.AppendEntries(member, "", &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 4, Entries: []*raft.Log{entry}}, &raft.AppendEntriesResponse{})
-			if held := errors.Is(err, errHeld); held != tc.held {
+			if held := errors.Is(err, errDemotionPending); held != tc.held {
 				t.Errorf("an entry of term %d to a member that is now a %s: %v", tc.term, tc.now, err)
 			}
 			cancel()
@@ -121,7 +121,7 @@ var (
 // A deposed leader does not send a snapshot that contains entries of a later term.
 func TestASnapshotOfALaterTermIsNotSent(t *testing.T) {
 	snapshot := &raft.InstallSnapshotRequest{Term: 1, LastLogTerm: 2}
-	if err := newTransport(t.Context(), &remoteMember{}, quiet()).InstallSnapshot("", "", snapshot, nil, nil); !errors.Is(err, ErrLaterTerm) {
+	if err := newTransport(t.Context(), &remoteMember{}, testConfig()).InstallSnapshot("", "", snapshot, nil, nil); !errors.Is(err, ErrLaterTerm) {
 		t.Errorf("send a snapshot of term 2 in term 1: %v, want %v", err, ErrLaterTerm)
 	}
 }

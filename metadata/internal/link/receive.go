@@ -19,7 +19,7 @@ import (
 // the term changes.
 
 // SetHeartbeatHandler implements raft.Transport.
-func (t *Transport) SetHeartbeatHandler(answer func(raft.RPC)) {
+func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.networkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if err := t.awaitAdmission(); err != nil {
 			rpc.Respond(nil, err)
@@ -29,7 +29,7 @@ func (t *Transport) SetHeartbeatHandler(answer func(raft.RPC)) {
 		if ok {
 			t.cfg.Heard(raft.ServerID(beat.ID), beat.Term)
 		}
-		if ok && t.cfg.InTerm(beat.Term, func() { answer(rpc) }) {
+		if ok && t.cfg.InTerm(beat.Term, func() { handle(rpc) }) {
 			return
 		}
 		t.toMainLoop(rpc)

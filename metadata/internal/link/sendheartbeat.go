@@ -21,12 +21,12 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		if err := t.lanes.send(id, target, args, resp); err != nil {
 			return err
 		}
-		t.reach(id)
+		t.markReached(id)
 		t.cfg.Heard(id, args.Term)
 		return nil
 	}
 	for pause := firstRetry; ; pause = min(2*pause, t.cfg.Interval) {
-		if err := t.silence(); err != nil {
+		if err := t.waitWhileStuck(); err != nil {
 			return err
 		}
 		err := t.beats.send(id, args, resp, call)
@@ -48,23 +48,23 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 // The leader in hashicorp/raft steps down if a majority does not respond within its lease, and the lease cannot be
 // extended when machines are merely slow. So while Config.Tolerates allows a member to be late, send reports
 // success immediately and lets the heartbeat finish in the background.
-type leaderBeats struct {
+type heartbeatSender struct {
 	cfg Config
 
-	mu     sync.Mutex
-	closed bool
-	way    map[raft.ServerID]*leaderBeat
-	going  sync.WaitGroup
+	mu       sync.Mutex
+	closed   bool
+	inFlight map[raft.ServerID]*pendingHeartbeat
+	running  sync.WaitGroup
 }
 
-type leaderBeat struct {
-	term   uint64
-	done   chan struct{}
-	answer raft.AppendEntriesResponse
-	err    error
+type pendingHeartbeat struct {
+	term     uint64
+	done     chan struct{}
+	response raft.AppendEntriesResponse
+	err      error
 }
 
-func (b *leaderBeat) over() bool {
+func (b *pendingHeartbeat) finished() bool {
 	select {
 	case <-b.done:
 		return true
@@ -75,16 +75,16 @@ func (b *leaderBeat) over() bool {
 
 // send sends a heartbeat by invoking call. If the previous heartbeat of this term is still in flight, send uses
 // its result instead of sending another.
-func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
+func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
 	tolerated := b.cfg.Tolerates(id, args.Term)
 	b.mu.Lock()
-	beat := b.way[id]
+	beat := b.inFlight[id]
 	if beat == nil && !tolerated {
 		b.mu.Unlock()
 		return call(resp)
 	}
-	if beat != nil && beat.term == args.Term && beat.over() {
-		delete(b.way, id)
+	if beat != nil && beat.term == args.Term && beat.finished() {
+		delete(b.inFlight, id)
 		if beat.err != nil {
 			b.mu.Unlock()
 			return beat.err
@@ -96,10 +96,10 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 			b.mu.Unlock()
 			return raft.ErrTransportShutdown
 		}
-		beat = &leaderBeat{term: args.Term, done: make(chan struct{})}
-		b.way[id] = beat
-		b.going.Go(func() {
-			beat.err = call(&beat.answer)
+		beat = &pendingHeartbeat{term: args.Term, done: make(chan struct{})}
+		b.inFlight[id] = beat
+		b.running.Go(func() {
+			beat.err = call(&beat.response)
 			close(beat.done)
 		})
 	}
@@ -111,18 +111,18 @@ func (b *leaderBeats) send(id raft.ServerID, args *raft.AppendEntriesRequest, re
 	<-beat.done
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.way[id] == beat {
-		delete(b.way, id)
+	if b.inFlight[id] == beat {
+		delete(b.inFlight, id)
 	}
-	*resp = beat.answer
+	*resp = beat.response
 	return beat.err
 }
 
 // close waits for the heartbeats in flight. The caller must close the network transport first, which makes them
 // fail.
-func (b *leaderBeats) close() {
+func (b *heartbeatSender) close() {
 	b.mu.Lock()
 	b.closed = true
 	b.mu.Unlock()
-	b.going.Wait()
+	b.running.Wait()
 }

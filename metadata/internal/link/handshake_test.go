@@ -11,7 +11,7 @@ import (
 )
 
 // A server reads from a Raft connection only if the hello names its cluster, node and generation.
-func TestConnectionsSayWhomTheyMean(t *testing.T) {
+func TestMisaddressedConnectionsAreRejected(t *testing.T) {
 	us := codec.Owner{Cluster: layout.ClusterID{1}, Server: codec.Server{Node: layout.NodeID{1}, Generation: 2}}
 	good := hello{us.Cluster, codec.Server{Node: layout.NodeID{2}, Generation: 1}, us.Server}
 	for name, change := range map[string]func(h *hello){
@@ -29,7 +29,7 @@ func TestConnectionsSayWhomTheyMean(t *testing.T) {
 			_ = far.Close()
 		}()
 		var b [4]byte
-		cfg := quiet()
+		cfg := testConfig()
 		cfg.Self = us
 		_, err := (&accepted{Conn: near, cfg: cfg}).Read(b[:])
 		if (err == nil) != (name == "") {

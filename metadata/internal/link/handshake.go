@@ -78,14 +78,14 @@ type accepted struct {
 }
 
 func (c *accepted) Read(b []byte) (int, error) {
-	c.once.Do(func() { c.err = c.greet() })
+	c.once.Do(func() { c.err = c.readHello() })
 	if c.err != nil {
 		return 0, c.err
 	}
 	return c.Conn.Read(b)
 }
 
-func (c *accepted) greet() error {
+func (c *accepted) readHello() error {
 	if err := c.SetReadDeadline(time.Now().Add(CallTimeout)); err != nil {
 		return err
 	}
