@@ -183,9 +183,9 @@ func (s *RetrySummary) remove(r *objects.Retry) {
 }
 
 // eachRetry visits a consumer's Retry rows in key order, starting with the first key greater than after.
-func eachRetry(rows pebble.Reader, id objects.ConsumerID, after string, visit func(objects.Retry) error) error {
+func eachRetry(rows pebble.Reader, id objects.ConsumerID, afterKey string, visit func(objects.Retry) error) error {
 	prefix := id.RetryKey("")
-	return txn.ScanRange(rows, id.RetryKey(after+"\x00"), txn.Successor(prefix), func(key, value []byte) error {
+	return txn.ScanRange(rows, id.RetryKey(afterKey+"\x00"), txn.Successor(prefix), func(key, value []byte) error {
 		r := objects.Retry{Key: string(key[len(prefix):])}
 		if err := codec.Decode(value, r.Code); err != nil {
 			return err
@@ -225,13 +225,13 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 
 // Retries returns up to limit of a consumer's Retry rows whose keys are greater than after, in key order. It reads
 // this node's copy of the registry, which may lag.
-func (r *Catalog) Retries(id objects.ConsumerID, after string, limit int) (page []objects.Retry, err error) {
+func (r *Catalog) Retries(id objects.ConsumerID, afterKey string, limit int) (page []objects.Retry, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		var c ConsumerRow
 		if _, err := txn.GetRow(rows, id.Key(txn.RowConsumer), c.Code); err != nil || c.Retries.Count == 0 || limit <= 0 {
 			return err // skipping the scan avoids iterating over Pebble's tombstones
 		}
-		return eachRetry(rows, id, after, func(retry objects.Retry) error {
+		return eachRetry(rows, id, afterKey, func(retry objects.Retry) error {
 			if page = append(page, retry); len(page) == limit {
 				return txn.ErrStop
 			}
