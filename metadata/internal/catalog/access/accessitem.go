@@ -317,11 +317,11 @@ func (r *Catalog) createItem(ctx context.Context, it Item) error {
 	return DoAbout(ctx, r.db, &CreateItem{Request: layout.NewRequestID(), Item: it})
 }
 
-func (r *Catalog) changeItem(ctx context.Context, was, it Item) error {
+func (r *Catalog) changeItem(ctx context.Context, expected, it Item) error {
 	if err := it.Validate(); err != nil {
 		return err
 	}
-	digest, err := txn.Digest16(was.Code)
+	digest, err := txn.Digest16(expected.Code)
 	if err != nil {
 		return err
 	}

@@ -239,11 +239,11 @@ func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) 
 }
 
 // ChangeKey replaces a key with k. It returns ErrKeyChanged if the stored key differs from the argument was.
-func (r *Catalog) ChangeKey(ctx context.Context, was, k AccessKey) error {
+func (r *Catalog) ChangeKey(ctx context.Context, expected, k AccessKey) error {
 	if err := k.Validate(); err != nil {
 		return err
 	}
-	digest, err := txn.Digest16(was.Code)
+	digest, err := txn.Digest16(expected.Code)
 	if err != nil {
 		return err
 	}

@@ -54,8 +54,8 @@ func (r *Catalog) CreatePolicy(ctx context.Context, p NamedPolicy) error {
 
 // ChangePolicy replaces a named policy with p. It returns ErrAccessChanged if the stored policy differs from the
 // argument was.
-func (r *Catalog) ChangePolicy(ctx context.Context, was, p NamedPolicy) error {
-	return r.changeItem(ctx, &was, &p)
+func (r *Catalog) ChangePolicy(ctx context.Context, expected, p NamedPolicy) error {
+	return r.changeItem(ctx, &expected, &p)
 }
 
 // DeletePolicy deletes a named policy that is not in use.

@@ -129,8 +129,8 @@ func (r *Catalog) CreateProvider(ctx context.Context, p Provider) error { return
 
 // ChangeProvider replaces a provider with p. It returns ErrAccessChanged if the stored provider differs from the
 // argument was. Any change revokes the sessions of the roles that trust the provider.
-func (r *Catalog) ChangeProvider(ctx context.Context, was, p Provider) error {
-	return r.changeItem(ctx, &was, &p)
+func (r *Catalog) ChangeProvider(ctx context.Context, expected, p Provider) error {
+	return r.changeItem(ctx, &expected, &p)
 }
 
 // DeleteProvider deletes a provider that is not in use.

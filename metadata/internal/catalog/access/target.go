@@ -157,8 +157,8 @@ func (r *Catalog) CreateTarget(ctx context.Context, t Target) error { return r.c
 
 // ChangeTarget replaces a target with t. It returns ErrAccessChanged if the stored target differs from the
 // argument was.
-func (r *Catalog) ChangeTarget(ctx context.Context, was, t Target) error {
-	return r.changeItem(ctx, &was, &t)
+func (r *Catalog) ChangeTarget(ctx context.Context, expected, t Target) error {
+	return r.changeItem(ctx, &expected, &t)
 }
 
 // DeleteTarget deletes a target, even if buckets use it.

@@ -217,11 +217,11 @@ func (r *Catalog) CreateUser(ctx context.Context, u User) error {
 
 // ChangeUser replaces a user with u. It returns ErrAccessChanged if the stored user differs from the argument was.
 // Set u.Epoch to NewEpoch() to revoke the user's sessions. A change of Trust always revokes them.
-func (r *Catalog) ChangeUser(ctx context.Context, was, u User) error {
+func (r *Catalog) ChangeUser(ctx context.Context, expected, u User) error {
 	if err := u.Validate(); err != nil {
 		return err
 	}
-	digest, err := txn.Digest16(was.Code)
+	digest, err := txn.Digest16(expected.Code)
 	if err != nil {
 		return err
 	}

@@ -43,8 +43,8 @@ func (r *Catalog) CreateUserGroup(ctx context.Context, g UserGroup) error {
 
 // ChangeUserGroup replaces a user group with g. It returns ErrAccessChanged if the stored group differs from the
 // argument was.
-func (r *Catalog) ChangeUserGroup(ctx context.Context, was, g UserGroup) error {
-	return r.changeItem(ctx, &was, &g)
+func (r *Catalog) ChangeUserGroup(ctx context.Context, expected, g UserGroup) error {
+	return r.changeItem(ctx, &expected, &g)
 }
 
 // DeleteUserGroup deletes a user group that is not in use.
