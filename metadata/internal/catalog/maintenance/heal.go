@@ -21,18 +21,18 @@ type OwnedPart struct {
 // AllParts returns up to limit part rows from this node's copy of the registry, ordered by upload ID and part
 // number. It continues after the part after, or starts at the beginning if after is nil. The result includes the
 // parts of deleted uploads until their chunks have been freed.
-func (r *Catalog) AllParts(after *OwnedPart, limit int) (parts []OwnedPart, err error) {
+func (r *Catalog) AllParts(prev *OwnedPart, limit int) (parts []OwnedPart, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
-		parts, err = AllParts(rows, after, limit)
+		parts, err = AllParts(rows, prev, limit)
 		return err
 	})
 	return parts, err
 }
 
-func AllParts(rows pebble.Reader, after *OwnedPart, limit int) (parts []OwnedPart, err error) {
+func AllParts(rows pebble.Reader, prev *OwnedPart, limit int) (parts []OwnedPart, err error) {
 	from := []byte{txn.RowPart}
-	if after != nil {
-		from = append(objects.PartKey(after.Upload, after.Number), 0)
+	if prev != nil {
+		from = append(objects.PartKey(prev.Upload, prev.Number), 0)
 	}
 	err = txn.ScanRange(rows, from, []byte{txn.RowPart + 1}, func(k, v []byte) error {
 		var p OwnedPart

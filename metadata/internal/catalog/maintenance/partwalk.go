@@ -13,10 +13,10 @@ import (
 // AllParts, it continues after the part after, or starts at the beginning if after is nil. It does not decode
 // encryption salts or checksums. It reuses the Layout.Slots slices in page, so a scan that reuses one page
 // allocates nothing per row.
-func (r *Catalog) ReadLayouts(after *OwnedPart, page []OwnedPart) (n int, err error) {
+func (r *Catalog) ReadLayouts(prev *OwnedPart, page []OwnedPart) (n int, err error) {
 	from := []byte{txn.RowPart}
-	if after != nil {
-		from = append(objects.PartKey(after.Upload, after.Number), 0)
+	if prev != nil {
+		from = append(objects.PartKey(prev.Upload, prev.Number), 0)
 	}
 	c := &codec.Coder{Decoding: true}
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
@@ -61,11 +61,11 @@ func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 //
 // PendingParts reads the secondary index in this node's copy of the registry. While the index is incomplete,
 // indexed is false. The caller must then use AllParts, where one scan can serve all of its slots.
-func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, after *OwnedPart, limit int) (parts []OwnedPart, indexed bool, err error) {
+func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, prev *OwnedPart, limit int) (parts []OwnedPart, indexed bool, err error) {
 	prefix := objects.PendingPrefix(group, slot)
 	from := prefix
-	if after != nil {
-		from = append(objects.PendingKey(group, slot, after.Upload, after.Number), 0)
+	if prev != nil {
+		from = append(objects.PendingKey(group, slot, prev.Upload, prev.Number), 0)
 	}
 	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
 		if indexed, err = objects.IndexComplete(rows); err != nil || !indexed {
