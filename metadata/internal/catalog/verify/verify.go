@@ -52,7 +52,7 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 // VerifyRows is like VerifyBackup, but the caller has already read the header into report. If the argument into is
 // not nil, it must be an empty database, and the rows are copied to it. VerifyRows returns the Raft log position
 // and the encoded Raft configuration that the rows contain.
-func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into *pebble.DB) (at txn.Position, servers []byte, err error) {
+func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), dest *pebble.DB) (at txn.Position, servers []byte, err error) {
 	rows := 0
 	count := func(_, _ []byte) error {
 		rows++
@@ -60,10 +60,10 @@ func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), into
 		return nil
 	}
 	check := Checker{Index: report.Index, Visit: count}
-	if into != nil {
+	if dest != nil {
 		check.Visit = nil
-		check.Source = databaseSource(into)
-		err = LoadRows(r, into, count)
+		check.Source = databaseSource(dest)
+		err = LoadRows(r, dest, count)
 	} else {
 		check.Source, check.Stream, err = openBackupRows(r)
 	}
