@@ -241,7 +241,7 @@ func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 //
 // ImportVersion returns ErrObjectChanged if the verdict no longer holds, and ErrObjectLocked if the version to be
 // replaced is locked.
-func (r *Catalog) ImportVersion(ctx context.Context, j objects.Migration, s objects.SourceVersion, verdict Verdict, above objects.VersionID) error {
+func (r *Catalog) ImportVersion(ctx context.Context, j objects.Migration, s objects.SourceVersion, verdict Verdict, newerID objects.VersionID) error {
 	if err := checkSourceVersion(&s, "", j.Versioning); err != nil {
 		return err
 	}
@@ -249,7 +249,7 @@ func (r *Catalog) ImportVersion(ctx context.Context, j objects.Migration, s obje
 		return nil
 	}
 	for {
-		if err := r.db.Do(ctx, &CatchUp{RefOfMigration(&j), j.State, s, verdict, above}); !errors.Is(err, txn.ErrNoSlot) {
+		if err := r.db.Do(ctx, &CatchUp{RefOfMigration(&j), j.State, s, verdict, newerID}); !errors.Is(err, txn.ErrNoSlot) {
 			return err
 		}
 	}

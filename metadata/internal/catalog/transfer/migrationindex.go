@@ -27,13 +27,13 @@ const MaxIndexedBytes = 100 << 50
 
 // checkSourceVersion returns an error if s is not a valid entry of the source's listing, or if its key sorts
 // before the key after.
-func checkSourceVersion(s *objects.SourceVersion, after string, source objects.VersioningState) error {
+func checkSourceVersion(s *objects.SourceVersion, prevKey string, source objects.VersioningState) error {
 	var problem string
 	switch null := s.VersionID == "" || s.VersionID == objects.NullVersion; {
 	case s.Key == "" || len(s.Key) > txn.MaxKeySize:
 		problem = fmt.Sprintf("does not have 1 to %d bytes", txn.MaxKeySize)
-	case s.Key < after:
-		problem = fmt.Sprintf("is listed after %.200q, but keys must be in byte order", after)
+	case s.Key < prevKey:
+		problem = fmt.Sprintf("is listed after %.200q, but keys must be in byte order", prevKey)
 	case source == objects.Unversioned && (s.DeleteMarker || !null):
 		problem = "has versions, but the source was not versioned when the migration started"
 	case !null && !s.VersionID.Importable():
@@ -170,13 +170,13 @@ func (r *Catalog) IndexStubs(ctx context.Context, j objects.Migration, page []ob
 	for j.Partial && len(page) > 0 && page[0].Key < j.Last.Key {
 		page = page[1:]
 	}
-	after, total := j.Last.Key, j.Total.Bytes
+	prevKey, total := j.Last.Key, j.Total.Bytes
 	for i := range page {
-		if err := checkSourceVersion(&page[i], after, j.Versioning); err != nil {
+		if err := checkSourceVersion(&page[i], prevKey, j.Versioning); err != nil {
 			return j, err
 		}
-		if after, total = page[i].Key, total+page[i].Size; total > MaxIndexedBytes {
-			return j, fmt.Errorf("%w: the source lists more than 100 PiB up to the key %.200q", txn.ErrInvalid, after)
+		if prevKey, total = page[i].Key, total+page[i].Size; total > MaxIndexedBytes {
+			return j, fmt.Errorf("%w: the source lists more than 100 PiB up to the key %.200q", txn.ErrInvalid, prevKey)
 		}
 	}
 	for {

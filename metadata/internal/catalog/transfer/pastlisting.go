@@ -29,8 +29,8 @@ type PastEntry struct {
 // ListPast lists req.Prefix with the delimiter "/", as a restore to req.To would leave it. It returns up to limit
 // entries whose keys are greater than after, and fewer only if the listing ends. It does not check whether a
 // restore is allowed.
-func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, after string, limit int) (all []PastEntry, _ error) {
-	for from := beyond(req.Prefix, after); from != "" && len(all) < limit; {
+func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, afterKey string, limit int) (all []PastEntry, _ error) {
+	for from := beyond(req.Prefix, afterKey); from != "" && len(all) < limit; {
 		page, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (pastPage, error) { return listPast(rows, req, from, limit-len(all)) })
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return nil, err

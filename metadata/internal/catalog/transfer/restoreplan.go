@@ -53,8 +53,8 @@ type RestorePlan struct {
 
 // PlanRestore plans the next step of a restore. It compares the keys that follow the key after with their state at
 // req.To. It does not check whether a restore is allowed.
-func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, after string) (RestorePlan, error) {
-	return txn.Query(ctx, r.db, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, after) })
+func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, afterKey string) (RestorePlan, error) {
+	return txn.Query(ctx, r.db, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, afterKey) })
 }
 
 // openPast returns the PastState for req.To, and a cursor over the keys with req.Prefix.
@@ -71,14 +71,14 @@ func openPast(rows pebble.Reader, req RestoreRequest) (PastState, *objects.Versi
 	return PastState{req.To, u.Base, req.To.Before(u.Horizon), b.Promoted()}, cursor, err
 }
 
-func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan RestorePlan, err error) {
+func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan RestorePlan, err error) {
 	past, cursor, err := openPast(rows, req)
 	if err != nil {
 		return plan, err
 	}
 	defer func() { err = errors.Join(err, cursor.Close()) }()
 	size, last := 0, ""
-	for ok := cursor.Seek(after + "\x00"); ok; ok = cursor.NextKey() {
+	for ok := cursor.Seek(afterKey + "\x00"); ok; ok = cursor.NextKey() {
 		if plan.Checked == maxRestoreChecks || len(plan.Changes)+len(plan.Skipped) == maxRestoreChanges || size >= maxRestoreBytes {
 			plan.Next = last
 			break
@@ -90,11 +90,11 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 		if plan.Checked, last = plan.Checked+1, current.Key; past.includes(&current.Object) {
 			continue
 		}
-		then, thenSize, err := past.Noncurrent(cursor, current.Seq)
+		version, thenSize, err := past.Noncurrent(cursor, current.Seq)
 		if err != nil {
 			return plan, err
 		}
-		if plan.add(&current.Object, then, req.To) {
+		if plan.add(&current.Object, version, req.To) {
 			size += len(cursor.Current.Value()) + thenSize
 		}
 	}
@@ -103,17 +103,17 @@ func planRestore(rows pebble.Reader, req RestoreRequest, after string) (plan Res
 
 // add plans the change for one key, and reports whether the key changes. The argument then is the key's newest
 // remaining version that was written no later than the time to, or nil if there is none.
-func (p *RestorePlan) add(current *objects.Object, then *objects.VersionRow, to time.Time) bool {
-	switch absent := then == nil || then.DeleteMarker; {
-	case then != nil && !then.Superseded.After(to): // a later version was current at that time, and has been deleted
+func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, to time.Time) bool {
+	switch absent := version == nil || version.DeleteMarker; {
+	case version != nil && !version.Superseded.After(to): // a later version was current at that time, and has been deleted
 		p.Skipped = append(p.Skipped, current.Key)
 		return false
-	case absent && current.DeleteMarker, !absent && sameContent(current, &then.Object):
+	case absent && current.DeleteMarker, !absent && sameContent(current, &version.Object):
 		return false
 	case absent:
 		p.Changes = append(p.Changes, RestoreChange{Key: current.Key, Delete: true})
 	default:
-		p.Changes = append(p.Changes, RestoreChange{Key: current.Key, Seq: then.Seq, DataKey: then.DataKey, Version: then.Version(), Upload: then.ID})
+		p.Changes = append(p.Changes, RestoreChange{Key: current.Key, Seq: version.Seq, DataKey: version.DataKey, Version: version.Version(), Upload: version.ID})
 	}
 	return true
 }
