@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ResizeStore changes the registered capacity of a drive, in bytes. It does nothing if the current capacity
-// differs from the argument from.
+// ResizeStore changes the registered capacity of a drive, in bytes. It does nothing if the current capacity is not
+// the value that the caller passes as from.
 func (r *Catalog) ResizeStore(ctx context.Context, store layout.StoreID, from, to int64) error {
 	return r.db.Do(ctx, &ResizeStore{Store: store, From: from, To: to})
 }

@@ -152,12 +152,12 @@ func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 // chunks.
 const MaxPast = 64
 
-// pastHolders returns the new value of g.Past for a slot that is about to get a new former holder. The argument
-// now is the drive that becomes the slot's holder or latest former holder.
+// pastHolders returns the new value of g.Past for a slot that is about to get a new former holder. newHolder is
+// the drive that becomes the slot's holder or latest former holder.
 //
 // If the slot is unsettled, its chunks are scattered. The first holder has those written before the first move,
 // and each later holder has those written while it held the slot. All these drives therefore stay in the list,
-// including drives that are out, because they may return. Dead drives and the drive now are removed.
+// including drives that are out, because they may return. Dead drives and newHolder are removed.
 //
 // From cluster version 9 on, the first holder is never removed and stays the slot's first entry, so that
 // Group.Origin is correct even after the slot has returned to that drive.
