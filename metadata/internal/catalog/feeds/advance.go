@@ -182,7 +182,7 @@ func (s *RetrySummary) remove(r *objects.Retry) {
 	}
 }
 
-// eachRetry visits a consumer's Retry rows in key order, starting with the first key greater than after.
+// eachRetry visits a consumer's Retry rows in key order, starting with the first key greater than afterKey.
 func eachRetry(rows pebble.Reader, id objects.ConsumerID, afterKey string, visit func(objects.Retry) error) error {
 	prefix := id.RetryKey("")
 	return txn.ScanRange(rows, id.RetryKey(afterKey+"\x00"), txn.Successor(prefix), func(key, value []byte) error {
@@ -223,8 +223,8 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	return r.db.Do(ctx, &AdvanceCommand{layout.NewRequestID(), c.Advanced, a})
 }
 
-// Retries returns up to limit of a consumer's Retry rows whose keys are greater than after, in key order. It reads
-// this node's copy of the registry, which may lag.
+// Retries returns up to limit of a consumer's Retry rows whose keys are greater than afterKey, in key order. It
+// reads this node's copy of the registry, which may lag.
 func (r *Catalog) Retries(id objects.ConsumerID, afterKey string, limit int) (page []objects.Retry, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		var c ConsumerRow

@@ -205,8 +205,8 @@ func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind objects.Con
 	return err
 }
 
-// Resubscribe is like Subscribe, but returns ErrConsumerChanged unless the stored document equals the argument
-// was. It needs cluster version 8.
+// Resubscribe is like Subscribe, but returns ErrConsumerChanged unless the stored document equals expected. It
+// needs cluster version 8.
 func (r *Catalog) Resubscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, expected, document []byte, subs []objects.Subscription) error {
 	return r.db.Do(ctx, &Subscribe{layout.NewRequestID(), bucket, kind, document, subs, sha256.Sum256(expected)})
 }
