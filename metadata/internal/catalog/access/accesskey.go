@@ -238,7 +238,7 @@ func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) 
 	return r.CreateKey(ctx, cmd.key())
 }
 
-// ChangeKey replaces a key with k. It returns ErrKeyChanged if the stored key differs from the argument was.
+// ChangeKey replaces a key with k. It returns ErrKeyChanged if the stored key differs from expected.
 func (r *Catalog) ChangeKey(ctx context.Context, expected, k AccessKey) error {
 	if err := k.Validate(); err != nil {
 		return err

@@ -52,8 +52,8 @@ func (r *Catalog) CreatePolicy(ctx context.Context, p NamedPolicy) error {
 	return r.createItem(ctx, &p)
 }
 
-// ChangePolicy replaces a named policy with p. It returns ErrAccessChanged if the stored policy differs from the
-// argument was.
+// ChangePolicy replaces a named policy with p. It returns ErrAccessChanged if the stored policy differs from
+// expected.
 func (r *Catalog) ChangePolicy(ctx context.Context, expected, p NamedPolicy) error {
 	return r.changeItem(ctx, &expected, &p)
 }

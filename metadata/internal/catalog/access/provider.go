@@ -127,8 +127,8 @@ func (m *Machine) revokeIfChanged(p *Provider) error {
 // CreateProvider creates a provider.
 func (r *Catalog) CreateProvider(ctx context.Context, p Provider) error { return r.createItem(ctx, &p) }
 
-// ChangeProvider replaces a provider with p. It returns ErrAccessChanged if the stored provider differs from the
-// argument was. Any change revokes the sessions of the roles that trust the provider.
+// ChangeProvider replaces a provider with p. It returns ErrAccessChanged if the stored provider differs from
+// expected. Any change revokes the sessions of the roles that trust the provider.
 func (r *Catalog) ChangeProvider(ctx context.Context, expected, p Provider) error {
 	return r.changeItem(ctx, &expected, &p)
 }

@@ -155,8 +155,7 @@ func allTargets(rows pebble.Reader) (all []Target, err error) {
 // CreateTarget creates a target. Its users must exist.
 func (r *Catalog) CreateTarget(ctx context.Context, t Target) error { return r.createItem(ctx, &t) }
 
-// ChangeTarget replaces a target with t. It returns ErrAccessChanged if the stored target differs from the
-// argument was.
+// ChangeTarget replaces a target with t. It returns ErrAccessChanged if the stored target differs from expected.
 func (r *Catalog) ChangeTarget(ctx context.Context, expected, t Target) error {
 	return r.changeItem(ctx, &expected, &t)
 }

@@ -215,8 +215,8 @@ func (r *Catalog) CreateUser(ctx context.Context, u User) error {
 	return DoAbout(ctx, r.db, &CreateUser{Request: layout.NewRequestID(), User: u})
 }
 
-// ChangeUser replaces a user with u. It returns ErrAccessChanged if the stored user differs from the argument was.
-// Set u.Epoch to NewEpoch() to revoke the user's sessions. A change of Trust always revokes them.
+// ChangeUser replaces a user with u. It returns ErrAccessChanged if the stored user differs from expected. Set
+// u.Epoch to NewEpoch() to revoke the user's sessions. A change of Trust always revokes them.
 func (r *Catalog) ChangeUser(ctx context.Context, expected, u User) error {
 	if err := u.Validate(); err != nil {
 		return err

@@ -41,8 +41,8 @@ func (r *Catalog) CreateUserGroup(ctx context.Context, g UserGroup) error {
 	return r.createItem(ctx, &g)
 }
 
-// ChangeUserGroup replaces a user group with g. It returns ErrAccessChanged if the stored group differs from the
-// argument was.
+// ChangeUserGroup replaces a user group with g. It returns ErrAccessChanged if the stored group differs from
+// expected.
 func (r *Catalog) ChangeUserGroup(ctx context.Context, expected, g UserGroup) error {
 	return r.changeItem(ctx, &expected, &g)
 }
