@@ -19,8 +19,8 @@ type OwnedPart struct {
 }
 
 // AllParts returns up to limit part rows from this node's copy of the registry, ordered by upload ID and part
-// number. It continues after the part after, or starts at the beginning if after is nil. The result includes the
-// parts of deleted uploads until their chunks have been freed.
+// number. It continues after prev, or starts at the beginning if prev is nil. The result includes the parts of
+// deleted uploads until their chunks have been freed.
 func (r *Catalog) AllParts(prev *OwnedPart, limit int) (parts []OwnedPart, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		parts, err = AllParts(rows, prev, limit)

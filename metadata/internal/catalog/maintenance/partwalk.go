@@ -10,9 +10,9 @@ import (
 )
 
 // ReadLayouts fills page with part rows from this node's copy of the registry, and returns how many it read. Like
-// AllParts, it continues after the part after, or starts at the beginning if after is nil. It does not decode
-// encryption salts or checksums. It reuses the Layout.Slots slices in page, so a scan that reuses one page
-// allocates nothing per row.
+// AllParts, it continues after prev, or starts at the beginning if prev is nil. It does not decode encryption
+// salts or checksums. It reuses the Layout.Slots slices in page, so a scan that reuses one page allocates nothing
+// per row.
 func (r *Catalog) ReadLayouts(prev *OwnedPart, page []OwnedPart) (n int, err error) {
 	from := []byte{txn.RowPart}
 	if prev != nil {
@@ -56,8 +56,8 @@ func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 //   - Its first chunk is in that slot, and it must be re-encoded because it was written with fewer chunks than the
 //     group's full scheme.
 //
-// group is the ID in the part records, even if that group has been split since. The list continues after the part
-// after, or starts at the beginning if after is nil. It includes parts of deleted uploads.
+// group is the ID in the part records, even if that group has been split since. The list continues after prev, or
+// starts at the beginning if prev is nil. It includes parts of deleted uploads.
 //
 // PendingParts reads the secondary index in this node's copy of the registry. While the index is incomplete,
 // indexed is false. The caller must then use AllParts, where one scan can serve all of its slots.

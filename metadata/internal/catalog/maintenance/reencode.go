@@ -46,8 +46,8 @@ func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
 	return replaceLayout(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
-// replaceLayout gives a part the layout of the new attempt in x. It rejects the command unless may returns true
-// for the stored part.
+// replaceLayout gives a part the layout of the new attempt in x. It rejects the command unless allowed returns
+// true for the stored part.
 func replaceLayout(m *objects.Machine, x WidenedPart, allowed func(old objects.Part) bool) (txn.Result, error) {
 	key := objects.PartKey(x.Upload, x.Number)
 	var p objects.Part
