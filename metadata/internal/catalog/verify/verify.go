@@ -49,9 +49,9 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 	return report, err
 }
 
-// VerifyRows is like VerifyBackup, but the caller has already read the header into report. If the argument into is
-// not nil, it must be an empty database, and the rows are copied to it. VerifyRows returns the Raft log position
-// and the encoded Raft configuration that the rows contain.
+// VerifyRows is like VerifyBackup, but the caller has already read the header into report. If dest is not nil, it
+// must be an empty database, and the rows are copied to it. VerifyRows returns the Raft log position and the
+// encoded Raft configuration that the rows contain.
 func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), dest *pebble.DB) (at txn.Position, servers []byte, err error) {
 	rows := 0
 	count := func(_, _ []byte) error {
