@@ -236,8 +236,8 @@ func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 
 // ImportVersion imports a source version for which a comparison returned VerdictMissing, VerdictUnknown,
 // VerdictNewer or VerdictOlder. Among the versions of its key, it becomes the next older one after the imported
-// version with the ID above. If above is "", it becomes the newest imported version. Versions that clients wrote
-// always stay newer.
+// version with the ID newerID. If newerID is "", it becomes the newest imported version. Versions that clients
+// wrote always stay newer.
 //
 // ImportVersion returns ErrObjectChanged if the verdict no longer holds, and ErrObjectLocked if the version to be
 // replaced is locked.

@@ -26,7 +26,7 @@ const (
 const MaxIndexedBytes = 100 << 50
 
 // checkSourceVersion returns an error if s is not a valid entry of the source's listing, or if its key sorts
-// before the key after.
+// before prevKey.
 func checkSourceVersion(s *objects.SourceVersion, prevKey string, source objects.VersioningState) error {
 	var problem string
 	switch null := s.VersionID == "" || s.VersionID == objects.NullVersion; {

@@ -27,7 +27,7 @@ type PastEntry struct {
 }
 
 // ListPast lists req.Prefix with the delimiter "/", as a restore to req.To would leave it. It returns up to limit
-// entries whose keys are greater than after, and fewer only if the listing ends. It does not check whether a
+// entries whose keys are greater than afterKey, and fewer only if the listing ends. It does not check whether a
 // restore is allowed.
 func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, afterKey string, limit int) (all []PastEntry, _ error) {
 	for from := beyond(req.Prefix, afterKey); from != "" && len(all) < limit; {

@@ -51,7 +51,7 @@ type RestorePlan struct {
 	Next    string   // the last key that was compared; "" if no keys remain
 }
 
-// PlanRestore plans the next step of a restore. It compares the keys that follow the key after with their state at
+// PlanRestore plans the next step of a restore. It compares the keys greater than afterKey with their state at
 // req.To. It does not check whether a restore is allowed.
 func (r *Catalog) PlanRestore(ctx context.Context, req RestoreRequest, afterKey string) (RestorePlan, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (RestorePlan, error) { return planRestore(rows, req, afterKey) })
@@ -101,8 +101,8 @@ func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan 
 	return plan, nil
 }
 
-// add plans the change for one key, and reports whether the key changes. The argument then is the key's newest
-// remaining version that was written no later than the time to, or nil if there is none.
+// add plans the change for one key, and reports whether the key changes. version is the key's newest remaining
+// version that had been written by the time to restore to, or nil if there is none.
 func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, to time.Time) bool {
 	switch absent := version == nil || version.DeleteMarker; {
 	case version != nil && !version.Superseded.After(to): // a later version was current at that time, and has been deleted
