@@ -11,8 +11,8 @@ import (
 // hashicorp/raft handles heartbeats outside its main loop, so that they do not wait for the disk. But a heartbeat
 // with a newer term also stores that term, and this races with the main loop. The heartbeat handler can decide to
 // store term 5, the main loop can then store term 6, and the handler's write can land last. The server has then
-// forgotten term 6. It would vote and acknowledge entries in term 5, for a leader that it had already left. If its
-// log has entries of term 6, the lower stored term would also be mistaken for corruption.
+// forgotten term 6. It would vote and acknowledge entries as if term 6 had never begun. If its log has entries of
+// term 6, the lower stored term would also be mistaken for corruption.
 //
 // Therefore only a heartbeat whose term equals the stored term is handled outside the main loop, and Config.InTerm
 // keeps the term from changing meanwhile. All other heartbeats go to the main loop, which is the only place where

@@ -13,9 +13,9 @@ import (
 // a stale pooled connection.
 const firstRetry = 10 * time.Millisecond
 
-// heartbeat sends a heartbeat, and retries until it succeeds or this server no longer leads the member. If the
-// failures were returned, hashicorp/raft would back off for up to five heartbeat intervals, and a member that came
-// back during that time would not know the leader.
+// heartbeat sends a heartbeat, and retries until it succeeds or this server no longer replicates to the member as
+// its leader. If the failures were returned, hashicorp/raft would back off for up to five heartbeat intervals, and
+// a member that came back during that time would not know the leader.
 func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	call := func(resp *raft.AppendEntriesResponse) error {
 		if err := t.lanes.send(id, target, args, resp); err != nil {

@@ -64,7 +64,8 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	})
 }
 
-// The transport stops retrying, and returns the error, once this server no longer leads the member.
+// The transport stops retrying, and returns the error, once this server no longer replicates to the member as its
+// leader.
 func TestRetriesEndWithTheLeadership(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var leads atomic.Bool
