@@ -1,5 +1,5 @@
 // Package memory runs the real state machine of the registry, the cluster's metadata store, in memory and without
-// Raft. It is meant for tests.
+// Raft. It is for tests and simulations.
 package memory
 
 import (
