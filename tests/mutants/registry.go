@@ -83,7 +83,7 @@ var registryMutants = []mutant{
 		tests: "TestSupersededAttemptIsNotReinstated|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
-		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/widen.go",
+		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/reencode.go",
 		old:   "	if !found || p.Layout.Attempt != x.Attempt {",
 		new:   "	if !found {",
 		tests: "TestWhatIsNoWideningIsRefused",
@@ -106,13 +106,13 @@ var registryMutants = []mutant{
 		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.index, m.Meta.term = index, term\n",
 		tests: virtual,
 	}, {
-		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/fence.go",
+		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/attemptfence.go",
 		old:   "return m.Live[a.Incarnation()] && began",
 		new:   "return began",
 		tests: "TestAttemptsAreFenced",
 		in:    catalog,
 	}, {
-		name: "an attempt never gets too old", file: "metadata/internal/catalog/topology/fence.go",
+		name: "an attempt never gets too old", file: "metadata/internal/catalog/topology/attemptfence.go",
 		old:   "began <= m.Meta.Time && m.Meta.Time-began <= txn.AttemptLifetime",
 		new:   "began <= m.Meta.Time",
 		tests: "TestAttemptsAreFenced",
@@ -124,26 +124,26 @@ var registryMutants = []mutant{
 		tests: virtual,
 	}, {
 		name: "an ended pipeline blocks its sender", file: "metadata/internal/link/pipeline.go",
-		old:   "			if !f.Response().Success { // nor is it after an error\n				_ = p.Close()\n				return\n			}\n",
+		old:   "			if !f.Response().Success { // Success is also false after an error\n				_ = p.Close()\n				return\n			}\n",
 		new:   "",
-		tests: "TestAnEndedPipelineBlocksNobody", in: "metadata/internal/link",
+		tests: "TestAFailedPipelineDoesNotBlock", in: "metadata/internal/link",
 	}, {
 		name: "a voter knows too early that it loses its vote", file: "metadata/internal/link/transport.go",
 		old:   "	for t.cfg.Committed() < entry.Index {",
 		new:   "	for false && t.cfg.Committed() < entry.Index {",
 		tests: "TestAVoteThatIsBeingTakenElectsTheNextLeader",
 	}, {
-		name: "a voter elects only whom it knows", file: "metadata/internal/link/heartbeat.go",
+		name: "a voter elects only whom it knows", file: "metadata/internal/link/receive.go",
 		old:   "	t.hideCandidate(rpc.Command)\n",
 		new:   "",
 		tests: "TestAVoterThatWasAwayElectsWhomItDoesNotKnow",
 	}, {
-		name: "a heartbeat changes the term", file: "metadata/internal/link/heartbeat.go",
-		old:   "		if ok && t.cfg.InTerm(beat.Term, func() { answer(rpc) }) {",
-		new:   "		if answer(rpc); ok && beat != nil {",
+		name: "a heartbeat changes the term", file: "metadata/internal/link/receive.go",
+		old:   "		if ok && t.cfg.InTerm(beat.Term, func() { handle(rpc) }) {",
+		new:   "		if handle(rpc); ok && beat != nil {",
 		tests: "TestAHeartbeatsTermIsNotTakenBack",
 	}, {
-		name: "entries of a later term are stored", file: "metadata/internal/link/heartbeat.go",
+		name: "entries of a later term are stored", file: "metadata/internal/link/receive.go",
 		old:   "	return n > 0 && a.Entries[n-1].Term > a.Term",
 		new:   "	return n < 0 && a.Entries[n-1].Term > a.Term",
 		tests: "TestEntriesOfALaterTermAreNotStored",

@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A sector is what was written last, or damaged: whichever byte is another, and however
-// much of the file is left.
-func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
+// Reading a sector returns the payload that was written last. If any byte of the file is changed, or the file is
+// truncated to any length, it returns ErrDamaged.
+func TestSectorDetectsCorruption(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sector")
 	read := func() ([]byte, error) {
 		s, err := OpenSector(vfs.Default, path, "sector")
@@ -39,14 +39,14 @@ func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 	if b, err := read(); err != nil || !bytes.HasPrefix(b, []byte("second\x00")) || len(b) != SectorPayload {
 		t.Errorf("read %q, %v", b, err)
 	}
-	sound, err := os.ReadFile(path)
+	intact, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for at := range sound {
-		other := bytes.Clone(sound)
+	for at := range intact {
+		other := bytes.Clone(intact)
 		other[at] ^= 1
-		for _, b := range [][]byte{other, sound[:at]} {
+		for _, b := range [][]byte{other, intact[:at]} {
 			if err := os.WriteFile(path, b, 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -57,12 +57,13 @@ func TestASectorIsWhatWasWrittenOrDamaged(t *testing.T) {
 	}
 }
 
-// What is damaged stays so, and is no fault; a full disk is neither.
-func TestDamageIsNoFault(t *testing.T) {
+// Fault wraps every system call error in ErrFault, unless the error is already marked as damage. OpenFault wraps
+// only errors that indicate a broken disk.
+func TestErrorClassification(t *testing.T) {
 	broken := &os.PathError{Op: "read", Path: "log", Err: syscall.EIO}
 	for _, tc := range []struct {
 		err             error
-		damaged, opened bool // it is a fault unless it is damage; opened: also where files are opened
+		damaged, opened bool // whether err is ErrDamaged, and whether OpenFault(err) is ErrFault
 	}{
 		{broken, false, true},
 		{&os.PathError{Op: "open", Path: "log", Err: syscall.EACCES}, false, false},

@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// follower takes every append unless it is away, and notes what it was told.
+// follower is a fake transport to a member that accepts every append while it is online. It records the commit
+// indexes that the member receives.
 type follower struct {
 	remoteMember
 	told []uint64
@@ -25,14 +26,14 @@ func (f *follower) AppendEntries(id raft.ServerID, address raft.ServerAddress, a
 	return err
 }
 
-// A member hears of a commit once, as soon as it has the entry. If it was away, it hears with
-// the first append that reaches it.
+// A member is notified of a commit once, as soon as it has the entry. If it was offline, it is notified after the
+// first append that reaches it.
 func TestAMemberHearsOfACommitOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		f, leads := &follower{}, &atomic.Bool{}
 		leads.Store(true)
-		cfg := quiet()
+		cfg := testConfig()
 		cfg.BringsUp = func(term uint64, _ raft.ServerID) bool { return leads.Load() && term == 2 }
 		tr := newTransport(t.Context(), f, cfg)
 		expect := func(when string, want ...uint64) {
@@ -55,14 +56,14 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		expect("with the entry", 3, 5)
 		tr.TellCommit(member, 5)
 		expect("the same again", 3, 5)
-		f.away.Store(true)
+		f.offline.Store(true)
 		tr.TellCommit(member, 6)
-		expect("while it is away", 3, 5)
-		f.away.Store(false)
+		expect("while it is offline", 3, 5)
+		f.offline.Store(false)
 		send(5, &raft.Log{Index: 7, Term: 2})
 		expect("when it is back", 3, 5, 5, 6)
 		leads.Store(false)
 		tr.TellCommit(member, 7)
-		expect("by a leader of the past", 3, 5, 5, 6)
+		expect("by a deposed leader", 3, 5, 5, 6)
 	})
 }

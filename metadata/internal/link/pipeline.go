@@ -6,33 +6,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AppendEntriesPipeline implements raft.Transport, with a defect taken out. Once
-// a follower refuses an append or its stream breaks, Raft stops to listen to the
-// pipeline's answers; if it happens to send one more before it looks, the sender
-// waits for ever for somebody who listens. The leader goes on with its heartbeats
-// and never sends that follower another entry, and shutting down waits for the
-// sender.
+// AppendEntriesPipeline implements raft.Transport, and works around a deadlock in hashicorp/raft. Once a follower
+// rejects an append or the connection breaks, Raft stops reading the pipeline's responses. If its replication
+// goroutine sends another append before it notices, it blocks forever, because the responses are no longer
+// consumed. The leader then keeps sending heartbeats but never sends that follower another entry, and shutdown
+// hangs on the blocked goroutine.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	p, err := t.networkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
 		return nil, err
 	}
-	own := &pipeline{AppendPipeline: p, transport: t, to: id, answers: make(chan raft.AppendFuture), done: make(chan struct{})}
+	own := &pipeline{AppendPipeline: p, transport: t, to: id, responses: make(chan raft.AppendFuture), done: make(chan struct{})}
 	own.close = sync.OnceValue(func() error {
 		close(own.done)
 		return p.Close()
 	})
-	go own.forward() // until Close, which Raft always calls
+	go own.forward() // runs until Close, which Raft always calls
 	return own, nil
 }
 
-// pipeline closes itself after the first answer that ends it, so that nobody
-// can wait in it.
+// pipeline wraps Raft's pipeline and closes it after the first unsuccessful response, so that further sends fail
+// instead of blocking.
 type pipeline struct {
 	raft.AppendPipeline
 	transport *Transport
 	to        raft.ServerID
-	answers   chan raft.AppendFuture
+	responses chan raft.AppendFuture
 	done      chan struct{}
 	close     func() error
 }
@@ -43,11 +42,11 @@ func (p *pipeline) forward() {
 		case f := <-p.AppendPipeline.Consumer():
 			p.transport.noteAck(p.to, f.Request(), f.Response())
 			select {
-			case p.answers <- f:
+			case p.responses <- f:
 			case <-p.done:
 				return
 			}
-			if !f.Response().Success { // nor is it after an error
+			if !f.Response().Success { // Success is also false after an error
 				_ = p.Close()
 				return
 			}
@@ -60,18 +59,18 @@ func (p *pipeline) forward() {
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	t := p.transport
-	if err := t.silence(); err != nil {
+	if err := t.waitWhileStuck(); err != nil {
 		return nil, err
 	}
 	trim(args)
-	if err := t.hold(p.to, args); err != nil {
+	if err := t.delayDemotion(p.to, args); err != nil {
 		return nil, err
 	}
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // Consumer implements raft.AppendPipeline.
-func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.responses }
 
 // Close implements raft.AppendPipeline.
 func (p *pipeline) Close() error { return p.close() }

@@ -12,34 +12,33 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// remoteMember is a transport to members that are away or not.
+// remoteMember is a fake network transport to a member that is either online or offline.
 type remoteMember struct {
-	networkTransport // not used
-	away             atomic.Bool
-	calls            atomic.Int64 // that are no heartbeats
+	networkTransport // nil; only completes the interface
+	offline          atomic.Bool
+	calls            atomic.Int64 // counts requests other than heartbeats
 }
 
-var errAway = errors.New("member is away")
+var errOffline = errors.New("member is offline")
 
 func (m *remoteMember) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
 	if !isHeartbeat(args) {
 		m.calls.Add(1)
 	}
-	if m.away.Load() {
-		return errAway
+	if m.offline.Load() {
+		return errOffline
 	}
 	return nil
 }
 
-// A member that was away for long is brought up to date as soon as a heartbeat
-// reaches it: Raft hears of no failure however long it was away, so that it makes
-// no pause before the next attempt.
+// A member that was offline for a long time receives entries as soon as a heartbeat reaches it. The transport
+// reports no failure to Raft during the outage, so Raft does not back off.
 func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		const member, away = raft.ServerID("member"), 10 * time.Minute
+		const member, offline = raft.ServerID("member"), 10 * time.Minute
 		inner := &remoteMember{}
-		inner.away.Store(true)
-		tr := newTransport(t.Context(), inner, quiet())
+		inner.offline.Store(true)
+		tr := newTransport(t.Context(), inner, testConfig())
 		ended := make(chan error)
 		heartbeat, entries := raft.AppendEntriesRequest{Term: 1}, raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 7}
 		for _, args := range []*raft.AppendEntriesRequest{&heartbeat, &entries} {
@@ -47,10 +46,10 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 		}
 		select {
 		case err := <-ended:
-			t.Fatalf("Raft hears of a failure while the member is away: %v", err)
-		case <-time.After(away):
+			t.Fatalf("Raft sees a failure while the member is offline: %v", err)
+		case <-time.After(offline):
 		}
-		inner.away.Store(false)
+		inner.offline.Store(false)
 		back := time.Now()
 		if err := <-ended; err != nil || time.Since(back) > tr.cfg.Interval {
 			t.Errorf("the member was reached %s after it was back, with %v", time.Since(back), err)
@@ -65,28 +64,30 @@ func TestAMemberThatReturnsIsBroughtUpToDateAtOnce(t *testing.T) {
 	})
 }
 
-// Patience ends with the leadership, or the membership, it was for.
-func TestPatienceEndsWithTheLeadership(t *testing.T) {
+// The transport stops retrying, and returns the error, once this server no longer replicates to the member as its
+// leader.
+func TestRetriesEndWithTheLeadership(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var leads atomic.Bool
 		inner := &remoteMember{}
-		inner.away.Store(true)
-		cfg := quiet()
+		inner.offline.Store(true)
+		cfg := testConfig()
 		cfg.BringsUp = func(uint64, raft.ServerID) bool { return leads.Load() }
 		tr := newTransport(t.Context(), inner, cfg)
 		for _, args := range []raft.AppendEntriesRequest{{Term: 1, PrevLogEntry: 7}, {Term: 1}} {
 			leads.Store(true)
 			time.AfterFunc(time.Minute, func() { leads.Store(false) })
-			if err := tr.AppendEntries("member", "", &args, &raft.AppendEntriesResponse{}); !errors.Is(err, errAway) {
+			if err := tr.AppendEntries("member", "", &args, &raft.AppendEntriesResponse{}); !errors.Is(err, errOffline) {
 				t.Errorf("the attempt ended with %v", err)
 			}
 		}
 	})
 }
 
-// A voter that is so far behind that it has yet to hear that it once had no vote hears
-// it of a leader that knows of no commit yet, and may need its vote for the first.
-func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
+// A lagging voter may still have to receive an old configuration in which it was a non-voter. A new leader must
+// send that entry without waiting for its commit index to reach it, because it may need this voter to commit
+// anything. A real demotion must still be delayed.
+func TestASupersededDemotionIsNotDelayed(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		const member = raft.ServerID("member")
 		with := func(s raft.ServerSuffrage) raft.Configuration {
@@ -94,17 +95,17 @@ func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 		}
 		for _, tc := range []struct {
 			now  raft.ServerSuffrage
-			term uint64 // of the entry; the leader's is 2
+			term uint64 // the term of the entry; the leader's term is 2
 			held bool
 		}{{raft.Voter, 1, false}, {raft.Nonvoter, 1, true}, {raft.Voter, 2, true}} {
 			entry := &raft.Log{Index: 5, Term: tc.term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(with(raft.Nonvoter))}
 			inner := &remoteMember{}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			cfg := quiet()
+			cfg := testConfig()
 			cfg.Servers = func() []raft.Server { return with(tc.now).Servers }
 			tr := newTransport(ctx, inner, cfg)
 			err := tr.AppendEntries(member, "", &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 4, Entries: []*raft.Log{entry}}, &raft.AppendEntriesResponse{})
-			if held := errors.Is(err, errHeld); held != tc.held {
+			if held := errors.Is(err, errDemotionPending); held != tc.held {
 				t.Errorf("an entry of term %d to a member that is now a %s: %v", tc.term, tc.now, err)
 			}
 			cancel()
@@ -112,17 +113,16 @@ func TestAVoterHearsOfItsTimeWithoutAVote(t *testing.T) {
 	})
 }
 
-// A transport that does not say that it can hold pre-votes makes Raft hold
-// none, without a word.
+// Raft silently disables pre-votes if the transport does not implement WithPreVote.
 var (
 	_ raft.WithPreVote = (*Transport)(nil)
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// A leader that has lost its office does not send what the next one wrote.
+// A deposed leader does not send a snapshot that contains entries of a later term.
 func TestASnapshotOfALaterTermIsNotSent(t *testing.T) {
 	snapshot := &raft.InstallSnapshotRequest{Term: 1, LastLogTerm: 2}
-	if err := newTransport(t.Context(), &remoteMember{}, quiet()).InstallSnapshot("", "", snapshot, nil, nil); !errors.Is(err, ErrLaterTerm) {
+	if err := newTransport(t.Context(), &remoteMember{}, testConfig()).InstallSnapshot("", "", snapshot, nil, nil); !errors.Is(err, ErrLaterTerm) {
 		t.Errorf("send a snapshot of term 2 in term 1: %v, want %v", err, ErrLaterTerm)
 	}
 }
@@ -135,7 +135,7 @@ func TestMessagesAreTrimmed(t *testing.T) {
 		{nil, 0},
 		{[]int{1, 2, 3}, 3},
 		{[]int{trimSize / 2, trimSize / 2, 0, 1}, 3},
-		{[]int{2 * trimSize, 0}, 1}, // or it would never be sent
+		{[]int{2 * trimSize, 0}, 1}, // an oversized first entry must still be sent
 	} {
 		var args raft.AppendEntriesRequest
 		for _, size := range tc.sizes {

@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The lists of a User are stored as strings, so that == compares users by value.
+// This file defines the list types in a User. Each holds its elements encoded in one string, so that == can
+// compare users by value.
 
 // Names is an immutable, comparable set of policy or group names. The zero value is empty.
 type Names struct{ encoded string }
@@ -19,11 +20,11 @@ type Names struct{ encoded string }
 // NewNames returns the set of the given names.
 func NewNames(names ...string) Names {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return Names{packList(names, codeAnyText)}
+	return Names{encodeList(names, codeAnyText)}
 }
 
 // List returns the names in ascending order.
-func (n Names) List() []string { return unpackList(n.encoded, codeAnyText) }
+func (n Names) List() []string { return decodeList(n.encoded, codeAnyText) }
 
 // Has reports whether the set contains name.
 func (n Names) Has(name string) bool { return slices.Contains(n.List(), name) }
@@ -55,11 +56,11 @@ func (n *Names) Code(c *codec.Coder) {
 	}
 }
 
-// Trust says which web identities may assume a role. The zero value admits none.
+// Trust specifies which OpenID Connect tokens may assume a role. The zero value accepts no token.
 type Trust struct {
 	Provider    string
 	Rules       TrustRules
-	MaxDuration time.Duration // of a session, in whole seconds; 0 means the default
+	MaxDuration time.Duration // maximum length of a session, in whole seconds; 0 means the default
 }
 
 // TrustRule maps claim names to patterns. A token must match all of them.
@@ -69,10 +70,10 @@ type TrustRule = map[string]string
 type TrustRules struct{ encoded string }
 
 // NewTrustRules returns the list of the given rules.
-func NewTrustRules(rules ...TrustRule) TrustRules { return TrustRules{packList(rules, codeAnyRule)} }
+func NewTrustRules(rules ...TrustRule) TrustRules { return TrustRules{encodeList(rules, codeAnyRule)} }
 
 // List returns a copy of the rules, in their original order.
-func (r TrustRules) List() []TrustRule { return unpackList(r.encoded, codeAnyRule) }
+func (r TrustRules) List() []TrustRule { return decodeList(r.encoded, codeAnyRule) }
 
 // String implements fmt.Stringer.
 func (r TrustRules) String() string { return fmt.Sprint(r.List()) }
@@ -134,8 +135,9 @@ func codeAnyRule(r *TrustRule, c *codec.Coder) {
 	}
 }
 
-// packList encodes a list without limits, which cannot fail. An empty list is "".
-func packList[T any](list []T, code func(*T, *codec.Coder)) string {
+// encodeList encodes a list as a string, or as "" if the list is empty. It ignores errors, so code must not
+// enforce any limit.
+func encodeList[T any](list []T, code func(*T, *codec.Coder)) string {
 	var c codec.Coder
 	for i := range list {
 		code(&list[i], &c)
@@ -143,7 +145,7 @@ func packList[T any](list []T, code func(*T, *codec.Coder)) string {
 	return string(c.Buf)
 }
 
-func unpackList[T any](encoded string, code func(*T, *codec.Coder)) (list []T) {
+func decodeList[T any](encoded string, code func(*T, *codec.Coder)) (list []T) {
 	for c := (codec.Coder{Buf: []byte(encoded), Decoding: true}); len(c.Buf) > 0 && c.Err == nil; {
 		var v T
 		code(&v, &c)

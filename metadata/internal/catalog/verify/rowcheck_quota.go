@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// userQuota checks a RowQuota. It comes before the users and buckets that it must agree with.
+// userQuota decodes the row with a user's quota and usage. The row sorts before the users and buckets that it must
+// agree with, so finishQuotas compares them at the end.
 func (k *rowCheck) userQuota(key, value []byte) error {
 	var q objects.UserQuota
 	err := codec.Decode(value, q.Code)
@@ -14,38 +15,40 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 	return err
 }
 
-// finishUsage compares the counters of each bucket with its versions, open uploads and feed.
+// finishUsage compares the stored usage counters of each bucket with the object versions and open uploads that the
+// check found. It also checks that the bucket's change number, a counter that orders its writes, is not lower than
+// any in its versions or change feed.
 func (k *rowCheck) finishUsage() {
 	for name, b := range k.versions.buckets {
-		said, held := k.said[name], k.held[name]
-		want := said
-		want.Usage, want.Seq = held, max(said.Seq, k.lastChange(&b))
+		stored, actual := k.stored[name], k.actual[name]
+		want := stored
+		want.Usage, want.Seq = actual, max(stored.Seq, k.lastChange(&b))
 		fix := correction{objects.UsageKey(name), want.Code}
-		if said.Objects != held.Objects || said.Bytes != held.Bytes {
-			k.derivedProblem(fix, "bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", name, held.Objects, held.Bytes, said.Objects, said.Bytes)
+		if stored.Objects != actual.Objects || stored.Bytes != actual.Bytes {
+			k.derivedProblem(fix, "bucket %q has %d objects of %d bytes, but its counters say %d objects of %d bytes", name, actual.Objects, actual.Bytes, stored.Objects, stored.Bytes)
 		}
-		if said.NoncurrentObjects != held.NoncurrentObjects || said.NoncurrentBytes != held.NoncurrentBytes || said.DeleteMarkers != held.DeleteMarkers {
+		if stored.NoncurrentObjects != actual.NoncurrentObjects || stored.NoncurrentBytes != actual.NoncurrentBytes || stored.DeleteMarkers != actual.DeleteMarkers {
 			k.derivedProblem(fix, "bucket %q has %d noncurrent versions of %d bytes and %d delete markers, but its counters say %d, %d and %d", name,
-				held.NoncurrentObjects, held.NoncurrentBytes, held.DeleteMarkers, said.NoncurrentObjects, said.NoncurrentBytes, said.DeleteMarkers)
+				actual.NoncurrentObjects, actual.NoncurrentBytes, actual.DeleteMarkers, stored.NoncurrentObjects, stored.NoncurrentBytes, stored.DeleteMarkers)
 		}
-		if said.UploadBytes != held.UploadBytes {
-			k.derivedProblem(fix, "bucket %q has %d bytes in open uploads, but its counter says %d", name, held.UploadBytes, said.UploadBytes)
+		if stored.UploadBytes != actual.UploadBytes {
+			k.derivedProblem(fix, "bucket %q has %d bytes in open uploads, but its counter says %d", name, actual.UploadBytes, stored.UploadBytes)
 		}
-		if said.Uploads != held.Uploads || said.UploadParts != held.UploadParts {
-			k.derivedProblem(fix, "bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, held.Uploads, held.UploadParts, said.Uploads, said.UploadParts)
+		if stored.Uploads != actual.Uploads || stored.UploadParts != actual.UploadParts {
+			k.derivedProblem(fix, "bucket %q has %d open uploads with %d parts, but its counters say %d and %d", name, actual.Uploads, actual.UploadParts, stored.Uploads, stored.UploadParts)
 		}
 		const behind = "bucket %q has change number %d, but its counter is at %d"
 		switch {
-		case want.Seq == said.Seq:
-		case said.Seq == 0: // the stamps of the row are lost too
-			k.problem(behind, name, want.Seq, said.Seq)
+		case want.Seq == stored.Seq:
+		case stored.Seq == 0: // the row's timestamps are lost too, and cannot be recomputed
+			k.problem(behind, name, want.Seq, stored.Seq)
 		default:
-			k.derivedProblem(fix, behind, name, want.Seq, said.Seq)
+			k.derivedProblem(fix, behind, name, want.Seq, stored.Seq)
 		}
 	}
 }
 
-// lastChange returns the highest change number in the versions and the feed of a bucket.
+// lastChange returns the highest change number in the object versions and the change feed of a bucket.
 func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
 	if found := k.versions.found[b.Name]; found != nil {
 		seq = found.lastSeq
@@ -56,11 +59,11 @@ func (k *rowCheck) lastChange(b *objects.Bucket) (seq uint64) {
 	return seq
 }
 
-// finishQuotas compares each user's usage with what the user's buckets hold.
+// finishQuotas compares the usage in each user's quota row with the contents of the user's buckets.
 func (k *rowCheck) finishQuotas() {
 	owned := map[string]objects.Charge{}
 	for name, b := range k.versions.buckets {
-		owned[b.Owner] = owned[b.Owner].Plus(k.held[name].Charge())
+		owned[b.Owner] = owned[b.Owner].Plus(k.actual[name].Charge())
 	}
 	for user, q := range k.quotas {
 		sum, want := owned[user], q
