@@ -12,25 +12,28 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// table is a set of row kinds that every request reads and few commands write.
+// A table is a set of row kinds that every request reads and few commands write. Queries on a table can be cached;
+// see "Cached queries" in DESIGN.md.
 type table int
 
 const (
-	AccessTable table = iota // users, keys and items
+	AccessTable table = iota // users, access keys, policies, groups, providers and targets
 	BucketTable              // buckets and their settings
 	Tables
 )
 
-// Generations counts the changes of each cached table.
+// Generations counts the changes of each cached table. The value of a table's counter is called its generation,
+// and a cached result is valid for one generation only.
 type Generations struct {
 	counters    [Tables]atomic.Uint64
-	unpublished atomic.Bool // readers may see rows that the counters do not count yet
+	unpublished atomic.Bool // true while readers may see changes that are not counted yet
 }
 
-// BeginChange must be called before rows change, if queries run concurrently. Publish ends the change.
+// BeginChange must be called before rows change, if queries run concurrently. Machine.RaiseGenerations ends the
+// change.
 func (g *Generations) BeginChange() { g.unpublished.Store(true) }
 
-// Invalidate makes every cache miss.
+// Invalidate raises the generation of every table, so that no cached result is used again.
 func (g *Generations) Invalidate() {
 	for t := range g.counters {
 		g.counters[t].Add(1)
@@ -39,11 +42,13 @@ func (g *Generations) Invalidate() {
 
 func (g *Generations) Of(t table) uint64 { return g.counters[t].Load() }
 
-// unchanged reports whether no reader can have seen a change of a table since it had a generation.
+// unchanged reports whether table t still has the given generation and no change is in progress. If so, no reader
+// can have seen newer rows of t.
 func (g *Generations) unchanged(t table, generation uint64) bool {
 	return !g.unpublished.Load() && g.Of(t) == generation
 }
 
+// touch records that a row was written, so that the cached queries on its table are invalidated.
 func (m *Machine) touch(key []byte) {
 	switch key[0] {
 	case RowUser, RowAccess, RowItem:
@@ -55,7 +60,8 @@ func (m *Machine) touch(key []byte) {
 	}
 }
 
-// RaiseGenerations counts the changes of the cached tables since the last call.
+// RaiseGenerations raises the generation of each table that was written since the last call, and ends the change
+// that BeginChange began.
 func (m *Machine) RaiseGenerations(g *Generations) {
 	for t, touched := range m.Touched {
 		if touched {
@@ -70,20 +76,21 @@ func (m *Machine) RaiseGenerations(g *Generations) {
 type Freshness uint8
 
 const (
-	// ReadRecent may return rows as old as RightsAge, but "not found" is always current.
+	// ReadRecent may return rows as old as metadata.RightsAge (one second). A result of "not found" is always
+	// confirmed with a linearizable read.
 	ReadRecent Freshness = iota
 	// ReadCurrent is linearizable.
 	ReadCurrent
 )
 
 const (
-	CacheBytes      = 16 << 20 // limit of each cache
-	CacheEntryBytes = 512      // added to each entry for structs, short strings and the map
+	CacheBytes      = 16 << 20 // the size limit of each cache
+	CacheEntryBytes = 512      // the estimated overhead of an entry: structs, short strings and the map
 )
 
 // Cache holds immutable query results of one generation. The zero value is empty.
 type Cache[V any] struct {
-	mu      sync.Mutex // of writers
+	mu      sync.Mutex // serializes calls of Add; readers take no lock
 	current atomic.Pointer[generationOf[V]]
 }
 
@@ -92,7 +99,7 @@ type generationOf[V any] struct {
 	values cache.Map[string, V]
 }
 
-// Get returns the value of a key, if the cache is of that generation.
+// Get returns the value of key, if the cache holds the given generation and contains the key.
 func (c *Cache[V]) Get(generation uint64, key string) (v V, ok bool) {
 	if g := c.current.Load(); g != nil && g.number == generation {
 		return g.values.Get(key)
@@ -100,7 +107,9 @@ func (c *Cache[V]) Get(generation uint64, key string) (v V, ok bool) {
 	return v, false
 }
 
-// Add returns the value to use: the given one, unless another reader was first.
+// Add stores a value that was read at the given generation, and returns the value that the caller should use. If
+// another reader has already stored a value for key, Add returns that value instead. A newer generation empties
+// the cache, and a value of an older generation is not stored.
 func (c *Cache[V]) Add(generation uint64, key string, value V, bytes int) V {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,7 +127,7 @@ func (c *Cache[V]) Add(generation uint64, key string, value V, bytes int) V {
 	return value
 }
 
-// Size returns the bytes that the cache counts.
+// Size returns the estimated size of the cached values in bytes.
 func (c *Cache[V]) Size() int {
 	if g := c.current.Load(); g != nil {
 		return g.values.Size()
@@ -129,11 +138,12 @@ func (c *Cache[V]) Size() int {
 // CachedQuery is a query whose result depends only on its key and on the rows of one table.
 type CachedQuery[V any] struct {
 	Table  table
-	Absent error // the error that only current rows may give
+	Absent error // the "not found" error, which Run confirms with a linearizable read
 	Load   func(pebble.Reader, string) (value V, bytes int, err error)
 }
 
-// Run is recent or read, with a cache. Errors are not cached.
+// Run returns the result of the query for key, with the given freshness. It is like Client.Recent for ReadRecent
+// and like Client.Read for ReadCurrent, but it uses the cache c. Errors are not cached.
 func (q *CachedQuery[V]) Run(ctx context.Context, r *Client, c *Cache[V], key string, f Freshness) (v V, err error) {
 	if f == ReadRecent && r.Replica.Recent() {
 		if v, err = q.Local(r, c, key); err == nil || !errors.Is(err, q.Absent) {
@@ -146,8 +156,10 @@ func (q *CachedQuery[V]) Run(ctx context.Context, r *Client, c *Cache[V], key st
 	return q.Local(r, c, key)
 }
 
-// Local reads the generation before the rows, and a writer raises it after the rows. So an entry
-// includes at least every change that its generation counts.
+// Local returns the result of the query from the cache or from this node's rows, which may lag.
+//
+// Local loads the generation before it reads the rows, and the state machine raises the generation after it has
+// written the rows. A cached result therefore includes at least every change that its generation counts.
 func (q *CachedQuery[V]) Local(r *Client, c *Cache[V], key string) (none V, err error) {
 	if err := r.Replica.InService(); err != nil {
 		return none, err

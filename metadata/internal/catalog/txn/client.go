@@ -15,25 +15,28 @@ import (
 // Client runs commands and queries on a Replica. It is safe for concurrent use.
 type Client struct{ Replica Replica }
 
-// Replica orders commands and holds the rows that result from them.
+// A Replica is one node's copy of the registry. It puts commands in order, applies them, and holds the resulting
+// rows.
 //
-// No method takes a callback: a closure that is passed through an interface escapes, and every
-// query would allocate it and the variables that it captures.
+// No method takes a callback. A closure that is passed through an interface escapes to the heap, so every query
+// would allocate the closure and the variables that it captures.
 type Replica interface {
-	// Propose has a command applied, and returns its payload or its refusal.
+	// Propose submits a command and waits until it is applied. It returns the payload of the result, or an error
+	// if the command was refused.
 	Propose(context.Context, Command) ([]byte, error)
-	// AwaitCopy waits until a second node has the log up to an index, if there is such a node.
+	// AwaitCopy waits until a second node has stored the log up to index. It does not wait if the cluster has no
+	// second node.
 	AwaitCopy(ctx context.Context, index uint64) error
 	// Sync waits until the local rows include every command that was acknowledged before the call.
 	Sync(context.Context) error
-	// Recent reports whether a Sync that began at most RightsAge ago has succeeded.
+	// Recent reports whether a Sync has succeeded that began at most metadata.RightsAge (one second) ago.
 	Recent() bool
 	// InService returns an error if the local rows must not be used.
 	InService() error
-	// Freeable returns nil once chunks that the local rows do not reference may be deleted.
+	// Freeable returns nil once it is safe to delete chunks that the local rows do not reference.
 	Freeable(context.Context) error
 
-	// Generations returns the counters that Machine.Publish raises for the local rows.
+	// Generations returns the counters that invalidate cached queries when the local rows change.
 	Generations() *Generations
 
 	// Acquire returns the local rows and keeps them open until Release.
@@ -53,12 +56,12 @@ type Database interface {
 	EstimateDiskUsage(start, end []byte) (uint64, error)
 }
 
-// observer is a Database that also sees what is read from its snapshots. Tests count rows with it.
+// An observer is a Database that wraps each of its snapshots. Tests use it to count the rows that a query reads.
 type observer interface {
 	Observe(pebble.Reader) pebble.Reader
 }
 
-// View calls look with a snapshot of the local rows, which may lag.
+// View calls read with a snapshot of the local rows, which may lag.
 func View(r Replica, look func(pebble.Reader) error) error {
 	db, err := r.Acquire()
 	if err != nil {
@@ -75,8 +78,8 @@ func View(r Replica, look func(pebble.Reader) error) error {
 	return nil
 }
 
-// LocalRow is GetRow on the local rows, which may lag. One row needs no snapshot, which would take
-// Pebble's global lock twice.
+// LocalRow is GetRow on the local rows, which may lag. Unlike View, it takes no snapshot: a single row needs none,
+// and a snapshot takes Pebble's global lock twice.
 func LocalRow(r Replica, key []byte, code func(*codec.Coder)) (found bool, err error) {
 	db, err := r.Acquire()
 	if err != nil {
@@ -89,7 +92,8 @@ func LocalRow(r Replica, key []byte, code func(*codec.Coder)) (found bool, err e
 	return found, nil
 }
 
-// Read shows look the rows of one instant that lies between call and return.
+// Read is a linearizable read. It calls read with a snapshot that includes every command that was acknowledged
+// before the call.
 func (r *Client) Read(ctx context.Context, look func(pebble.Reader) error) error {
 	if err := r.Replica.Sync(ctx); err != nil {
 		return err
@@ -97,7 +101,8 @@ func (r *Client) Read(ctx context.Context, look func(pebble.Reader) error) error
 	return r.View(ctx, look)
 }
 
-// View shows look the local rows, unless a bucket that ctx has pinned is replaced in them.
+// View calls read with a snapshot of the local rows, which may lag. It returns ErrBucketReplaced instead if a
+// bucket that the request has pinned (see PinBuckets) was deleted and created again.
 func (r *Client) View(ctx context.Context, look func(pebble.Reader) error) error {
 	return View(r.Replica, func(rows pebble.Reader) error {
 		if replaced, err := AnyReplaced(rows, r.SuspectPins(ctx)); replaced || err != nil {
@@ -116,7 +121,8 @@ func Query[T any](ctx context.Context, r *Client, look func(pebble.Reader) (T, e
 	return v, err
 }
 
-// AsTheyAre looks at this node's rows as they are.
+// AsTheyAre calls read with a snapshot of the local rows, without contacting the leader, so the rows may lag. It
+// fails if this node's copy is out of service.
 func (r *Client) AsTheyAre(look func(pebble.Reader) error) error {
 	if err := r.Replica.InService(); err != nil {
 		return err
@@ -124,9 +130,10 @@ func (r *Client) AsTheyAre(look func(pebble.Reader) error) error {
 	return View(r.Replica, look)
 }
 
-// Recent is Read, but the instant of the rows may lie up to RightsAge before
-// the call, unless look finds something absent: that only the cluster can say.
-// A node that could not ask the others for longer answers nothing.
+// Recent is like Read, but the snapshot may be as old as metadata.RightsAge (one second). If read returns the
+// error absent, Recent calls it again through Read, because a lagging copy cannot prove that something does not
+// exist. Recent also uses Read if the node has not synced within RightsAge, so it fails on a node that is cut off
+// from the cluster.
 func (r *Client) Recent(ctx context.Context, absent error, look func(pebble.Reader) error) error {
 	if r.Replica.Recent() {
 		if err := r.Replica.InService(); err != nil {
@@ -140,8 +147,11 @@ func (r *Client) Recent(ctx context.Context, absent error, look func(pebble.Read
 	return r.Read(ctx, look)
 }
 
-// Propose has a command applied, unless a bucket that ctx has pinned is replaced by then. Below
-// Version8 the log cannot carry pins, so they are compared with rows as old as RightsAge.
+// Propose submits a command and waits until it is applied. It returns ErrBucketReplaced if a bucket that the
+// request has pinned (see PinBuckets) was deleted and created again.
+//
+// From cluster version 8 on, the command carries the pins and the state machine checks them. Below that version
+// the log cannot hold pins, so Propose checks them itself, against rows that may be one second old.
 func (r *Client) Propose(ctx context.Context, cmd Command) ([]byte, error) {
 	switch buckets, _ := pinsOf(ctx); {
 	case len(buckets) == 0:
@@ -161,7 +171,7 @@ func (r *Client) Do(ctx context.Context, cmd Command) error {
 	return err
 }
 
-// ProposeFor proposes a command that returns a value.
+// ProposeFor proposes a command that returns a value, and decodes the value with code.
 func (r *Client) ProposeFor(ctx context.Context, cmd Command, code func(*codec.Coder)) error {
 	payload, err := r.Propose(ctx, cmd)
 	if err != nil {

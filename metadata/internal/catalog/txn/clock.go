@@ -7,24 +7,25 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ClockedCommand is a command with the wall clock of the node that proposed it. Registry time stops while
-// the cluster is down, so it cannot date a version or be compared with a retain-until date.
+// ClockedCommand wraps a command with the wall clock of the node that proposed it, and with other context of the
+// request. The state machine needs the wall clock to date versions and to check retain-until dates. Its own clock,
+// registry time, cannot do that, because it stops while the cluster is down.
 type ClockedCommand struct {
 	Command
 	Now    time.Time
-	Origin *Origin // nil if the command has none
+	Origin *Origin // the request that caused the command; nil if unknown
 
-	Pinned  bool // since Version8: the command is refused if one of the buckets was replaced
+	Pinned  bool // since Version8: refuse the command if one of Buckets was replaced; see PinBuckets
 	Buckets []BucketIdentity
 
-	Trusted bool // since Version8: Now alone decides whether a compliance retention has ended
+	Trusted bool // since Version8: the proposer has trust_clock set, so Now alone ends a compliance retention
 }
 
-// Clocked attaches the proposer's wall clock to a command. The result needs Version7.
+// Clocked attaches the proposer's wall clock to a command. The result needs cluster version 7.
 func Clocked(cmd Command, now time.Time) Command { return &ClockedCommand{Command: cmd, Now: now} }
 
-// Envelope is Clocked, and also attaches the origin of ctx. Parts are frequent and never appear in
-// a feed, so they get none.
+// Envelope is like Clocked, but also attaches the Origin stored in ctx. CommitPart gets no origin, because it is
+// frequent and is never reported in a change feed.
 func Envelope(ctx context.Context, cmd Command, now time.Time) *ClockedCommand {
 	x, ok := cmd.(*ClockedCommand)
 	if !ok {
@@ -37,6 +38,7 @@ func Envelope(ctx context.Context, cmd Command, now time.Time) *ClockedCommand {
 	return x
 }
 
+// Version returns the command version, the first byte of the encoded command. It is not a cluster version.
 func (x *ClockedCommand) Version() byte {
 	switch {
 	case x.Trusted:

@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CodePointer codes a value that may be absent.
+// CodePointer encodes or decodes a pointer that may be nil. Like all Code functions, it works in the direction
+// that c.Decoding selects.
 func CodePointer[T any](c *codec.Coder, v **T, code func(*T, *codec.Coder)) {
 	present := *v != nil
 	if c.Bool(&present); !present {
@@ -20,7 +21,8 @@ func CodePointer[T any](c *codec.Coder, v **T, code func(*T, *codec.Coder)) {
 	code(*v, c)
 }
 
-// CodeEnd codes a value at the end of a row or command. The zero value takes no byte.
+// CodeEnd encodes or decodes an optional value at the end of a row or command. The zero value is encoded as no
+// bytes, so older rows and commands that lack the value remain valid.
 func CodeEnd[T comparable](c *codec.Coder, v *T, code func(*T, *codec.Coder)) {
 	var zero T
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *v == zero {
@@ -31,7 +33,7 @@ func CodeEnd[T comparable](c *codec.Coder, v *T, code func(*T, *codec.Coder)) {
 	}
 }
 
-// CodeFlag8 codes a flag that came with Version8.
+// CodeFlag8 encodes or decodes a flag that needs cluster version 8.
 func CodeFlag8(flag *bool, c *codec.Coder) {
 	Needs(c, Version8)
 	c.Bool(flag)
@@ -45,8 +47,8 @@ func CodeScheme(c *codec.Coder, s *layout.Scheme) {
 	}
 }
 
-// CodeTexts codes a map of at most so many entries, and room for their bytes, in
-// ascending order of names. Empty and nil are the same.
+// CodeTexts encodes or decodes a map of strings, in ascending order of its keys. The map may have up to maxEntries
+// entries, whose keys and values total at most maxBytes. An empty map and nil have the same encoding.
 func CodeTexts(c *codec.Coder, v *map[string]string, most, room int) {
 	n := c.Count(len(*v), most)
 	pair := func(name, value *string) {

@@ -4,35 +4,38 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A Command is one change to the registry. On the log and between nodes it is
+// A Command is one change to the registry. In the log and between nodes it is encoded as follows.
 //
 //	offset  size  field
-//	0       1     command version: 1; since Version7 2 or 3; since Version8 4 or 5
+//	0       1     command version: 1; since Version7 also 2 or 3; since Version8 also 4 or 5
 //	1       1     kind
-//	2       8     from version 2 on: the proposer's wall clock, microseconds since 1970
-//	        ...   in version 3: the Origin
-//	        ...   in versions 4 and 5: whether an Origin follows, that Origin, and the pinned buckets
-//	        ...   fields of the kind, in the order its code method visits them
+//	2       8     from command version 2 on: the proposer's wall clock, in microseconds since 1970
+//	        ...   in command version 3: the Origin
+//	        ...   in command versions 4 and 5: whether an Origin follows, that Origin, and the pinned buckets
+//	        ...   the fields of the command, in the order in which its Code method visits them
 //
-// Each command also has a method Apply, which takes the Machine of its own layer. See
-// catalog.Machine.dispatch.
+// Version7 and Version8 are cluster versions; see Version. ClockedCommand implements command versions 2 to 5.
 //
-// A node that meets a version or a kind it does not know must not guess: it
-// would drift from its peers. It stops (see metadata/fsm.go).
+// Each command also has an Apply method. It is not part of this interface, because its parameter is the Machine
+// type of the package that the command needs. See catalog.Machine.dispatch.
+//
+// A node that reads an unknown command version or kind stops applying the log (see metadata/fsm.go). If it
+// guessed, its state would diverge from that of the other nodes.
 type Command interface {
 	CommandKind() Kind
 	Code(*codec.Coder)
 }
 
+// Kind identifies the type of an encoded command.
 type Kind uint8
 
-// Kinds and version are part of the log format and must not change.
+// The command versions and kinds are part of the log format and must not change.
 const (
 	CommandVersion        = 1
 	ClockedCommandVersion = 2
 	OriginCommandVersion  = 3
 	PinnedCommandVersion  = 4
-	TrustedCommandVersion = 5 // like 4, from a proposer that trusts its clock
+	TrustedCommandVersion = 5 // encoded like version 4; sets ClockedCommand.Trusted
 
 	KindCreateBucket   Kind = 1
 	KindDeleteBucket   Kind = 2
@@ -155,21 +158,21 @@ const (
 	KindAddStore Kind = 186
 )
 
-// Bounds of what a coder accepts. They keep a command decodable by everybody,
-// whatever the protocol layer above allows.
+// Limits on the values in commands and rows. Encoding and decoding both enforce them, so every node can decode
+// every command, whatever the client APIs allow.
 const (
 	MaxNameSize    = 255  // bytes of a bucket, node or zone name, or user ID
 	MaxKeySize     = 4096 // bytes of an object key
 	MaxHeaders     = 640
-	MaxHeaderBytes = 40 << 10 // of all names and values of one object
-	OldHeaders     = 128      // these two are the limits below Version8
+	MaxHeaderBytes = 40 << 10 // the total size of all header names and values of one object
+	OldHeaders     = 128      // this and OldHeaderBytes are the limits below cluster version 8
 	OldHeaderBytes = 16 << 10
 	MaxTags        = 10
 	MaxTagBytes    = 16 << 10
-	MaxDataKeySize = 255 // bytes, sealed
+	MaxDataKeySize = 255 // bytes of an encrypted data key
 	MaxSlots       = 255
 	MaxStores      = 1024
 	MaxGroups      = 4096
-	MaxWishes      = 2         // in one command
-	MaxCommandSize = 480 << 10 // below Raft's advice of 512 KiB for an entry
+	MaxWishes      = 2         // desired Raft roles that one command may set
+	MaxCommandSize = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
 )

@@ -1,3 +1,4 @@
-// Package txn is what all commands and queries of the registry share: the batch, row keys, results,
-// errors, cluster versions and the query cache.
+// Package txn contains what all commands and queries of the registry (the replicated metadata store) share: the
+// lowest layer of the state machine, the encoding of commands and log entries, row keys, results, errors, cluster
+// versions and the query cache.
 package txn

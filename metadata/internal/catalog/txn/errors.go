@@ -7,9 +7,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Errors of the registry. Each "not found" is a fact about the cluster: at some
-// instant between call and return the thing was absent. ErrUnavailable is the
-// opposite, the admission that this node could not find out.
+// Errors of the registry. A "not found" error is authoritative: the item did not exist in the cluster at some
+// instant between the call and its return. If the node cannot determine that, it returns ErrUnavailable instead.
 var (
 	ErrBucketNotFound   = errors.New("bucket not found")
 	ErrBucketExists     = errors.New("bucket exists")
@@ -17,18 +16,18 @@ var (
 	ErrBucketNotEmpty   = errors.New("bucket not empty")
 	ErrUploadNotFound   = errors.New("upload not found")
 	ErrObjectNotFound   = errors.New("object not found")
-	ErrObjectChanged    = errors.New("object changed")      // CopyObject: the source is not what it was when it was read
-	ErrPrecondition     = errors.New("precondition failed") // what is under the key is not as the Condition says
-	ErrPartChanged      = errors.New("part changed")        // Widen: its record is not what it was when it was read
-	ErrPartNotFound     = errors.New("part not found")      // Complete names a part that was never committed
-	ErrPartMismatch     = errors.New("part ETag differs")   // Complete names a part by another ETag than it has
-	ErrPartTooSmall     = errors.New("part too small")      // Complete: a part other than the last is below MinPartSize
+	ErrObjectChanged    = errors.New("object changed")      // the object has changed since the caller read it
+	ErrPrecondition     = errors.New("precondition failed") // the object does not meet the command's Condition
+	ErrPartChanged      = errors.New("part changed")        // re-encoding: the part record has changed since it was read
+	ErrPartNotFound     = errors.New("part not found")      // CompleteUpload lists a part that was never committed
+	ErrPartMismatch     = errors.New("part ETag differs")   // CompleteUpload lists a part with the wrong ETag
+	ErrPartTooSmall     = errors.New("part too small")      // a part other than the last is smaller than MinPartSize
 	ErrNotAppendable    = errors.New("object is not appendable")
-	ErrPosition         = errors.New("position is not the end of the object") // AppendObject: the object has another size, or is another
-	ErrObjectTooLarge   = errors.New("object too large")                      // Complete, AppendObject: sum of sizes above MaxObjectSize
-	ErrAttemptFenced    = errors.New("attempt fenced")                        // CommitPart/PutObject: old incarnation or too old
-	ErrGroupsExist      = errors.New("groups exist")                          // CreateGroups: somebody else was first
-	ErrIncarnationStale = errors.New("incarnation is stale")                  // StartNode gave the node a newer one since
+	ErrPosition         = errors.New("position is not the end of the object") // the object has another size, or was replaced
+	ErrObjectTooLarge   = errors.New("object too large")                      // the parts total more than MaxObjectSize
+	ErrAttemptFenced    = errors.New("attempt fenced")                        // the part's upload is too old, or its node has restarted
+	ErrGroupsExist      = errors.New("groups exist")                          // CreateGroups: another node created them first
+	ErrIncarnationStale = errors.New("incarnation is stale")                  // the node has been started again since
 	ErrUserNotFound     = errors.New("user not found")
 	ErrUserExists       = errors.New("user exists")
 	ErrUserInUse        = errors.New("user has access keys or buckets")
@@ -39,15 +38,15 @@ var (
 	ErrTooManyDomains   = errors.New("bucket has too many domains")
 	ErrDutyChanged      = errors.New("drive state was changed by another request")
 	ErrSlotChanged      = errors.New("slot was reassigned by another request")
-	ErrSlotsMoved       = errors.New("slots were reassigned during the upload") // CommitPart and the like: too few of its chunks are where they belong by now
+	ErrSlotsMoved       = errors.New("slots were reassigned during the upload") // too few chunks are on the drives that now hold their slots
 	ErrClassChanged     = errors.New("storage class was changed by another request")
 	ErrMembersChanged   = errors.New("membership was changed by another request")
 	ErrMembersUnsafe    = errors.New("unsafe membership change")
 	ErrRemoved          = errors.New("node was removed by an operator")
-	ErrUnavailable      = errors.New("registry unavailable")                                // no leader, no quorum or no time; nothing is known
-	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // nothing may be added; deletes and aborts go on
-	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // nothing is written for clients
-	ErrInvalid          = errors.New("invalid registry command")                            // a caller's bug: the command was refused
+	ErrUnavailable      = errors.New("registry unavailable")                                // no leader, no quorum or a timeout; the outcome is unknown
+	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // deletes and aborts still work
+	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // client writes are refused
+	ErrInvalid          = errors.New("invalid registry command")                            // indicates a bug in the caller
 )
 
 // Errors about users, named policies, user groups and providers.
@@ -70,7 +69,7 @@ var (
 // Errors about versions, object lock and quotas.
 var (
 	ErrVersionNotFound  = errors.New("version not found")
-	ErrInvalidVersionID = errors.New("invalid version ID")       // ill-formed, or the bucket was never versioned
+	ErrInvalidVersionID = errors.New("invalid version ID")       // malformed, or the bucket was never versioned
 	ErrObjectLocked     = errors.New("object version is locked") // see LockedError
 	ErrLockNotEnabled   = errors.New("object lock is not enabled on the bucket")
 	ErrBucketState      = errors.New("object lock requires versioning to be enabled")
@@ -81,10 +80,10 @@ var (
 	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted after a registry restore, until an operator runs partctl registry release")
 )
 
-// Limits of the multipart family (QingStor, Multipart, limits).
+// Size limits of parts and objects. They are the limits of QingStor's multipart API.
 const (
-	MinPartSize   = 4 << 20  // bytes; every part of a completed upload but the last
-	MaxPartSize   = 5 << 30  // bytes; also of an object put in one piece
+	MinPartSize   = 4 << 20  // bytes; applies to every part of a completed upload except the last
+	MaxPartSize   = 5 << 30  // bytes; also applies to an object that is stored as one part
 	MaxObjectSize = 50 << 40 // bytes
 )
 
@@ -105,7 +104,9 @@ var (
 	ErrStubsLeft        = errors.New("some versions have not been copied yet")
 )
 
-// ErrNoSlot means that a step has renumbered some versions, and that the command must be repeated.
+// ErrNoSlot means that a migration found no free change number at which to insert a version among the other
+// versions of its key. The command has renumbered some of those versions instead, and must be repeated. The error
+// is unrelated to the slots of placement groups.
 var ErrNoSlot = errors.New("the older versions of the key are being renumbered")
 
 // Errors about buckets in replica mode.
@@ -117,7 +118,8 @@ var (
 	ErrReplicated      = errors.New("the bucket has a replication rule")
 )
 
-// ErrHistoryDiverged refuses a source that has not shown that it knows all it has sent to a replica.
+// ErrHistoryDiverged means that a replica bucket refuses its source bucket, because the source has not shown that
+// it remembers everything that it has sent. The source may have been restored from an older backup.
 var ErrHistoryDiverged = errors.New("the source's history does not continue the one that the replica has seen")
 
 // Errors of point-in-time restores.
@@ -134,10 +136,10 @@ var (
 	ErrTargetExists   = errors.New("target exists")
 )
 
-// QuotaError is ErrQuotaExceeded with the limit that was hit. Its text is fit for any client that
-// may write to the bucket: it reveals neither the owner nor the usage of other buckets.
+// QuotaError is ErrQuotaExceeded with the limit that was reached. Its text is safe to show to any client that may
+// write to the bucket: it reveals neither the owner nor the usage of other buckets.
 type QuotaError struct {
-	OfUser  bool // the quota of the bucket's owner, not that of the bucket
+	OfUser  bool // the limit belongs to the bucket's owner, not to the bucket
 	Objects bool // the limit is on objects, not on bytes
 	Limit   int64
 	Records bool // the limit is on metadata records; see objects.Quota.RecordLimit

@@ -8,19 +8,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Remembered results, ended uploads and superseded attempts are rows with an
-// end. Each has a twin in the expiry queue, whose key starts with the registry
-// time of that end.
+// Some rows exist only to recognize repeated commands: stored results, ended uploads and replaced parts.
+// Machine.PutFor writes such a row together with an entry in the expiry queue (RowExpiry). The key of the entry is
+// the registry time at which the row expires, followed by the row's key. Registry time is the monotonic clock that
+// log entries carry.
 
-// ExpiryBacklog reports whether the last pack left rows that have reached their end.
+// ExpiryBacklog reports whether expired rows remain that the last call of Expire did not delete.
 func (m *Machine) ExpiryBacklog() bool { return m.nextExpiry != 0 && m.nextExpiry <= m.Meta.Time }
 
-// Expire deletes what has reached its end, a bounded number of rows at a time.
+// Expire deletes expired rows and their queue entries, at most expiriesPerBatch of them in one call.
 func (m *Machine) Expire() error {
 	if m.nextExpiry > m.Meta.Time {
 		return nil
 	}
-	from := Be64([]byte{RowExpiry}, uint64(m.nextExpiry)) // steps over the tombstones of earlier rounds
+	from := Be64([]byte{RowExpiry}, uint64(m.nextExpiry)) // skips the tombstones that earlier calls left
 	var due [][]byte
 	m.nextExpiry = ^layout.RegistryTime(0)
 	err := ScanRange(m.Batch, from, []byte{RowExpiry + 1}, func(key, _ []byte) error {

@@ -12,75 +12,79 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AttemptLifetime is how long after its begin an attempt may be committed, in
-// registry time. Results of commands are remembered as long. It is part of the
-// state machine: every node must use the same value.
+// AttemptLifetime is how long an attempt (one try to upload a part) may be committed after it began. Results of
+// commands are stored for the same time. It is measured in registry time, the monotonic clock that log entries
+// carry. Every node must use the same value, because the state machine's decisions depend on it.
 const AttemptLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 const (
 	MaxParts        = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
-	expiriesPerPack = 2*MaxPackCommands + 64 // more than one pack can add
+	expiriesPerPack = 2*MaxPackCommands + 64 // more expiring rows than one log entry can add
 )
 
-// Machine is the lowest layer of the state machine, which decides commands by its rows alone: no
-// clock, randomness, configuration or order of a map enters, so equal logs give
-// equal rows on every node.
+// Machine is the lowest layer of the state machine. It reads and writes rows, and stores the results of commands.
+// The Machine types of the other catalog packages embed it.
 //
-// A refusal is a result. An error means this copy of the state cannot be read
-// or written, or the log holds something this binary cannot read; nothing of
-// the batch is kept and the node must stop using the copy.
+// The state machine must be deterministic (safety rule 5). A command's effect may depend only on the command and
+// the rows, never on a local clock, randomness, configuration or map order. Equal logs then produce equal rows on
+// every node.
 //
-// One goroutine at a time may use a machine. Readers use the rows.
+// A command that is refused returns a Result with an error code, and a nil error. A non-nil error means that this
+// copy of the state cannot be read or written, or that the log contains something that this binary cannot decode.
+// The caller must then discard the batch and stop using the copy.
+//
+// Only one goroutine at a time may use a Machine. Queries read the database directly.
 type Machine struct {
 	DB    *pebble.DB
-	Batch *pebble.Batch // what is being applied; also shows its own writes
+	Batch *pebble.Batch // the uncommitted writes; reads from it see those writes and DB
 	Meta  Meta
-	Now   time.Time // the proposer's wall clock, from the command being applied; zero if it has none
+	Now   time.Time // the proposer's wall clock in the command being applied; zero if it has none
 
-	Origin       Origin // of the command being applied
-	ClockTrusted bool   // likewise; see ClockedCommand.Trusted
+	Origin       Origin // the origin of the command being applied
+	ClockTrusted bool   // ClockedCommand.Trusted of the command being applied
 
 	Index        indexer
-	Touched      [Tables]bool // cached tables that were written since the last Publish
-	FeedsTouched bool         // likewise
+	Touched      [Tables]bool // the cached tables that were written since the last RaiseGenerations
+	FeedsTouched bool         // a change feed or a consumer was written since then
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
-	absent     []byte              // the key of a primary row that the open batch is known to lack; see noteAbsent
-	nextExpiry layout.RegistryTime // no expiry row is earlier
+	absent     []byte              // a key that is known to have no row; see noteAbsent
+	nextExpiry layout.RegistryTime // no row expires before this time
 }
 
-// OpenMachine reads the position of db. Set Index before the first write.
+// OpenMachine returns a Machine that continues from the last log entry applied to db. The caller must set Index
+// before the first write.
 func OpenMachine(db *pebble.DB) (*Machine, error) {
-	m := &Machine{DB: db, Touched: [Tables]bool{true, true}} // these may be the rows of an installed snapshot
+	m := &Machine{DB: db, Touched: [Tables]bool{true, true}} // invalidates the caches, because db may be a newly installed snapshot
 	_, err := GetRow(db, MetaKey(), m.Meta.Code)
 	return m, err
 }
 
-// Begin opens the batch that following applies write to.
+// Begin opens the Pebble batch that the following commands write to.
 func (m *Machine) Begin() { m.Batch, m.absent = m.DB.NewIndexedBatch(), m.absent[:0] }
 
-// CommitBatch writes the position of the last entry, and commits the batch.
+// CommitBatch records the index and term of the last applied log entry, and commits the batch.
 func (m *Machine) CommitBatch(index, term uint64) error {
 	m.Meta.Index, m.Meta.Term = index, term
 	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {
 		return err
 	}
-	// Not synced: the log replays what a crash takes.
+	// The write is not synced. After a crash, the lost entries are applied again from the Raft log.
 	return m.Batch.Commit(pebble.NoSync)
 }
 
 // BatchSize returns the size of the open batch in bytes.
 func (m *Machine) BatchSize() int { return m.Batch.Len() }
 
-// Once runs decide for the first command with this request ID and answers
-// every later one with the same result.
+// Once makes a command idempotent. It calls decide for the first command with the given request ID and stores the
+// result. For every later command with that ID, it returns the stored result.
 func (m *Machine) Once(id layout.RequestID, decide func() (Result, error)) (Result, error) {
 	return m.remember(RequestKey(id), true, decide)
 }
 
-// Firmly runs decide, unless the row says that the command was refused before,
-// and remembers a refusal there. A copy of the command that was held up on its way must
-// not be done after its caller has heard that it was not.
+// Firmly is like Once, but stores only a refusal, under the given key. It is for commands that can recognize their
+// own earlier success from other rows. The refusal must be stored because a delayed duplicate of the command must
+// not succeed after the client was told that the command failed.
 func (m *Machine) Firmly(key []byte, decide func() (Result, error)) (Result, error) {
 	return m.remember(key, false, decide)
 }
@@ -99,11 +103,14 @@ func (m *Machine) remember(key []byte, successes bool, decide func() (Result, er
 	return r, m.PutFor(AttemptLifetime, key, r.Encode)
 }
 
+// NextSequence returns a new number for ordering uploads or garbage entries.
 func (m *Machine) NextSequence() uint64 {
 	m.Meta.sequence++
 	return m.Meta.sequence
 }
 
+// Get reads a row, taking the open batch into account, and decodes it with code. It reports whether the row
+// exists.
 func (m *Machine) Get(key []byte, code func(*codec.Coder)) (bool, error) {
 	found, err := GetRow(m.Batch, key, code)
 	if !found && err == nil {
@@ -116,21 +123,21 @@ func (m *Machine) Has(key []byte) (bool, error) {
 	return GetRow(m.Batch, key, nil)
 }
 
-// PutFor puts a row that is deleted once registry time has moved on by d.
+// PutFor is like Put, but the row is deleted once registry time has advanced by d.
 func (m *Machine) PutFor(d layout.RegistryTime, key []byte, code func(*codec.Coder)) error {
 	at := m.Meta.Time + d
 	m.nextExpiry = min(m.nextExpiry, at)
 	return errors.Join(m.Put(key, code), m.Set(ExpiryKey(at, key), nil))
 }
 
-// Digest16 shortens the encoding of a value to what a DoneRow keeps.
+// Digest16 returns the first 16 bytes of the SHA-256 hash of a value's encoding.
 func Digest16(code func(*codec.Coder)) (d [16]byte, err error) {
 	b, err := codec.Encode(code)
 	sum := sha256.Sum256(b)
 	return [16]byte(sum[:16]), err
 }
 
-// Create puts a row unless there is one.
+// Create writes a new row. If the key already has a row, it refuses with the error exists.
 func (m *Machine) Create(key []byte, code func(*codec.Coder), exists error) (Result, error) {
 	if found, err := m.Has(key); err != nil {
 		return Result{}, fmt.Errorf("create: %w", err)
@@ -142,9 +149,9 @@ func (m *Machine) Create(key []byte, code func(*codec.Coder), exists error) (Res
 
 // Position says how much of the log a set of rows includes.
 type Position struct {
-	Index, Term uint64 // of the last entry; zero for empty rows
+	Index, Term uint64 // identify the last applied entry; zero if none was applied
 	Time        layout.RegistryTime
-	Version     Version // of the cluster
+	Version     Version // the cluster version
 }
 
 func (m *Meta) Position() Position { return Position{m.Index, m.Term, m.Time, m.Version()} }

@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// maxOriginField limits each text of an Origin, in bytes. Every write carries its origin in the log.
+// maxOriginField limits each string of an Origin, in bytes. It is small because the origin is written to the log
+// with every change.
 const maxOriginField = 128
 
 func (o *Origin) texts() [4]*string {
@@ -25,8 +26,8 @@ func (o *Origin) Code(c *codec.Coder) {
 
 type originKey struct{}
 
-// WithOrigin returns a context whose commands report o as their origin. Each text is truncated to
-// 128 bytes. The origin is not part of a command's identity, so a retry may have another one.
+// WithOrigin returns a context that attaches o to the commands proposed with it. Each string is truncated to 128
+// bytes. The origin does not identify a command, so a retry may have a different origin.
 func WithOrigin(ctx context.Context, o Origin) context.Context {
 	for _, text := range o.texts() {
 		*text = TruncateText(*text, maxOriginField)
@@ -48,7 +49,7 @@ func TruncateText(s string, limit int) string {
 	return strings.ToValidUTF8(s[:limit], "")
 }
 
-// Cause says what issued a command. The values are part of the formats.
+// Cause says what issued a command. The values are stored and must not change.
 type Cause uint8
 
 // The causes of a change.
@@ -56,10 +57,10 @@ const (
 	CauseRequest   Cause = iota // a client's request, other than a form upload
 	CauseForm                   // a browser form upload
 	CauseLifecycle              // a lifecycle rule
-	CauseCopy                   // a copy that writes the data again, and so is a put; it needs Version9
+	CauseCopy                   // a copy that rewrites the data, and is therefore committed as a put; since Version9
 )
 
-// Origin says where a change came from. Fields that are unknown are empty.
+// Origin describes the request that caused a change, for event notifications. Unknown fields are empty.
 type Origin struct {
 	Cause     Cause
 	User      string // user ID

@@ -9,18 +9,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A Pack is the payload of one log entry: commands that share one consensus
-// round and one fsync, and the leader's reading of registry time.
+// A Pack is the payload of one Raft log entry. It holds commands that share one consensus round and one fsync. It
+// also holds the leader's reading of registry time, the monotonic clock of the state machine.
 //
 //	offset  size  field
-//	0       1     pack version, 1
+//	0       1     format version, 1
 //	1       4     CRC-32C of everything after it, little-endian
-//	5       var   registry time, milliseconds
+//	5       var   registry time, in milliseconds
 //	        var   number of commands
-//	        ...   each: length, bytes (see command)
+//	        ...   for each command: its length and its bytes (see Command)
 //
-// A Pack without commands only moves registry time; it is also the fence a new
-// leader proposes to learn the true commit index of its term.
+// A batch without commands only advances registry time. A new leader also proposes an empty batch, to learn the
+// commit index of its term.
 type Pack struct {
 	Time     layout.RegistryTime
 	Commands [][]byte
@@ -31,13 +31,14 @@ const (
 	packHeaderSize = 5
 )
 
-// A pack closes at whichever limit comes first. A command larger than MaxPackBytes goes alone.
+// The leader ends a batch when it reaches either of these limits. A command that is larger than MaxPackBytes gets
+// a batch of its own.
 const (
 	MaxPackCommands = 256
 	MaxPackBytes    = 128 << 10
 )
 
-// EncodePack returns the data of a log entry.
+// EncodePack encodes p as the data of a log entry.
 func EncodePack(p Pack) []byte {
 	size := packHeaderSize + 2*binary.MaxVarintLen64
 	for _, cmd := range p.Commands {
@@ -55,7 +56,7 @@ func EncodePack(p Pack) []byte {
 	return b
 }
 
-// CheckPack verifies version and checksum without reading further.
+// CheckPack verifies the format version and the checksum of an encoded batch, without decoding it.
 func CheckPack(b []byte) error {
 	switch {
 	case len(b) < packHeaderSize:
@@ -68,7 +69,7 @@ func CheckPack(b []byte) error {
 	return nil
 }
 
-// DecodePack returns a pack whose commands share b's memory.
+// DecodePack decodes the data of a log entry. The returned commands share memory with b.
 func DecodePack(b []byte) (Pack, error) {
 	if err := CheckPack(b); err != nil {
 		return Pack{}, err

@@ -12,20 +12,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A bucket's name can pass to another owner while a request is open. So a request pins each bucket
-// that it is authorized for, and every command and query with its context refuses another bucket of
-// that name. The checks are in Client.Propose and Client.View, which no method bypasses.
+// While a request is running, its bucket can be deleted and created again by another owner. The request must not
+// act on the new bucket. It therefore pins each bucket that it is authorized for: it records the bucket's identity
+// in its context. Every command and query with that context refuses a different bucket of the same name. The
+// checks are in Client.Propose and Client.View, which no method bypasses.
 //
-// A node's copy may lag, so a request can pin a bucket that was replaced just before it arrived. To
-// keep such requests working, a pin also accepts a bucket of the same owner that is older than the
-// request. Safety does not depend on that comparison of clocks: with the same owner, a new bucket is
-// no more than a change of policy, and a request that stays open is authorized again.
+// A node's copy of the registry may lag, so a request can pin a bucket that was replaced just before the request
+// arrived. To keep such requests working, a pin also accepts a bucket that has the same owner and was created
+// before the request began. Safety does not depend on this comparison of clocks. A new bucket with the same owner
+// is equivalent to a change of the bucket's policy, and a long-running request is authorized again anyway.
 
-// maxPins limits the buckets of one request. An image with ten watermarks has the most.
+// maxPins limits how many buckets one request may pin. The request that needs the most is for an image with ten
+// watermarks, each of which may be in another bucket.
 const maxPins = 32
 
-// BucketIdentity tells a bucket from all others that had or will have its name. It is the start of
-// the bucket's row.
+// BucketIdentity distinguishes a bucket from all earlier and later buckets with the same name. The value of a
+// bucket's row begins with the same encoding.
 type BucketIdentity struct {
 	Name, Owner string
 	Created     time.Time
@@ -37,13 +39,14 @@ func (id *BucketIdentity) Code(c *codec.Coder) {
 	c.Time(&id.Created)
 }
 
-// accepts reports whether a bucket of the same name may stand for a pinned one, whose created is
-// the latest time that it accepts.
+// accepts reports whether the pin id accepts b, a bucket with the same name. In a pin, Created is the latest
+// acceptable creation time.
 func (id *BucketIdentity) accepts(b *BucketIdentity) bool {
 	return b.Owner == id.Owner && b.Created.UnixMicro() <= id.Created.UnixMicro()
 }
 
-// replaced reports whether another bucket has the name. An absent bucket is left to the command or query.
+// replaced reports whether the pinned name now belongs to a bucket that the pin does not accept. It returns false
+// if no bucket has the name, because the command or query reports that itself.
 func (id *BucketIdentity) replaced(rows pebble.Reader) (bool, error) {
 	var stored BucketIdentity
 	found, err := GetRow(rows, BucketKey(id.Name), func(c *codec.Coder) {
@@ -53,23 +56,23 @@ func (id *BucketIdentity) replaced(rows pebble.Reader) (bool, error) {
 	return found && !id.accepts(&stored), err
 }
 
-// Pins are the buckets of one request.
+// Pins holds the pinned buckets of one request.
 type Pins struct {
 	began time.Time
 
 	mu      sync.Mutex
-	Buckets []BucketIdentity // its elements never change
+	Buckets []BucketIdentity // append-only, so a copy of the slice can be read without mu
 
-	// generation is a value of the bucket table's counter from before the first bucket was read. As
-	// long as it stays, no bucket has changed.
+	// generation is the generation of BucketTable (see Generations) from before any of the pinned buckets was
+	// read. While the table still has that generation, no bucket has changed.
 	generation uint64
 }
 
 type PinsKey struct{}
 
-// PinBuckets returns a context for a request that began at the given time. The first bucket of each
-// name that BucketRights finds or CreateBucket creates with it is pinned: commands and queries with
-// that context return ErrBucketReplaced if the name has passed to another bucket.
+// PinBuckets returns a context for a request that began at the given time. When Catalog.BucketRights or
+// Catalog.CreateBucket is called with that context, it pins the bucket, unless its name is already pinned. Later
+// commands and queries with the context return ErrBucketReplaced if the name then belongs to another bucket.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return context.WithValue(ctx, PinsKey{}, &Pins{began: began})
 }
@@ -85,7 +88,9 @@ func pinsOf(ctx context.Context) ([]BucketIdentity, uint64) {
 	return p.Buckets, p.generation
 }
 
-// Pin adds a bucket that was read after the given generation, or compares it with the pinned one.
+// Pin pins a bucket in ctx. The argument generation is the generation of BucketTable from before the bucket was
+// read. If the name is already pinned, Pin only checks that the existing pin accepts the bucket. It does nothing
+// if ctx does not come from PinBuckets.
 func Pin(ctx context.Context, id BucketIdentity, generation uint64) error {
 	p, _ := ctx.Value(PinsKey{}).(*Pins)
 	if p == nil {
@@ -108,8 +113,8 @@ func Pin(ctx context.Context, id BucketIdentity, generation uint64) error {
 	return nil
 }
 
-// SuspectPins returns the pinned buckets, unless no bucket has changed since they were read. Call it
-// after the rows were read or their snapshot was taken.
+// SuspectPins returns the pinned buckets that the caller must check with AnyReplaced. It returns nil if no bucket
+// has changed since they were pinned. Call it after reading the rows, or after taking their snapshot.
 func (r *Client) SuspectPins(ctx context.Context) []BucketIdentity {
 	buckets, generation := pinsOf(ctx)
 	if len(buckets) == 0 || r.Replica.Generations().unchanged(BucketTable, generation) {

@@ -6,24 +6,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A Result is what the state machine decided about one command. It crosses
-// the wire as a code, so both ends agree on its meaning without reading text.
+// A Result is the outcome of one command: success, or the reason why the state machine refused it. The reason is a
+// numeric code, so that nodes can exchange and store results without parsing error text.
 type Result struct {
 	Code    resultCode
-	Payload []byte // what the command returns besides success; often nothing
+	Payload []byte // the encoded return value, or the details of a refusal; often empty
 }
 
 type resultCode uint8
 
-// Codes are part of the peer protocol and of rows, and must not change.
+// The codes are sent between nodes and stored in rows, so they must not change.
 const (
 	CodeOK      resultCode = 0
 	codeLocked  resultCode = 82  // its payload is a LockedError
 	codeQuota   resultCode = 87  // its payload is a QuotaError
-	CodeUnknown resultCode = 255 // the outcome is not known here: propose again
+	CodeUnknown resultCode = 255 // this node does not know the outcome; the caller must propose again
 )
 
-// resultErrors is the only place where codes and errors meet.
+// resultErrors maps result codes to errors, and errors to codes.
 var resultErrors = []struct {
 	code resultCode
 	err  error
@@ -115,8 +115,8 @@ var resultErrors = []struct {
 	{98, ErrRestoreChanged},
 }
 
-// Refuse is the result of a command that changed nothing because of err, one
-// of the errors above.
+// Refuse returns the result of a command that changed nothing because of err. It panics if err is not listed in
+// resultErrors.
 func Refuse(err error) Result {
 	for _, row := range resultErrors {
 		if row.err == err { //nolint:errorlint // identity of our own sentinels, not a chain
@@ -126,10 +126,10 @@ func Refuse(err error) Result {
 	panic(fmt.Sprintf("metadata: refusal without a code: %v", err))
 }
 
-// FullResult is the result of a command that there is no space for.
+// FullResult returns the result of a command that is refused because the registry has too little free space.
 func FullResult() Result { return Refuse(ErrFull) }
 
-// Err is the error a result stands for, or nil.
+// Err returns the error that corresponds to the result's code, or nil for success.
 func (r Result) Err() error {
 	if r.Code == CodeOK {
 		return nil

@@ -8,13 +8,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// LockMode says who may end a retention period early. The zero value means no retention.
+// LockMode is the S3 Object Lock mode of a retention period. It decides whether the period can be ended early. The
+// zero value means no retention.
 type LockMode uint8
 
-// The values are part of the formats.
+// The values are stored and must not change.
 const (
-	Governance LockMode = iota + 1 // a caller who may bypass it
-	Compliance                     // nobody
+	Governance LockMode = iota + 1 // a user with the bypass permission can end it early
+	Compliance                     // it cannot be ended early
 )
 
 // String returns the name that S3 uses, or "" for no retention.
@@ -54,7 +55,7 @@ func (r *Retention) Code(c *codec.Coder) {
 // LockedError is an ErrObjectLocked that says what protects the version. Its text is meant for clients.
 type LockedError struct {
 	Hold      bool // a legal hold is on
-	Retention      // zero if only the hold is in the way
+	Retention      // zero if only the legal hold blocks the operation
 	// Left is how long the retention still lasts, at most 292 years. It exceeds the time to Until
 	// if the cluster was down or its clocks moved forward since the retention was set.
 	Left time.Duration

@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// GetRow finds one row and decodes it with code; a nil code only asks whether
-// it is there.
+// GetRow reads the row with the given key, decodes it with code, and reports whether it exists. If code is nil,
+// the row is not decoded.
 func GetRow(r pebble.Reader, key []byte, code func(*codec.Coder)) (bool, error) {
 	value, closer, err := r.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -74,7 +74,7 @@ func Empty(r pebble.Reader, prefix []byte) (bool, error) {
 	return !any, it.Close()
 }
 
-// Find is GetRow with an error for "not found".
+// Find is like GetRow, but returns the error absent if the row does not exist.
 func Find(rows pebble.Reader, key []byte, code func(*codec.Coder), absent error) error {
 	found, err := GetRow(rows, key, code)
 	if err == nil && !found {

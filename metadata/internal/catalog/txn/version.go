@@ -9,38 +9,41 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Version counts what the programs of a cluster have learned to read: commands,
-// values in them, rows, files, messages. The cluster has one version, in its rows.
-// What is newer than that reaches no log, no disk and no other node, for a member may
-// run a program that cannot read it. The leader raises the version once every member
-// knows the next one; it never falls.
+// Version is a cluster version. It determines which commands, fields, rows, files and messages the nodes may
+// write. The cluster has one version, which is stored in the registry.
+//
+// Nothing that belongs to a newer version may be written to the log or to disk, or be sent to another node,
+// because some member may run a binary that cannot read it. The leader raises the version once every member
+// supports the next one. The version never decreases.
 type Version uint8
 
-// The versions. docs/design/formats.md names the commit that closed each: from then on
-// nothing may be added to it.
+// The cluster versions, each with an example of what it added. docs/design/formats.md lists their formats, and the
+// commit that froze each version. Nothing may be added to a frozen version.
 const (
-	Version1 Version = 1 // whatever says nothing else
-	Version2 Version = 2 // RaiseVersion
-	Version3 Version = 3 // AddGroups
-	Version4 Version = 4 // CloseClass
-	Version5 Version = 5 // AccessKey.Configured
-	Version6 Version = 6 // RepairHurry
-	Version7 Version = 7 // the archive
-	Version8 Version = 8 // replica checkpoints
-	Version9 Version = 9 // a moving slot keeps its first holder
+	Version1 Version = 1 // everything that no later version added
+	Version2 Version = 2 // the RaiseVersion command
+	Version3 Version = 3 // the AddGroups command
+	Version4 Version = 4 // the CloseClass command
+	Version5 Version = 5 // the field AccessKey.Configured
+	Version6 Version = 6 // the priority of the repair policy (RepairHurry)
+	Version7 Version = 7 // versioning, object lock and quotas
+	Version8 Version = 8 // checkpoints of replica buckets
+	Version9 Version = 9 // a slot that is reassigned repeatedly remembers its first drive
 
-	// Known is the newest version that this program knows.
+	// Known is the newest version that this binary supports.
 	Known = Version9
 
-	// Never is what a command needs whose kind nobody gave a version.
+	// Never is higher than any real version. A command kind that was not assigned a version requires Never, so it
+	// cannot be proposed.
 	Never Version = 255
 )
 
-// Needs says that what is coded must not reach a member that does not know v: a new
-// value or field in a command of an old kind.
+// Needs records that the value being encoded or decoded requires cluster version v. Call it for a new field or
+// value in an existing kind of command. The command is then refused until the cluster has reached v.
 func Needs(c *codec.Coder, v Version) { c.Needs = max(c.Needs, uint8(v)) }
 
-// NeedsForPolicy keeps a policy with a condition key of Version8 from members that cannot parse it.
+// NeedsForPolicy requires Version8 for a policy document that uses the condition key aws:groups, which older
+// binaries cannot parse.
 func NeedsForPolicy(c *codec.Coder, document []byte) {
 	if !c.Decoding && bytes.Contains(bytes.ToLower(document), []byte(`"aws:groups"`)) {
 		Needs(c, Version8)
@@ -48,21 +51,22 @@ func NeedsForPolicy(c *codec.Coder, document []byte) {
 }
 
 var (
-	// ErrNotYet reports something that some members of the cluster do not know yet.
+	// ErrNotYet means that an operation needs a newer version than the cluster has.
 	ErrNotYet = errors.New("every node must be upgraded first")
 
-	// ErrNewer reports a registry of which this program cannot read something, though
-	// all of it is sound: a newer program wrote it. The copy is good, for that program.
+	// ErrNewer means that the registry contains data that a newer binary wrote and this binary cannot read. The
+	// data is not damaged, and the newer binary can still use it.
 	ErrNewer = errors.New("the registry needs a newer release")
 )
 
-// FormatOf is the format of the rows of a version. The first had two.
+// FormatOf returns the row format (Meta.Format) of a cluster version. Version1 has two formats, and FormatOf
+// returns the later one.
 func FormatOf(v Version) uint8 { return uint8(v) + RestFormat - 1 }
 
-// Version is that of the rows.
+// Version returns the cluster version, which is derived from the row format.
 func (m *Meta) Version() Version { return Version(max(m.Format, RestFormat) - RestFormat + 1) }
 
-// Require returns ErrNotYet if a cluster at version now lacks v.
+// Require returns ErrNotYet if the current cluster version, now, is lower than v.
 func Require(now, v Version) error {
 	if now < v {
 		return fmt.Errorf("%w: this needs a finished upgrade; see partctl upgrade status", ErrNotYet)
@@ -70,7 +74,8 @@ func Require(now, v Version) error {
 	return nil
 }
 
-// NewerError makes ErrNewer of an error that means it.
+// NewerError wraps err in ErrNewer if err reports data that cannot be decoded although it is not damaged. It
+// returns other errors unchanged.
 func NewerError(err error) error {
 	if !errors.Is(err, codec.ErrMalformed) || errors.Is(err, disk.ErrDamaged) || errors.Is(err, ErrNewer) {
 		return err

@@ -7,15 +7,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Only this file writes primary rows to the machine's batch, so that none changes without its index
-// rows. internal/lint enforces that.
+// The state machine keeps an index that is derived from the primary rows (see PrimaryKinds). All writes of primary
+// rows go through this file, which updates the index with each of them. A test in internal/lint enforces that.
 
-// indexer maintains the index. It is told of each primary row that is about to change.
+// An indexer maintains the index. It is called before each change of a primary row.
 type indexer interface {
 	BeforeSet(key, value []byte) error
 	BeforeDelete(key []byte) error
 }
 
+// Put encodes a value with code, and writes it to the open batch.
 func (m *Machine) Put(key []byte, code func(*codec.Coder)) error {
 	c := &m.encoder
 	*c = codec.Coder{Buf: c.Buf[:0]}
@@ -49,10 +50,11 @@ func (m *Machine) Delete(key []byte) error {
 	return m.Batch.Delete(key, nil)
 }
 
-// DeleteKind deletes all rows of a kind, which must not be a primary one.
+// DeleteKind deletes all rows of a kind. The kind must not be one of PrimaryKinds.
 func (m *Machine) DeleteKind(kind byte) error { return m.DeleteSpan([]byte{kind}, []byte{kind + 1}) }
 
-// DeleteSpan deletes a range of rows of one such kind with a single tombstone.
+// DeleteSpan deletes the keys in [from, to) with a single range tombstone. The keys must all be of one kind, which
+// must not be one of PrimaryKinds.
 func (m *Machine) DeleteSpan(from, to []byte) error {
 	if Indexed(from) {
 		return fmt.Errorf("rows %q are indexed and must be deleted one by one", from[0])
@@ -61,13 +63,13 @@ func (m *Machine) DeleteSpan(from, to []byte) error {
 	return m.Batch.DeleteRange(from, to, nil)
 }
 
-// noteAbsent remembers that a read has just found no row with a key. Most commands look for a row
-// before they create it, and this saves looking again.
+// noteAbsent remembers that a read has just found no row with the given key. Most commands read a key before they
+// create its row. The indexer also needs the row's old value, and can then skip its own read.
 func (m *Machine) noteAbsent(key []byte) {
 	if Indexed(key) {
 		m.absent = append(m.absent[:0], key...)
 	}
 }
 
-// KnownAbsent reports whether the open batch is known to lack a row.
+// KnownAbsent reports whether key is known to have no row, taking the open batch into account.
 func (m *Machine) KnownAbsent(key []byte) bool { return bytes.Equal(key, m.absent) }
