@@ -13,23 +13,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AppendObject extends an appendable object by one committed payload, or
-// creates it.
+// AppendObject is a request to add one part, whose chunks are already stored, to the end of an appendable object.
+// It can also create the object.
 type AppendObject struct {
 	Bucket   string
 	Key      string
-	Create   bool            // there is none yet
-	ID       layout.UploadID // of the object; fresh for one that is created
-	Position int64           // the size of the object
-	Part     Part            // Number is the number of part records the object has
-	Headers  Headers         // of an object that is created
-	Optional                 // likewise; a checksum does not outlive an append
+	Create   bool            // the caller expects that the object does not exist yet
+	ID       layout.UploadID // the object's upload ID; a new ID if Create is set
+	Position int64           // the size that the object must have before the append
+	Part     Part            // its Number must equal the object's current number of parts
+	Headers  Headers         // used only if the object is created
+	Optional                 // used only if the object is created, except that Checksum is dropped
 
-	// AnyObject extends an existing object even if it is not Appendable. Part.Number comes from
-	// NextPart, and the object gets the Checksum and PublicRead of this command. It needs Version8.
+	// AnyObject extends an existing object even if it is not Appendable. Part.Number must then come from NextPart,
+	// and the object gets the Checksum and PublicRead of this request. It needs cluster version 8.
 	AnyObject bool
 }
 
+// AppendObjectCommand is the command for an AppendObject request.
 type AppendObjectCommand struct {
 	Request layout.RequestID
 	AppendObject
@@ -67,7 +68,7 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 	case x.Lock != Lock{}:
 		return txn.Refuse(txn.ErrLockNotEnabled), nil
 	}
-	if !m.AttemptMayCommit(x.Part.Layout.Attempt) { // first: what is older than the memory of commands is never done again
+	if !m.AttemptMayCommit(x.Part.Layout.Attempt) { // checked first, so a duplicate whose stored result has expired is never applied again
 		return txn.Refuse(txn.ErrAttemptFenced), nil
 	}
 	if !m.ForgetMoved(&x.Part.Layout) {
@@ -96,15 +97,15 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 	return ObjectResult(&o, m.Put(ObjectKey(o.Bucket, o.Key), o.Code), b.Save())
 }
 
-// target is the object as it is, without an ETag if it is yet to be created; or
-// why nothing can be appended to it.
+// target returns the object to append to, or the reason to refuse the append. If the object has to be created, the
+// returned object has an empty ETag.
 func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) {
 	found, err := m.Get(ObjectKey(x.Bucket, x.Key), o.Code)
 	if err != nil {
 		return o, nil, err
 	}
 	if !found && !x.Create {
-		return o, txn.ErrPosition, nil // its ID may be garbage by now
+		return o, txn.ErrPosition, nil // the object was deleted, so its upload ID may be in the garbage queue
 	}
 	if !found {
 		o = Object{Bucket: x.Bucket, Key: x.Key, ID: x.ID, Headers: x.Headers, Appendable: true, Optional: x.Optional}
@@ -131,7 +132,7 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 	return o, nil, nil
 }
 
-// used reports whether an upload ID has part rows, or is an open upload's.
+// uploadIDInUse reports whether an upload ID belongs to an open upload or has part rows.
 func (m *Machine) used(id layout.UploadID) (bool, error) {
 	open, err := m.Has(UploadKey(id))
 	if open || err != nil {
@@ -141,8 +142,8 @@ func (m *Machine) used(id layout.UploadID) (bool, error) {
 	return !none, err
 }
 
-// extend puts the part's row, if it has chunks, and makes the object longer.
-// The ETag is one over all appends, each mixed into the one before.
+// extend writes the part's row, unless the part is empty, and updates the size, time and ETag of o. The new ETag
+// is a hash of the previous ETag and the part's ETag.
 func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	if x.Part.Size > 0 {
 		if err := m.putNewPart(o.ID, &x.Part); err != nil {
@@ -152,7 +153,7 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	}
 	o.Size += x.Part.Size
 	o.Modified, o.Checksum = x.Part.Modified, Checksum{}
-	o.PublicRead = false // the ACL was given to the earlier content
+	o.PublicRead = false // the ACL was granted for the earlier content only
 	if x.AnyObject {
 		o.Checksum, o.PublicRead = x.Checksum, x.PublicRead
 	}
@@ -160,13 +161,14 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	return nil
 }
 
-// AppendedETag returns the ETag of an object after an append that has brought it to a number of parts.
+// AppendedETag returns the ETag of an object after an append. before is its previous ETag, and parts is its number
+// of parts after the append.
 func AppendedETag(before string, part ETag, parts int) string {
 	sum := md5.Sum(append([]byte(before), part[:]...))
 	return fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), parts)
 }
 
-// AppendObject adds a part to an object and returns it as it is afterwards.
+// AppendObject adds a part to an object and returns the updated object.
 func (r *Catalog) AppendObject(ctx context.Context, a AppendObject) (Object, error) {
 	a.Optional = r.known(a.Optional)
 	return ProposeObject(ctx, r.db, &AppendObjectCommand{Request: layout.NewRequestID(), AppendObject: a})

@@ -1,12 +1,13 @@
 package objects
 
-// BlockedEncryption is the content of SettingBlockedEncryption.
+// BlockedEncryption lists the types of encryption that a bucket refuses for new data. It is stored as the bucket
+// setting SettingBlockedEncryption.
 type BlockedEncryption struct {
 	CustomerKeys bool   // new data may not be encrypted with SSE-C
-	Rule         []byte // what the client sent; only the API that wrote it reads it
+	Rule         []byte // the rule as the client sent it; opaque to the registry
 }
 
-// Document returns the stored form: one byte that is 1 for CustomerKeys, and the rule.
+// Document returns the stored form: one byte, which is 1 if CustomerKeys is set and 0 otherwise, followed by Rule.
 func (b BlockedEncryption) Document() []byte {
 	document := append([]byte{0}, b.Rule...)
 	if b.CustomerKeys {
@@ -15,7 +16,7 @@ func (b BlockedEncryption) Document() []byte {
 	return document
 }
 
-// ReadBlockedEncryption decodes the result of Document. Without a document, nothing is blocked.
+// ReadBlockedEncryption decodes the result of Document. An empty document blocks nothing.
 func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	if len(document) == 0 {
 		return BlockedEncryption{}

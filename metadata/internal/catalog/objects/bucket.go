@@ -15,10 +15,10 @@ import (
 // Bucket is a named set of objects and uploads.
 type Bucket struct {
 	Name    string
-	Owner   string // user ID of the creator
+	Owner   string // the ID of the user that owns the bucket
 	Created time.Time
 
-	// The rest needs Version7.
+	// The following fields need cluster version 7.
 	Versioning       VersioningState
 	ObjectLock       bool // implies VersioningEnabled
 	DefaultRetention DefaultRetention
@@ -32,7 +32,7 @@ func (b *Bucket) Code(c *codec.Coder) {
 	b.CodeTail(c)
 }
 
-// CodeBare codes what every bucket has.
+// CodeBare encodes or decodes the fields that a bucket has at every cluster version.
 func (b *Bucket) CodeBare(c *codec.Coder) {
 	c.String(&b.Name, txn.MaxNameSize)
 	c.String(&b.Owner, txn.MaxNameSize)
@@ -45,7 +45,8 @@ func (b *Bucket) identity() txn.BucketIdentity {
 	return txn.BucketIdentity{Name: b.Name, Owner: b.Owner, Created: b.Created}
 }
 
-// CodeTail codes the other fields at the end of a command or row. If all are zero there is no byte.
+// CodeTail encodes or decodes the fields that cluster version 7 added. They come last in a command or row, and are
+// omitted if they are all zero.
 func (b *Bucket) CodeTail(c *codec.Coder) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *b == b.bare() {
 		return
@@ -62,7 +63,7 @@ func (b *Bucket) CodeTail(c *codec.Coder) {
 	}
 }
 
-// ReadOnly returns why clients may not change the objects of the bucket at present, or nil.
+// ReadOnly returns an error if clients may not change the bucket's objects at present.
 func (b Bucket) ReadOnly() error {
 	switch {
 	case b.Replica:
@@ -73,7 +74,8 @@ func (b Bucket) ReadOnly() error {
 	return nil
 }
 
-// Closed returns why the objects of the bucket can be neither read nor written at present, or nil.
+// Closed returns an error if clients may neither read nor write the bucket's objects at present. That is the case
+// during a point-in-time restore, and while a migration lists its source.
 func (b Bucket) Closed() error {
 	switch {
 	case b.Restoring:
@@ -84,7 +86,7 @@ func (b Bucket) Closed() error {
 	return nil
 }
 
-// readableBucket returns a bucket whose objects may be read.
+// readableBucket reads a bucket. It returns an error if the bucket does not exist or is Closed.
 func readableBucket(rows pebble.Reader, name string) (b Bucket, err error) {
 	if err = txn.Find(rows, txn.BucketKey(name), b.Code, txn.ErrBucketNotFound); err == nil {
 		err = b.Closed()
@@ -92,6 +94,7 @@ func readableBucket(rows pebble.Reader, name string) (b Bucket, err error) {
 	return b, err
 }
 
+// CreateBucket is the command that creates a bucket.
 type CreateBucket struct {
 	Request layout.RequestID
 	Bucket  Bucket
@@ -136,15 +139,15 @@ func (m *Machine) BucketIsEmpty(name string) (bool, error) {
 	return true, nil
 }
 
-// CreateBucket makes a bucket with all its settings in one step. ObjectLock also enables versioning.
+// CreateBucket atomically creates a bucket with the settings in b. Setting ObjectLock also enables versioning.
 func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
 	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
 		return err
 	}
-	return txn.Pin(ctx, b.identity(), 0) // no table with a bucket has that generation
+	return txn.Pin(ctx, b.identity(), 0) // generation 0 is always outdated, so every later query checks this pin; see txn.PinBuckets
 }
 
-// Bucket finds a bucket.
+// Bucket returns the bucket with the given name, or ErrBucketNotFound.
 func (r *Catalog) Bucket(ctx context.Context, name string) (b Bucket, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		return txn.Find(rows, txn.BucketKey(name), b.Code, txn.ErrBucketNotFound)
@@ -154,12 +157,12 @@ func (r *Catalog) Bucket(ctx context.Context, name string) (b Bucket, err error)
 
 // BucketQuery asks for a page of buckets.
 type BucketQuery struct {
-	Owner         string            // "" for everybody's
-	Named         func(string) bool // nil for any name
+	Owner         string            // "" matches any owner
+	Named         func(string) bool // filters by name; nil matches any name
 	Offset, Limit int
 }
 
-// Buckets returns a page of buckets by name, and the number there are in all.
+// Buckets returns one page of the buckets that match q, sorted by name, and the total number of matches.
 func (r *Catalog) Buckets(ctx context.Context, q BucketQuery) (page []Bucket, total int, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		page, total, err = ListBuckets(rows, q)
@@ -168,7 +171,8 @@ func (r *Catalog) Buckets(ctx context.Context, q BucketQuery) (page []Bucket, to
 	return page, total, err
 }
 
-// ListBuckets reads no more of a bucket that is not on the page than whether it counts.
+// ListBuckets implements Catalog.Buckets on the given rows. For buckets outside the page, it decodes only the
+// owner.
 func ListBuckets(rows pebble.Reader, q BucketQuery) (page []Bucket, total int, err error) {
 	err = txn.Scan(rows, []byte{txn.RowBucket}, func(key, v []byte) error {
 		owner, err := bucketOwner(v)
@@ -186,14 +190,15 @@ func ListBuckets(rows pebble.Reader, q BucketQuery) (page []Bucket, total int, e
 	return page, total, err
 }
 
-// bucketOwner is in place in the value of a bucket's row.
+// bucketOwner returns the owner from the value of a bucket's row. The result shares memory with value.
 func bucketOwner(value []byte) ([]byte, error) {
 	c := codec.Coder{Buf: value, Decoding: true}
-	c.Take(c.Count(0, txn.MaxNameSize)) // the name
+	c.Take(c.Count(0, txn.MaxNameSize)) // skip the name
 	return c.Take(c.Count(0, txn.MaxNameSize)), c.Err
 }
 
-// readBucketRow decodes a row that a bucket may lack. The bucket itself must exist.
+// readBucketRow decodes an optional row that belongs to a bucket. A missing row is not an error, but a missing
+// bucket is.
 func (r *Catalog) readBucketRow(ctx context.Context, bucket string, key []byte, code func(*codec.Coder)) error {
 	return r.db.Read(ctx, func(rows pebble.Reader) error {
 		if err := txn.Find(rows, txn.BucketKey(bucket), nil, txn.ErrBucketNotFound); err != nil {

@@ -1,19 +1,19 @@
-// Package objects holds the registry's buckets, uploads, versions, locks, quotas and garbage, and
-// writes the feed entries of their changes.
+// Package objects implements the registry's buckets, uploads, object versions, locks, quotas and garbage queue. It
+// also records each change of an object in the bucket's change feed.
 package objects
 
 import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Catalog has the commands and queries of this package.
+// Catalog provides the commands and queries of this package.
 type Catalog struct {
 	db  *txn.Client
 	hub Hub
 
 	rights            txn.Cache[*BucketRights]
 	encrypts, limited txn.Cache[bool]
-	offsets           txn.Cache[PartOffsets] // always of generation 0
+	offsets           txn.Cache[PartOffsets] // never invalidated, because the offsets of parts do not change
 }
 
 // New returns the Catalog of a replica.

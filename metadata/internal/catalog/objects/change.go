@@ -12,22 +12,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// VersionChange changes a version in place: it keeps its ID and its time. Nil fields keep their values.
+// VersionChange is a request to change the tags, ACL or lock of an object version. The version keeps its ID and
+// modification time. A nil field leaves that property unchanged.
 type VersionChange struct {
-	Seen Object // the version as it was read and authorized
+	Seen Object // the version as the caller read it when it checked permissions
 	ByID bool   // if false, Seen must also still be the current version
 
 	Tags       *Tags
 	PublicRead *bool
-	Retention  *txn.Retention // an empty one removes the retention
-	Hold       LegalHold      // 0 keeps it
-	Bypass     bool           // governance retention may be shortened, removed or made compliance
+	Retention  *txn.Retention // an empty Retention removes the retention
+	Hold       LegalHold      // 0 leaves the legal hold unchanged
+	Bypass     bool           // allows shortening or removing a governance retention, or changing it to compliance
 }
 
+// ChangeVersion is the command for a VersionChange.
 type ChangeVersion struct {
 	Request layout.RequestID
 	From    SeenObject
-	ID      VersionID // "": the current version
+	ID      VersionID // "" selects the current version
 
 	Tags       *Tags
 	PublicRead *bool
@@ -64,7 +66,7 @@ func (x *ChangeVersion) change(m *Machine) (txn.Result, error) {
 	if err != nil || v == nil {
 		return txn.Refuse(txn.ErrObjectChanged), err
 	}
-	if v.Stub == StubListed { // its description would undo the change
+	if v.Stub == StubListed { // a migration has yet to fetch this version's tags and lock, which would overwrite the change
 		return txn.Refuse(txn.ErrStub), nil
 	}
 	before := v.Optional
@@ -83,9 +85,8 @@ func (x *ChangeVersion) change(m *Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(b.traceLock(v, before.Lock), b.Rewrite(v, &before))
 }
 
-// ChangeVersion changes the tags, ACL, retention or legal hold of a version, all or nothing. It
-// returns ErrObjectChanged if the version is gone or no longer equals Seen. A delete marker cannot
-// be changed.
+// ChangeVersion atomically changes the tags, ACL, retention or legal hold of a version. It returns
+// ErrObjectChanged if the version no longer exists or no longer equals c.Seen. A delete marker cannot be changed.
 func (r *Catalog) ChangeVersion(ctx context.Context, c VersionChange) error {
 	from, err := AsSeen(c.Seen)
 	if err != nil {

@@ -20,28 +20,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CompletePart names one part in CompleteUpload, in ascending order.
+// CompletePart selects one part of an upload for CompleteUpload.
 type CompletePart struct {
 	Number layout.PartNumber
-	ETag   *ETag // nil: not checked
+	ETag   *ETag // the ETag that the part must have; nil accepts any
 }
 
-// CompleteUpload asks for the end of an upload and the birth of its object.
+// CompleteUpload is a request to end a multipart upload and create an object from its parts.
 type CompleteUpload struct {
 	UploadRef
-	Parts    []CompletePart // strictly ascending, at least one
+	Parts    []CompletePart // at least one, in strictly ascending order of Number
 	ETag     string         // becomes the object's ETag if not empty; not verified
-	Headers  Headers        // override or extend those of the upload; may be nil
+	Headers  Headers        // override or extend the upload's headers; may be nil
 	Modified time.Time
-	If       Condition // on what the object replaces; where it does not hold the upload stays open
+	If       Condition // a condition on the existing object; if it fails, the upload stays open
 }
 
+// CompleteUploadCommand is the command for a CompleteUpload request.
 type CompleteUploadCommand struct {
-	Request layout.RequestID // of one call; the client's next try is another
+	Request layout.RequestID // identifies one call; a retry by the client gets a new ID
 	CompleteUpload
 
-	// ByRow is for logs of earlier binaries: what was not named became garbage row
-	// by row, which held up what came after it. Both take the same parts.
+	// ByRow is set only for commands that older releases wrote to the log. Such a command writes one garbage entry
+	// for each part that Parts does not list, which can delay later commands. Without ByRow, a single entry covers
+	// all those parts. The resulting object is the same.
 	ByRow bool
 }
 
@@ -62,8 +64,9 @@ func (x *CompleteUploadCommand) Code(c *codec.Coder) {
 	}
 }
 
-// codeWish codes everything but the time and the condition: a client that repeats its
-// Complete later asks for the same, and hears that it is done.
+// codeRequest encodes or decodes the fields that identify what the client asked for. They exclude the request ID,
+// the time and the condition. A client that repeats its request later therefore produces the same digest, and gets
+// the original result.
 func (x *CompleteUploadCommand) codeWish(c *codec.Coder) {
 	x.UploadRef.Code(c)
 	codec.List(c, &x.Parts, txn.MaxParts, (*CompletePart).Code)
@@ -116,12 +119,13 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 	}
 	o := x.object(&u, chosen)
 	if _, err := codec.Encode(o.Code); err != nil {
-		return txn.Refuse(txn.ErrInvalid), nil // the headers of both commands together are too many
+		return txn.Refuse(txn.ErrInvalid), nil // the headers of the upload and of this command together exceed the limits
 	}
 	return x.commit(b, &u, &o, chosen.numbers, wish)
 }
 
-// commit replaces the upload by its object. All parts stop counting as those of an open upload.
+// commit ends the upload and stores the object o, which consists of the parts in named. All parts of the upload
+// are subtracted from the bucket's usage by open uploads.
 func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, wish [16]byte) (txn.Result, error) {
 	m := b.M
 	count, err := m.UploadCount(x.ID)
@@ -141,7 +145,7 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
 		b.Push(plan, o, x.Request, ChangeComplete),
 		b.Save(),
-		m.endUpload(u, DoneRow{seq: u.seq, wish: wish, Object: o}), // after Push, so that a repeat gets the version ID
+		m.endUpload(u, DoneRow{seq: u.seq, wish: wish, Object: o}), // after Push, so that the stored result includes the version ID
 	)
 }
 
@@ -160,7 +164,8 @@ func (x *CompleteUploadCommand) object(u *UploadRow, chosen chosenParts) Object 
 	}
 }
 
-// leaveParts makes garbage of the parts that a Complete does not name. left says how many they are.
+// leaveParts adds the parts that the object does not use to the garbage queue. named holds the parts that it does
+// use, and left is the number of the others.
 func (m *Machine) leaveParts(x *CompleteUploadCommand, named PartSet, left int) error {
 	switch {
 	case left == 0:
@@ -171,17 +176,17 @@ func (m *Machine) leaveParts(x *CompleteUploadCommand, named PartSet, left int) 
 	return m.discardRest(x.ID, named, left)
 }
 
-// chosenParts is what a Complete picked out of an upload's parts.
+// chosenParts summarizes the parts that a CompleteUpload lists.
 type chosenParts struct {
 	size    int64
 	etag    string
 	numbers PartSet
-	sums    []checksum.Part // of all, if all have one as the upload wants it
-	refusal error           // why the list cannot become an object
+	sums    []checksum.Part // their checksums; nil unless every part has one with the upload's algorithm
+	refusal error           // why the parts cannot become an object; nil if they can
 }
 
-// chooseParts reads the part rows that are wanted, in their order, and steps over
-// the others.
+// chooseParts reads and validates the parts listed in want. It seeks past the upload's other parts without reading
+// them.
 func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenParts, err error) {
 	for i := 1; i < len(want); i++ {
 		if want[i-1].Number >= want[i].Number {
@@ -202,7 +207,7 @@ func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenP
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	sums, summed := md5.New(), u.Checksum.Algorithm != 0
-	var p Part // one for all rows, so that each costs little: a Complete holds up what comes after it
+	var p Part // reused to avoid an allocation per row, because later commands wait for this one
 	code := p.Code
 	it.First()
 	for i, w := range want {
@@ -244,7 +249,7 @@ func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenP
 	return chosen, nil
 }
 
-// CompleteUpload makes an object of parts of an upload, and ends it.
+// CompleteUpload creates an object from the listed parts of an upload, and ends the upload.
 func (r *Catalog) CompleteUpload(ctx context.Context, c CompleteUpload) (Object, error) {
 	return ProposeObject(ctx, r.db, &CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: c})
 }

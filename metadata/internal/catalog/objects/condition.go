@@ -5,29 +5,31 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Condition is what must hold of the object under a key for a command to put another in
-// its place. The state machine judges it, in the instant in which the command has its
-// effect: of several that want nothing to be there one wins, whatever nodes they came by.
-// A command that is repeated gets its first answer. Before Version2 such a command is
-// refused with ErrNotYet, never carried out without its condition.
+// Condition is a precondition on the object that a write would replace, as in the HTTP headers If-Match and
+// If-None-Match.
+//
+// The state machine evaluates it atomically with the write. If several writes require that a key is absent, only
+// one succeeds, whichever nodes received them. A duplicate of a command gets the original result. Below cluster
+// version 2, a conditional command is refused with ErrNotYet; it is never applied without its condition.
 type Condition struct {
 	Kind ConditionKind
-	ETag string // of IfETag and IfOtherETag
+	ETag string // used by IfETag and IfOtherETag
 }
 
-// ConditionKind says how a Condition is meant. The zero value asks for nothing.
+// ConditionKind selects what a Condition requires. The zero value requires nothing.
 type ConditionKind uint8
 
-// Kinds are part of the log format and must not change.
+// The values are part of the log format and must not change.
 const (
-	IfAbsent    ConditionKind = iota + 1 // there is no object
-	IfPresent                            // there is one
-	IfETag                               // there is one with the ETag
-	IfOtherETag                          // there is none with the ETag
+	IfAbsent    ConditionKind = iota + 1 // no object exists
+	IfPresent                            // an object exists
+	IfETag                               // an object exists and has the ETag
+	IfOtherETag                          // no object exists, or it has another ETag
 )
 
-// Judge returns nil if the condition holds, else ErrPrecondition, or ErrObjectNotFound where
-// an object is missing. o is what is there, nil for nothing.
+// Judge evaluates the condition against o, which is nil if the key has no object. It returns nil if the condition
+// holds. Otherwise it returns ErrObjectNotFound if a required object is missing, and ErrPrecondition in all other
+// cases.
 func (i Condition) Judge(o *Object) error {
 	switch {
 	case i.Kind == 0:
@@ -52,8 +54,8 @@ func (i *Condition) Code(c *codec.Coder) {
 	}
 }
 
-// codeEnd codes a condition at the end of a command, and optional fields before it. Where
-// there is neither there is no byte.
+// codeEnd encodes or decodes the end of a command: the optional fields o, followed by the condition. If both are
+// empty, they are encoded as no bytes.
 func (i *Condition) codeEnd(c *codec.Coder, o *Optional) {
 	has := i.Kind != 0
 	if o.codeEnd(c, &has); has {
@@ -61,8 +63,8 @@ func (i *Condition) codeEnd(c *codec.Coder, o *Optional) {
 	}
 }
 
-// judge decides a condition on what is under a key. The result is a refusal if it does
-// not hold.
+// checkCondition evaluates a condition against the current object of a key. It returns a refusal if the condition
+// does not hold.
 func (m *Machine) judge(i Condition, bucket, key string) (txn.Result, error) {
 	if i.Kind == 0 {
 		return txn.Result{}, nil

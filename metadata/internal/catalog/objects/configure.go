@@ -13,11 +13,11 @@ import (
 // VersioningState says whether a bucket keeps the versions that writes and deletes replace.
 type VersioningState uint8
 
-// The values are part of the formats. A bucket never returns to Unversioned.
+// The values are stored and must not change. A bucket never returns to Unversioned.
 const (
 	Unversioned VersioningState = iota
 	VersioningEnabled
-	VersioningSuspended // existing versions stay; a write replaces the null version
+	VersioningSuspended // existing versions remain; a write replaces the version with the ID "null"
 )
 
 // Quota limits the usage of a bucket or a user. Zero means no limit.
@@ -31,11 +31,11 @@ func (q *Quota) Code(c *codec.Coder) {
 	codec.Uint(c, &q.Objects, MaxQuota)
 }
 
-// KeepLimit in a change of a Quota leaves that limit as it is, so that concurrent changes of
-// different limits do not undo each other.
+// KeepLimit, as a field of a Quota in a change request, leaves that limit unchanged. Concurrent changes of
+// different limits then do not undo each other.
 const KeepLimit = -1
 
-// codeChange codes a Quota that may contain KeepLimit.
+// codeChange encodes or decodes a Quota whose fields may be KeepLimit.
 func (q *Quota) codeChange(c *codec.Coder) {
 	for _, limit := range []*int64{&q.Bytes, &q.Objects} {
 		n := *limit - KeepLimit
@@ -45,7 +45,7 @@ func (q *Quota) codeChange(c *codec.Coder) {
 	}
 }
 
-// with returns q after a change.
+// with returns q with the limits of change, except for those that are KeepLimit.
 func (q Quota) with(change Quota) Quota {
 	if change.Bytes != KeepLimit {
 		q.Bytes = change.Bytes
@@ -56,15 +56,17 @@ func (q Quota) with(change Quota) Quota {
 	return q
 }
 
-// BucketChange changes the settings that the state machine enforces. Zero fields keep their values.
+// BucketChange is a request to change the bucket settings that the state machine enforces. A field with the zero
+// value leaves its setting unchanged.
 type BucketChange struct {
 	Bucket           string
 	Versioning       VersioningState
-	EnableLock       bool              // permanent; needs versioning enabled, before or by this change
-	DefaultRetention *DefaultRetention // needs object lock; an empty one removes the default
+	EnableLock       bool              // enables object lock permanently; versioning must be enabled, earlier or by this change
+	DefaultRetention *DefaultRetention // needs object lock; an empty value removes the default
 	Quota            *Quota            // may contain KeepLimit
 }
 
+// ConfigureBucket is the command for a BucketChange.
 type ConfigureBucket struct {
 	Request layout.RequestID
 	BucketChange
@@ -116,12 +118,12 @@ func (b *BucketState) Configure(change BucketChange) (txn.Result, error) {
 	return txn.Result{}, b.SaveBucket()
 }
 
-// ConfigureBucket changes the versioning state, object lock settings or quota of a bucket, all or nothing.
+// ConfigureBucket atomically changes the versioning state, object lock settings or quota of a bucket.
 func (r *Catalog) ConfigureBucket(ctx context.Context, change BucketChange) error {
 	err := r.db.Do(ctx, &ConfigureBucket{layout.NewRequestID(), change})
 	if err == nil {
-		// The client's next request to this node must not find the old bucket in the cache.
-		// The change is made even if the wait fails.
+		// Wait until this node has applied the change, so that the client's next request does not find the old
+		// settings in the cache. An error is ignored, because the change is already committed.
 		_ = r.db.Replica.Sync(ctx)
 	}
 	return err

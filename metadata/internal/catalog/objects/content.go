@@ -16,15 +16,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Content is stored data that no object references yet: one part, or all parts of a hidden upload.
-// A command gives it to a version whose ETag, time and ID come from another store.
+// Content is stored data that no object references yet: either a single part, or all parts of a hidden upload (see
+// below). Migration and replication use it to attach data to a version whose ETag, time and ID come from another
+// object store. PutParts uses it for a large PUT.
 type Content struct {
-	ID layout.UploadID // fresh for one part; otherwise that of the hidden upload
+	ID layout.UploadID // a new ID for a single part; otherwise the ID of the hidden upload
 
-	Parts int // how many parts the hidden upload must have; 0 for one part
+	Parts int // how many parts the hidden upload must have; 0 for a single part
 
-	// These are only for one part. A hidden upload has its own.
-	Part    Part // Number is ignored; Checksum becomes the version's
+	// These fields are used only for a single part. A hidden upload has its own parts and data key.
+	Part    Part // Number is ignored; Checksum becomes the checksum of the version
 	DataKey []byte
 }
 
@@ -45,11 +46,14 @@ func CodeOptionalChecksum(c *codec.Coder, sum *Checksum) {
 	}
 }
 
-// A hidden upload belongs to no bucket, so no client can list or address it, and no feed reports
-// it. Its Bucket is "", and its Key is "bucket/key" of the version that it is for. Quotas count only
-// those for a replica: a migration's versions are counted from the moment they are indexed.
+// A hidden upload is a multipart upload for internal use. It belongs to no bucket, so clients cannot list or
+// address it, and no change feed reports it. Its Bucket is "", and its Key is the "bucket/key" of the version that
+// will receive its parts.
+//
+// A hidden upload counts toward quotas only if its destination is a replica bucket. A migration's versions are
+// already counted before their data is copied.
 
-// HiddenUpload returns the name of a hidden upload for a key.
+// HiddenUpload returns the UploadRef of a hidden upload whose destination is the given bucket and key.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
 	name := bucket + "/" + key
 	return UploadRef{Key: name[:min(len(name), txn.MaxKeySize)], ID: id}
@@ -63,7 +67,7 @@ func (r UploadRef) Destination() (bucket, key string) {
 	return bucket, key
 }
 
-// ChargedBucket returns the bucket in whose usage the upload may be.
+// ChargedBucket returns the bucket whose usage includes the upload, if the upload is counted at all.
 func (r UploadRef) ChargedBucket() string {
 	if r.Hidden() {
 		r.Bucket, _ = r.Destination()
@@ -71,9 +75,9 @@ func (r UploadRef) ChargedBucket() string {
 	return r.Bucket
 }
 
-// CheckContent checks that o can take the content, and sets the ID, size, part count and data key
-// of o, and its checksum if the content has one. It writes nothing. The command must remember its
-// result (see Once), and call AdoptContent after its last check.
+// CheckContent checks that x can become the data of o. It sets the ID, size, part count and data key of o, and
+// also its checksum if x has one. It writes no rows. The calling command must store its result (see
+// txn.Machine.Once), and must call AdoptContent after its last check.
 func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
 	if x.Parts > 0 {
 		return m.checkHiddenUpload(x, o)
@@ -126,12 +130,13 @@ func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey 
 	}
 }
 
-// AdoptContent makes the parts that CheckContent accepted those of one version.
+// AdoptContent hands the content that CheckContent accepted over to its version. It writes the row of a single
+// part, or ends the hidden upload and keeps its part rows.
 func (b *BucketState) AdoptContent(x *Content) error {
 	m := b.M
 	if x.Parts == 0 {
 		part := x.Part
-		part.Checksum = Checksum{} // the version has it
+		part.Checksum = Checksum{} // the checksum is stored with the version instead
 		return m.putNewPart(x.ID, &part)
 	}
 	var u UploadRow
@@ -143,7 +148,8 @@ func (b *BucketState) AdoptContent(x *Content) error {
 	return errors.Join(err, m.endUpload(&u, DoneRow{seq: u.seq}))
 }
 
-// AbortHiddenUploads aborts those that are in the usage of a bucket which is being deleted.
+// AbortHiddenUploads aborts the hidden uploads that count toward the usage of b. It is called when the bucket is
+// deleted.
 func (b *BucketState) AbortHiddenUploads() error {
 	if b.Uploads == 0 {
 		return nil
@@ -176,7 +182,8 @@ func eachHiddenUpload(rows pebble.Reader, prefix string, visit func(UploadRow) e
 	})
 }
 
-// ImportLock accepts the lock that a version has in another store. Unlike in acceptLock, its date may have passed.
+// ImportLock validates a lock that a version has in another object store, and sets l.NotBefore. Unlike acceptLock,
+// it accepts a retain-until date in the past.
 func (b *BucketState) ImportLock(l *Lock) txn.Result {
 	if l.NotBefore = 0; *l != (Lock{}) && !b.ObjectLock {
 		return txn.Refuse(txn.ErrLockNotEnabled)
@@ -187,6 +194,7 @@ func (b *BucketState) ImportLock(l *Lock) txn.Result {
 	return txn.Result{}
 }
 
+// CreateHiddenUpload is the command that opens a hidden upload.
 type CreateHiddenUpload struct{ Upload Upload }
 
 func (*CreateHiddenUpload) CommandKind() txn.Kind { return txn.KindCreateHiddenUpload }
@@ -204,7 +212,7 @@ func (x *CreateHiddenUpload) Apply(m *Machine) (txn.Result, error) {
 		used, err := m.used(u.ID)
 		ended, endedErr := m.Has(DoneKey(u.ID))
 		if err := errors.Join(err, endedErr); used || ended || err != nil {
-			return txn.Result{}, err // a repeat
+			return txn.Result{}, err // a duplicate of an earlier command
 		}
 		b, r, err := m.OpenBucket(u.ChargedBucket())
 		if access.Refused(r, err) {
@@ -214,8 +222,8 @@ func (x *CreateHiddenUpload) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// CreateHiddenUpload opens an upload that is named by HiddenUpload. CommitPart adds parts of any
-// size to it. It ends when a command adopts it as Content, or with AbortUpload.
+// CreateHiddenUpload opens a hidden upload, whose UploadRef must come from HiddenUpload. CommitPart adds parts to
+// it, and they have no minimum size. The upload ends when a command adopts it as Content, or with AbortUpload.
 func (r *Catalog) CreateHiddenUpload(ctx context.Context, u Upload) error {
 	return r.db.Do(ctx, &CreateHiddenUpload{u})
 }
@@ -231,8 +239,9 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 	})
 }
 
-// IdleHiddenUploads returns the hidden uploads that were created, and got their last part, before a time.
-// It also returns those of a PUT whose node has restarted or left.
+// IdleHiddenUploads returns the hidden uploads that appear to be abandoned, because they have not been created or
+// received a part since the time before. It also returns the hidden uploads of large PUTs whose node has since
+// restarted or left the cluster.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {
 		fence, err := topology.ReadFence(rows)

@@ -13,37 +13,37 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CopyObject asks for another object of the same payload, which takes no room,
-// or for other headers of the same object.
+// CopyObject is a request to copy or move an object. The copy shares the source's data, so it uses no drive space.
+// Copying an object onto itself changes its headers.
 type CopyObject struct {
-	Source   Object // as it was read; not appendable, unless it is moved
+	Source   Object // the source as the caller read it; an appendable object can only be moved
 	Bucket   string
 	Key      string
-	Headers  Headers // of the copy
+	Headers  Headers // the headers of the copy
 	Modified time.Time
-	Move     bool // the source is deleted in the same instant; refused if it is locked
+	Move     bool // atomically deletes the source; refused if the source is locked
 
-	// SourceByID lets Source be a noncurrent version. It needs Version7 and excludes Move.
+	// SourceByID allows Source to be a noncurrent version. It needs cluster version 7 and cannot be combined with
+	// Move.
 	SourceByID bool
 
-	// Optional has the tags, owner and lock of the copy. Checksum and data key are the
-	// source's if they are not given: the payload is.
+	// Optional holds the tags, owner and lock of the copy. If it has no checksum or data key, the copy gets those
+	// of the source, because it has the same data.
 	Optional
-	If Condition // on what the copy replaces
+	If Condition // a condition on the object that the copy replaces
 }
 
-// CopyObjectCommand gives what another object's row names one more name, or another. It
-// moves no byte: the copy is one more object that names the part rows of an upload.
-// They become garbage with the last of the objects that name them.
+// CopyObjectCommand is the command for a CopyObject request. It copies no data: the new object references the same
+// part rows as the source. The parts become garbage when the last object that references them is deleted.
 type CopyObjectCommand struct {
 	Request  layout.RequestID
 	From     SeenObject
-	SourceID VersionID // "": the current version
+	SourceID VersionID // "" selects the current version
 	Bucket   string
 	Key      string
 	Headers  Headers
 	Modified time.Time
-	Move     bool // the source goes
+	Move     bool // also delete the source
 	Optional
 	If Condition
 }
@@ -90,11 +90,11 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	if err != nil || source == nil {
 		return txn.Refuse(txn.ErrObjectChanged), err
 	}
-	if source.Stub != NoStub { // it has no parts to share
+	if source.Stub != NoStub { // a migration has not copied the source's data yet, so there are no parts to share
 		return txn.Refuse(txn.ErrStub), nil
 	}
 	if source.Appendable && !x.Move {
-		return txn.Refuse(txn.ErrInvalid), nil // its parts would be more than the copy's by the next append
+		return txn.Refuse(txn.ErrInvalid), nil // a later append to the source would add parts to the copy too
 	}
 	from := to
 	if source.Bucket != x.Bucket {
@@ -123,11 +123,12 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	// AddName comes first: the version that push destroys may be the only one with these parts.
+	// AddName must run before Push, which may delete the only other version that references these parts.
 	return ObjectResult(&o, m.AddName(o.ID), to.Push(plan, &o, x.Request, ChangeCopy), to.Save())
 }
 
-// inPlace is how tags and ACLs are changed without ChangeVersion. It must not add a version.
+// inPlace handles a move of an object onto itself with the same time and headers. Callers that cannot use
+// ChangeVersion, such as older releases, change tags and ACLs this way. It must not add a version.
 func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, error) {
 	before := v.Optional
 	if b.Versioning != Unversioned {
@@ -141,7 +142,8 @@ func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, 
 	return ObjectResult(&v.Object, b.Rewrite(v, &before))
 }
 
-// move writes o and deletes its source, which has another key. from and to may be the same state.
+// move writes o and deletes its source, which has another bucket or key. from and to are the same pointer for a
+// move within a bucket.
 func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *Object) (txn.Result, error) {
 	if r, err := from.CheckLock(source.Lock, false); access.Refused(r, err) {
 		return r, err
@@ -150,7 +152,7 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 		return r, nil
 	}
 	if from.Versioning != Unversioned {
-		o.Appendable = false // the source may stay as a version, with the same parts
+		o.Appendable = false // the source may remain as a noncurrent version that shares the parts
 	}
 	write, r, err := to.PlanPush(o)
 	if access.Refused(r, err) {
@@ -168,7 +170,7 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 		to.Push(write, o, x.Request, ChangeCopy), from.Push(hide, marker, x.Request, ChangeMarker), to.Save(), from.Save())
 }
 
-// over is what a copy of an object has that is said to have o.
+// inheritFrom returns the optional fields of a copy: o, with the checksum and data key of source where o has none.
 func (o Optional) over(source Optional) Optional {
 	if o.Checksum.Algorithm == 0 {
 		o.Checksum = source.Checksum
@@ -179,24 +181,26 @@ func (o Optional) over(source Optional) Optional {
 	return o
 }
 
+// NamesKey returns the key of the row that counts the references to an upload's parts.
 func NamesKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowNames, id[:]) }
 
-// names is how many objects name the part rows of an upload that has become an
-// object. One is the rule, and has no row.
+// refCount returns how many object versions reference the part rows of a completed upload. The usual count is 1,
+// which is stored as no row.
 func (m *Machine) names(id layout.UploadID) (n uint64, err error) {
 	n = 1
 	_, err = m.Get(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) })
 	return n, err
 }
 
+// AddName increments the reference count of an upload, for a new object version that shares its parts.
 func (m *Machine) AddName(id layout.UploadID) error {
 	n, err := m.names(id)
 	n++
 	return errors.Join(err, m.Put(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) }))
 }
 
-// dropName is for an object that is about to go. With the last one the parts go
-// too.
+// dropReference decrements the reference count of an upload when one of its objects is deleted. Dropping the last
+// reference adds the parts to the garbage queue.
 func (m *Machine) dropName(id layout.UploadID) error {
 	n, err := m.names(id)
 	if err != nil {

@@ -12,18 +12,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// HeldKey is the data key of a version of an object, or of an open upload, as its row has it.
+// HeldKey is the data key of an object version or an open upload, with the location of the row that holds it. A
+// data key encrypts the object's data, and is itself stored encrypted ("sealed") with a key-encryption key. To
+// rotate that key, a node lists all data keys with DataKeys, encrypts them again, and stores them with
+// ResealDataKeys.
 type HeldKey struct {
-	UploadRef // of an object: the one it came from
+	UploadRef // for an object, ID is the upload that it came from
 	Object    bool
 	DataKey   []byte
-	Seq       uint64 // of an object: which version of its key it is
+	Seq       uint64 // for an object, the change number that identifies its version
 }
 
-// DataKeys looks at up to limit rows of open uploads and object versions that come after a
-// position, nil for the start, and returns the data keys there, how many rows it saw, and the
-// position to go on from, nil at the end. Uploads come first: what becomes an object meanwhile is
-// met as one or the other.
+// DataKeys returns one page of data keys. It reads up to limit rows of open uploads and object versions that
+// follow the position after, which is nil for the first page. seen is the number of rows that it read, and next is
+// the position for the next page, or nil at the end.
+//
+// Uploads are listed before objects, so an upload that is completed during the scan is found at least once.
 func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
 	if len(after) == 0 {
 		after = []byte{txn.RowUpload}
@@ -38,6 +42,7 @@ func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys [
 	return keys, seen, next, err
 }
 
+// DataKeys implements Catalog.DataKeys on the given rows.
 func DataKeys(rows pebble.Reader, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
 	walk := walkVersionKeys
 	if after[0] == txn.RowUpload {
@@ -68,9 +73,10 @@ func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte
 	})
 }
 
-// walkVersionKeys visits current and noncurrent versions in one order. The position of a version
-// is the key of the row v that it has or would have, so it does not change when the version is
-// promoted or demoted. Two separate passes would miss a version that moves between their pages.
+// walkVersionKeys visits current and noncurrent versions in a single order. The position of a version is its
+// VersionKey, even while it is current and is stored under another key. The position therefore does not change
+// when the version becomes current or noncurrent. Two separate passes would miss a version that made that change
+// between two pages.
 func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) (err error) {
 	old, err := rows.NewIter(&pebble.IterOptions{LowerBound: append(bytes.Clone(after), 0), UpperBound: []byte{txn.RowVersion + 1}})
 	if err != nil {
@@ -120,7 +126,8 @@ func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byt
 	return err
 }
 
-// firstCurrentRow returns the key of the first row o that can come after a position among versions.
+// firstCurrentRow returns the lowest key of a current version (txn.RowObject) that can follow position in the
+// order of walkVersionKeys. valid is false if position is not a position in that order.
 func firstCurrentRow(position []byte) (key []byte, valid bool) {
 	if len(position) == 1 {
 		return []byte{txn.RowObject}, position[0] == txn.RowVersion
@@ -130,21 +137,23 @@ func firstCurrentRow(position []byte) (key []byte, valid bool) {
 	return ObjectKey(string(bucket), name), valid && position[0] == txn.RowVersion
 }
 
-// ResealedKey is a data key and its new seal.
+// ResealedKey is a stored data key together with its replacement, Sealed, which is the same key encrypted again.
 type ResealedKey struct {
 	HeldKey
 	Sealed []byte
 }
 
-// MaxResealedKeys bounds one call of ResealDataKeys.
+// MaxResealedKeys limits the number of keys in one call of ResealDataKeys.
 const MaxResealedKeys = 64
 
-// ResealDataKeys puts new seals in the place of those that rows still have.
+// ResealDataKeys replaces each data key with its re-encrypted form. It skips a key whose row no longer holds the
+// old value.
 func (r *Catalog) ResealDataKeys(ctx context.Context, keys []ResealedKey) error {
 	return r.db.Do(ctx, &ResealKeys{keys})
 }
 
-// ResealKeys needs no memory of having been done: no seal is ever made twice.
+// ResealKeys is the command for ResealDataKeys. It needs no request ID to be idempotent: encryption never produces
+// the same value twice, so a duplicate finds no row with the old value.
 type ResealKeys struct {
 	Keys []ResealedKey
 }
@@ -159,11 +168,12 @@ func (x *ResealKeys) Code(c *codec.Coder) {
 	})
 }
 
-// What holds a data key. The first two were a boolean before Version7.
+// The encoded values for the kind of row that holds a data key. Before cluster version 7, this byte was a boolean
+// with the first two values.
 const (
 	heldByUpload  = 0
-	heldByObject  = 1 // with Seq 0
-	heldByVersion = 2 // Seq follows
+	heldByObject  = 1 // an object whose Seq is 0
+	heldByVersion = 2 // an object version; its Seq is encoded next
 )
 
 func (k *HeldKey) codeHolder(c *codec.Coder) {
@@ -200,8 +210,8 @@ func (x *ResealKeys) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// reseal replaces the key in the row that holds it now. A version may have been promoted or
-// demoted since it was read, so both of its possible rows are tried.
+// reseal replaces the key in the row that holds it now. A version may have become current or noncurrent since it
+// was read, so reseal tries both of its possible rows.
 func (k *ResealedKey) reseal(m *Machine) error {
 	if !k.Object {
 		var u UploadRow
@@ -215,7 +225,8 @@ func (k *ResealedKey) reseal(m *Machine) error {
 	)
 }
 
-// replace rewrites a row if it still has the old key. code decodes the row's key into held.
+// replace rewrites a row if it still has the old data key. code encodes or decodes the row, and held points to the
+// data key field that code uses.
 func (k *ResealedKey) replace(m *Machine, row []byte, code func(*codec.Coder), held *[]byte) error {
 	if found, err := m.Get(row, code); err != nil || !found || !bytes.Equal(*held, k.DataKey) {
 		return err

@@ -18,7 +18,8 @@ type Deleted struct {
 	DeleteMarker bool
 }
 
-// CodeMarker codes the marker that a delete created. In an unversioned bucket that takes no byte.
+// CodeMarker encodes or decodes the ID of the delete marker that a delete created. If it created none, as in an
+// unversioned bucket, the encoding is empty.
 func (d *Deleted) CodeMarker(c *codec.Coder) {
 	if c.Decoding {
 		d.DeleteMarker = len(c.Buf) > 0
@@ -51,7 +52,8 @@ func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.
 	return Deleted{marker.Version(), true}, txn.Result{}, nil
 }
 
-// deleteKey is deleteCurrent as a whole command.
+// deleteKey opens the bucket, calls deleteCurrent, saves the bucket's counters, and returns the encoded result of
+// the command.
 func (m *Machine) deleteKey(bucket, key string, command [16]byte) (txn.Result, error) {
 	b, r, err := m.writableBucket(bucket)
 	if access.Refused(r, err) {
@@ -65,6 +67,7 @@ func (m *Machine) deleteKey(bucket, key string, command [16]byte) (txn.Result, e
 	return r, errors.Join(err, b.Save())
 }
 
+// DeleteObject is the command for a delete without a version ID.
 type DeleteObject struct {
 	Request layout.RequestID
 	Bucket  string
@@ -82,7 +85,7 @@ func (x *DeleteObject) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) { return m.deleteKey(x.Bucket, x.Key, x.Request) })
 }
 
-// ExpireObject deletes an object if it is still the one that was seen.
+// ExpireObject is the command that deletes an object only if it has not changed since the caller read it.
 type ExpireObject struct {
 	Request layout.RequestID
 	From    SeenObject
@@ -115,8 +118,8 @@ func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
 	return err
 }
 
-// DeleteCurrent adds a delete marker to a key, or removes the object if the bucket is unversioned.
-// If seen is given and is not the current version, unchanged, it returns ErrObjectNotFound.
+// DeleteCurrent adds a delete marker to a key, or removes the object if the bucket is unversioned. If seen is not
+// nil, the current version must still equal seen. Otherwise DeleteCurrent returns ErrObjectNotFound.
 func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *Object) (d Deleted, err error) {
 	var cmd txn.Command = &DeleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key}
 	if seen != nil {
@@ -138,38 +141,39 @@ type DeleteWhen uint8
 const (
 	DeleteAlways        DeleteWhen = iota
 	DeleteIfNoncurrent             // the version is not the current one
-	DeleteIfLoneMarker             // it is a delete marker and the only version of its key
-	DeleteCurrentIfSeen            // as ExpireObject: ID is ignored, and Seen is required
+	DeleteIfLoneMarker             // the version is a delete marker and the only version of its key
+	DeleteCurrentIfSeen            // like ExpireObject: ID is ignored, and Seen is required
 )
 
 // VersionDelete is one entry of DeleteVersions.
 type VersionDelete struct {
 	Key  string
 	ID   VersionID // the version to remove permanently; "" does what DeleteCurrent does
-	Seen *Object   // if set, the version must be unchanged
+	Seen *Object   // if not nil, the version must still equal Seen
 	When DeleteWhen
 }
 
 // DeleteOutcome is the result of one VersionDelete.
 type DeleteOutcome struct {
 	Deleted
-	Found bool  // the version existed; an absent one is not an error
-	Err   error // ErrObjectChanged if Seen or When does not hold
+	Found bool  // the version existed; deleting a missing version is not an error
+	Err   error // why the delete was refused, such as ErrObjectChanged if Seen or When does not hold
 }
 
 // Limits of one DeleteVersions command.
 const (
 	MaxDeletes     = 256
-	maxDeleteBytes = txn.MaxPackBytes // of keys
+	maxDeleteBytes = txn.MaxPackBytes // the total size of the keys
 )
 
+// DeleteVersions is the command that deletes several versions in one bucket. Each entry has its own result.
 type DeleteVersions struct {
 	Request layout.RequestID
 	Bucket  string
 	Bypass  bool
 	List    []VersionDeleteEntry
 
-	Retained bool // the bucket must be a replica, and only versions that its source lacks are deleted
+	Retained bool // see Catalog.DeleteRetained
 }
 
 // VersionDeleteEntry is a VersionDelete with a digest in place of the object.
@@ -194,7 +198,8 @@ func (x *DeleteVersions) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &x.Retained, txn.CodeFlag8)
 }
 
-// DeleteResult is a DeleteOutcome as it is remembered. It leaves out an ID that the command has.
+// DeleteResult is the encoded form of a DeleteOutcome. To keep the stored result small, it omits the version ID if
+// the command already contains that ID.
 type DeleteResult struct {
 	txn.Result
 	Deleted
@@ -274,7 +279,8 @@ func (x *DeleteVersions) delete(b *BucketState, d VersionDeleteEntry) (res Delet
 	return res, errors.Join(b.TraceEnd(v.Key, v.Version(), v, true), b.Destroy(v))
 }
 
-// holds checks the conditions of a delete. v may be nil if there are none.
+// holds reports whether the version v meets the conditions Seen and When. v may be nil only if d has no
+// conditions.
 func (d *VersionDeleteEntry) holds(b *BucketState, v *VersionRow) (bool, error) {
 	if d.Seen != nil {
 		if digest, err := txn.Digest16(v.Object.Code); err != nil || digest != *d.Seen {
@@ -294,15 +300,16 @@ func (d *VersionDeleteEntry) holds(b *BucketState, v *VersionRow) (bool, error) 
 	return true, nil
 }
 
-// DeleteVersions deletes versions in order and returns an outcome for each. bypass overrides
-// governance retention. A long list takes several commands: if one fails, the outcomes of the
-// earlier ones are returned with the error.
+// DeleteVersions deletes versions in order and returns an outcome for each. bypass overrides governance retention.
+// A long list is split into several commands. If one of them fails, DeleteVersions returns the error together with
+// the outcomes of the earlier commands.
 func (r *Catalog) DeleteVersions(ctx context.Context, bucket string, list []VersionDelete, bypass bool) ([]DeleteOutcome, error) {
 	return r.deleteVersions(ctx, DeleteVersions{Bucket: bucket, Bypass: bypass}, list)
 }
 
-// DeleteRetained is DeleteVersions for the lifecycle rules of a replica. It deletes only by ID, and only
-// versions that the source no longer has. It needs Version8.
+// DeleteRetained is DeleteVersions for the lifecycle rules of a replica bucket, which is otherwise read-only. It
+// deletes only by version ID, and only versions that the replica has retained after its source bucket deleted
+// them. It needs cluster version 8.
 func (r *Catalog) DeleteRetained(ctx context.Context, bucket string, list []VersionDelete) ([]DeleteOutcome, error) {
 	return r.deleteVersions(ctx, DeleteVersions{Bucket: bucket, Retained: true}, list)
 }
@@ -341,7 +348,7 @@ func nextDeletes(list []VersionDelete) (batch []VersionDeleteEntry, err error) {
 			break
 		}
 		next := VersionDeleteEntry{Key: d.Key, ID: d.ID, When: d.When}
-		if len(d.ID) > txn.MaxNameSize { // still invalid, but fails only this entry
+		if len(d.ID) > txn.MaxNameSize { // the truncated ID is still invalid, but fails only this entry instead of the whole command
 			next.ID = d.ID[:txn.MaxNameSize]
 		}
 		if d.Seen != nil {

@@ -13,17 +13,20 @@ import (
 )
 
 // Derived is what one primary row contributes to the index. It shares no memory with that row.
+//
+// The index lets background tasks find their work without scanning all objects. It is computed from the primary
+// rows: garbage entries, objects, noncurrent versions and parts. See "The index" in DESIGN.md.
 type Derived struct {
-	Rows    []derivedRow // rows j and y; no other primary row derives the same keys
-	Counter []byte       // the key of the row Y that counts it, or nil
-	Tally   Tally        // what it adds to that row
+	Rows    []derivedRow // of the kinds RowReference and RowPending; no other primary row derives the same keys
+	Counter []byte       // the key of the RowTally that counts the primary row, or nil
+	Tally   Tally        // what the primary row adds to that counter
 }
 
 type derivedRow struct{ Key, Value []byte }
 
-// Derive returns the contribution of a row to the index. purposeOf returns the purpose of a group,
-// whose Scheme and BySize never change. Nothing else about a group may be used: the row would not be
-// derived again when it changes.
+// Derive returns the contribution of a row to the index. purposeOf returns the purpose of a placement group.
+// Derive may depend only on its fields Scheme and BySize, which never change. It must not use any other property
+// of a group, because rows are not derived again when a group changes.
 func Derive(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose) (d Derived, err error) {
 	switch key[0] {
 	case txn.RowGarbage:
@@ -65,7 +68,7 @@ func deriveObject(key, value []byte) (Derived, error) {
 	if c.Err != nil {
 		return Derived{}, c.Err
 	}
-	if ref.Parts == 0 && id == (layout.UploadID{}) { // only then can it be a stub
+	if ref.Parts == 0 && id == (layout.UploadID{}) { // only such an object can be a stub: a version that a migration has not copied yet
 		var o Object
 		if err := codec.Decode(value, o.Code); err != nil || o.Stub != NoStub {
 			return Derived{}, err
@@ -102,8 +105,8 @@ func derivePart(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose
 	return d, nil
 }
 
-// Reference is the value of a RowReference for an object or a noncurrent version. One for a garbage
-// entry has no value.
+// Reference is the value of a RowReference for an object or a noncurrent version. The RowReference for a garbage
+// entry has an empty value.
 type Reference struct {
 	Parts int
 	Size  int64
@@ -122,12 +125,13 @@ func (r Reference) derived(id layout.UploadID, row []byte) (Derived, error) {
 
 func ReferencesPrefix(id layout.UploadID) []byte { return txn.RowKey(txn.RowReference, id[:]) }
 
-// ReferenceKey is the row that says that the primary row with a key references an upload.
+// ReferenceKey returns the key of the index row which records that a primary row references the upload id. row is
+// the key of the primary row.
 func ReferenceKey(id layout.UploadID, row []byte) []byte {
 	return slices.Concat([]byte{txn.RowReference}, id[:], row)
 }
 
-// SplitReferenceKey undoes ReferenceKey. row is a part of key.
+// SplitReferenceKey is the inverse of ReferenceKey. row shares memory with key.
 func SplitReferenceKey(key []byte) (id layout.UploadID, row []byte, ok bool) {
 	if len(key) <= 1+len(id) {
 		return id, nil, false
@@ -146,12 +150,13 @@ func PendingPrefix(group layout.GroupID, slot uint8) []byte {
 	return append(binary.BigEndian.AppendUint32(key, uint32(group)), slot)
 }
 
-// PendingKey is the row that says that the holder of a slot has a part to heal or widen.
+// PendingKey returns the key of the index row which records that the drive in a slot of a placement group must
+// heal or re-encode a part.
 func PendingKey(group layout.GroupID, slot uint8, id layout.UploadID, n layout.PartNumber) []byte {
 	return binary.BigEndian.AppendUint16(append(PendingPrefix(group, slot), id[:]...), uint16(n))
 }
 
-// SplitPendingKey undoes PendingKey.
+// SplitPendingKey is the inverse of PendingKey.
 func SplitPendingKey(key []byte) (group layout.GroupID, slot uint8, id layout.UploadID, n layout.PartNumber, ok bool) {
 	if len(key) != pendingKeySize {
 		return 0, 0, id, 0, false
@@ -162,8 +167,8 @@ func SplitPendingKey(key []byte) (group layout.GroupID, slot uint8, id layout.Up
 	return group, key[pendingPrefixSize-1], id, n, true
 }
 
-// EachReference visits the index rows of an upload, with the key of the primary row that each
-// stands for.
+// EachReference calls visit for each primary row that references an upload, according to the index. It passes the
+// key of the primary row and the value of the index row.
 func EachReference(rows pebble.Reader, id layout.UploadID, visit func(row, value []byte) error) error {
 	return txn.Scan(rows, ReferencesPrefix(id), func(key, value []byte) error {
 		_, row, ok := SplitReferenceKey(key)

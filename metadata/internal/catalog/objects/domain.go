@@ -14,13 +14,13 @@ import (
 
 // Domain is a host name under which clients reach a bucket.
 type Domain struct {
-	Name    string // lower case, without port or root dot
+	Name    string // lower case, without a port or a trailing dot
 	Bucket  string
 	Type    string
 	Created time.Time
 }
 
-// MaxDomains bounds the domains of one bucket.
+// MaxDomains limits the number of domains of one bucket.
 const MaxDomains = 100
 
 func (d *Domain) Code(c *codec.Coder) {
@@ -32,8 +32,8 @@ func (d *Domain) Code(c *codec.Coder) {
 
 func DomainKey(name string) []byte { return txn.RowKey(txn.RowDomain, []byte(name)) }
 
-// BindDomain gives a free domain to a bucket. One that the bucket has is
-// changed.
+// BindDomain is the command that binds a domain to a bucket. If the domain is already bound to that bucket, the
+// command updates the binding.
 type BindDomain struct {
 	Request layout.RequestID
 	Domain  Domain
@@ -65,8 +65,8 @@ func (x *BindDomain) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// UnbindDomain takes a domain from a bucket; it is done if the bucket does not
-// have it.
+// UnbindDomain is the command that removes a domain from a bucket. It succeeds without a change if the domain is
+// not bound to that bucket.
 type UnbindDomain struct {
 	Request layout.RequestID
 	Bucket  string
@@ -93,7 +93,7 @@ func (x *UnbindDomain) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// domainsOf returns the domains of a bucket, or all if bucket is empty.
+// domainsOf returns the domains of a bucket, or of all buckets if bucket is "".
 func domainsOf(rows pebble.Reader, bucket string) (domains []Domain, err error) {
 	err = txn.Each(rows, txn.RowDomain, (*Domain).Code, func(d Domain) {
 		if bucket == "" || d.Bucket == bucket {
@@ -103,18 +103,17 @@ func domainsOf(rows pebble.Reader, bucket string) (domains []Domain, err error) 
 	return domains, err
 }
 
-// BindDomain gives a domain to a bucket, unless another has it.
+// BindDomain binds a domain to a bucket. It returns ErrDomainTaken if the domain is bound to another bucket.
 func (r *Catalog) BindDomain(ctx context.Context, d Domain) error {
 	return r.db.Do(ctx, &BindDomain{Request: layout.NewRequestID(), Domain: d})
 }
 
-// UnbindDomain takes a domain from a bucket; it succeeds if the bucket does not
-// have it.
+// UnbindDomain removes a domain from a bucket. It also succeeds if the domain is not bound to that bucket.
 func (r *Catalog) UnbindDomain(ctx context.Context, bucket, name string) error {
 	return r.db.Do(ctx, &UnbindDomain{Request: layout.NewRequestID(), Bucket: bucket, Name: name})
 }
 
-// Domains returns the domains of a bucket, or of all if bucket is empty, by name.
+// Domains returns the domains of a bucket, or of all buckets if bucket is "", sorted by name.
 func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		if bucket != "" {
@@ -128,14 +127,15 @@ func (r *Catalog) Domains(ctx context.Context, bucket string) (domains []Domain,
 	return domains, err
 }
 
-// DomainBucket returns the bucket a domain was bound to at some instant up to
-// RightsAge ago, "" if to none.
+// DomainBucket returns the bucket that a domain is bound to, or "" if there is none. The result may be as old as
+// metadata.RightsAge (one second).
 func (r *Catalog) DomainBucket(ctx context.Context, name string) (bucket string, err error) {
 	d, err := r.RecentDomain(ctx, name)
 	return d.Bucket, err
 }
 
-// RecentDomain is DomainBucket for the whole binding, which is zero if there is none.
+// RecentDomain is like DomainBucket, but returns the whole binding. It returns the zero value if the domain is not
+// bound.
 func (r *Catalog) RecentDomain(ctx context.Context, name string) (d Domain, err error) {
 	if r.db.Replica.Recent() {
 		err = r.db.Replica.InService()

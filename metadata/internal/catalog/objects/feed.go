@@ -17,15 +17,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ChangeNumber returns the number of a bucket's last numbered change, or 0. Every later change
-// gets a higher one.
+// ChangeNumber returns the number of a bucket's last change. Every later change gets a higher number. Changes are
+// numbered only if the bucket is versioned or has a feed, so the result may be 0.
 func (r *Catalog) ChangeNumber(ctx context.Context, bucket string) (uint64, error) {
 	var u UsageRow
 	err := r.readBucketRow(ctx, bucket, UsageKey(bucket), u.Code)
 	return u.Seq, err
 }
 
-// FeedRef identifies a feed. The bucket may have been deleted.
+// FeedRef identifies a change feed: the ordered list of a bucket's changes that its consumers (notifications and
+// replication) have yet to deliver. A feed can outlive its bucket, so the bucket may no longer exist. See
+// ../feeds/DESIGN.md.
 type FeedRef struct {
 	Bucket string
 	ID     FeedID
@@ -38,7 +40,8 @@ func (f *FeedRef) Code(c *codec.Coder) {
 	c.Uint((*uint64)(&f.ID))
 }
 
-// FeedsPrefix selects the rows of a kind in all feeds of a bucket, or of all buckets for "".
+// FeedsPrefix returns the key prefix of the rows of one kind in all feeds of a bucket, or of all buckets if bucket
+// is "".
 func FeedsPrefix(kind byte, bucket string) []byte {
 	if bucket == "" {
 		return []byte{kind}
@@ -46,7 +49,8 @@ func FeedsPrefix(kind byte, bucket string) []byte {
 	return append(txn.RowKey(kind, []byte(bucket)), 0)
 }
 
-// Key is the feed's RowFeed, or the prefix of its rows of another kind.
+// Key returns the key of the feed's own row if kind is txn.RowFeed. For any other kind, it returns the prefix of
+// the feed's rows of that kind.
 func (f FeedRef) Key(kind byte) []byte {
 	key := append(make([]byte, 0, len(f.Bucket)+18), kind)
 	return txn.Be64(append(append(key, f.Bucket...), 0), uint64(f.ID))
@@ -54,7 +58,8 @@ func (f FeedRef) Key(kind byte) []byte {
 
 func (f FeedRef) EntryKey(seq uint64) []byte { return txn.Be64(f.Key(txn.RowEntry), seq) }
 
-// SplitFeedKey undoes FeedRef.Key for a key without its first byte, and returns what follows.
+// SplitFeedKey is the inverse of FeedRef.Key. The caller must remove the first byte of the key, its kind. rest is
+// the part of the key after the feed ID.
 func SplitFeedKey(key []byte) (f FeedRef, rest []byte, err error) {
 	for i, b := range key {
 		if b == 0 && len(key) >= i+9 {
@@ -73,15 +78,16 @@ func (o *FeedOffset) Code(c *codec.Coder) {
 	c.Size(&o.Bytes)
 }
 
-// FeedRow is the state of a feed. Its entries are those above Trimmed, up to Head.
+// FeedRow is the state of a feed. The feed holds the entries whose change number is greater than Trimmed and at
+// most Head.
 type FeedRow struct {
-	Owner         string // of the bucket
+	Owner         string // the owner of the bucket
 	Trimmed, Head uint64
-	Start, End    FeedOffset // of the first entry, and after the last one
-	Time          time.Time  // of the last entry; used for a command without a clock
+	Start, End    FeedOffset // the offsets of the first entry and of the end of the feed
+	Time          time.Time  // the time of the last entry; reused if a command carries no wall clock
 
 	Deleted time.Time           // when the bucket was deleted
-	Expires layout.RegistryTime // when the backlog of the deleted bucket is dropped; 0 while it exists
+	Expires layout.RegistryTime // when the entries of the deleted bucket are dropped; 0 while the bucket exists
 }
 
 func (f *FeedRow) Code(c *codec.Coder) {
@@ -96,7 +102,8 @@ func (f *FeedRow) Code(c *codec.Coder) {
 	}
 }
 
-// ReadFeed returns the state of a feed that another row refers to.
+// ReadFeed returns the state of a feed that must exist because another row refers to it. A missing feed is
+// reported as damage.
 func ReadFeed(rows pebble.Reader, ref FeedRef) (f FeedRow, err error) {
 	found, err := txn.GetRow(rows, ref.Key(txn.RowFeed), f.Code)
 	if err == nil && !found {
@@ -105,7 +112,7 @@ func ReadFeed(rows pebble.Reader, ref FeedRef) (f FeedRow, err error) {
 	return f, err
 }
 
-// EntryRow is an entry and its offset. Bucket and Seq are in the key.
+// EntryRow is a stored feed entry and its offset. Bucket and Seq are stored in the row's key, not in its value.
 type EntryRow struct {
 	FeedEntry
 	Offset FeedOffset
@@ -127,7 +134,7 @@ func entryOf(change ChangeType, o *Object) FeedEntry {
 	return FeedEntry{Type: change, Key: o.Key, VersionID: o.VersionID, Size: o.Size, ETag: o.ETag}
 }
 
-// nextChange takes a change number for a feed entry. It returns 0 if the bucket has no feed.
+// nextChange assigns a change number for a feed entry. It returns 0 if the bucket has no feed.
 func (b *BucketState) nextChange() uint64 {
 	if b.Feed == 0 {
 		return 0
@@ -135,9 +142,11 @@ func (b *BucketState) nextChange() uint64 {
 	return b.takeSeq()
 }
 
-// takeSeq takes the next change number. In a replicated bucket the numbers follow the clock, so a
-// source that returns to an earlier state does not reuse those that its destinations have. They
-// do so in a promoted replica too, so that its versions and those of its former source sort by time.
+// takeSeq assigns the next change number.
+//
+// In a replicated bucket, the numbers follow the wall clock. If the bucket is restored to an earlier state, it
+// then does not reuse numbers that its destinations already have. They also follow the clock in a former replica
+// that was made writable (promoted), so that its versions and those of its former source sort by time.
 func (b *BucketState) takeSeq() uint64 {
 	if b.Seq++; b.Replicated || b.Promoted() {
 		b.FollowClock()
@@ -145,16 +154,17 @@ func (b *BucketState) takeSeq() uint64 {
 	return b.Seq
 }
 
-// FollowClock raises the change number to the time in microseconds.
+// FollowClock raises the change number to at least the command's wall clock, in microseconds since 1970. It does
+// nothing below cluster version 8.
 func (b *BucketState) FollowClock() {
 	if b.M.Meta.Version() >= txn.Version8 {
 		b.Seq = max(b.Seq, uint64(max(0, b.M.Now.UnixMicro())))
 	}
 }
 
-// record reports a change to the bucket's feed and to this node's listeners. It fills in the bucket,
-// time and origin, and takes a change number unless the caller has just done so. The caller must
-// save b afterwards.
+// record reports a change to the bucket's feed and to this node's listeners. It fills in the entry's bucket, time
+// and origin. It also assigns a change number, unless the caller has put a new one in e.Seq. The caller must save
+// b afterwards.
 func (b *BucketState) record(e FeedEntry) error {
 	m := b.M
 	e.Bucket, e.Time, e.Origin = b.Name, m.Now, m.Origin
@@ -185,8 +195,8 @@ func (b *BucketState) record(e FeedEntry) error {
 	return errors.Join(m.Set(key, value), m.Put(ref.Key(txn.RowFeed), feed.Code))
 }
 
-// RecordChange is record for a change that leaves o in place. It may set o.Changed, so it must
-// come before o is written.
+// RecordChange records a change after which o still exists. It may set o.Changed, so it must be called before o is
+// written.
 func (b *BucketState) RecordChange(change ChangeType, o *Object) error {
 	e := entryOf(change, o)
 	if e.Seq = b.nextChange(); b.Replicated {
@@ -195,7 +205,8 @@ func (b *BucketState) RecordChange(change ChangeType, o *Object) error {
 	return b.record(e)
 }
 
-// changeInPlace classifies a change of tags, ACL or lock. It returns 0 if they are all the same.
+// changeInPlace returns the type of feed entry for a change of a version's tags, ACL or lock. It returns 0 if none
+// of them has changed.
 func changeInPlace(before, after *Optional) ChangeType {
 	switch {
 	case len(before.Tags) > 0 && len(after.Tags) == 0:
@@ -208,7 +219,8 @@ func changeInPlace(before, after *Optional) ChangeType {
 	return 0
 }
 
-// Rewrite stores a version whose tags, ACL or lock may differ from before, and saves b.
+// Rewrite stores a version whose tags, ACL or lock may have changed, records the change in the feed, and saves b.
+// before holds the previous values.
 func (b *BucketState) Rewrite(v *VersionRow, before *Optional) error {
 	var err error
 	if change := changeInPlace(before, &v.Optional); change != 0 {
@@ -217,8 +229,8 @@ func (b *BucketState) Rewrite(v *VersionRow, before *Optional) error {
 	return errors.Join(err, b.M.PutVersion(v), b.Save())
 }
 
-// eachEntry visits the entries above a change number. Callers start at a cursor or at Trimmed, and
-// so never step over the tombstones of trimmed entries.
+// eachEntry visits the entries whose change number is greater than after. Callers start at a consumer's position
+// or at Trimmed, so the scan never has to skip the Pebble tombstones of deleted entries.
 func eachEntry(rows pebble.Reader, ref FeedRef, after uint64, visit func(*EntryRow) error) error {
 	if after == math.MaxUint64 {
 		return nil
@@ -232,8 +244,8 @@ func eachEntry(rows pebble.Reader, ref FeedRef, after uint64, visit func(*EntryR
 	})
 }
 
-// EntryAfter returns the first entry above a change number. If there is none, only the offset is
-// set, to the end of the feed.
+// EntryAfter returns the first entry whose change number is greater than after. If there is none, it returns an
+// empty entry whose Offset is the end of the feed.
 func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (next EntryRow, err error) {
 	if next.Offset = f.End; after >= f.Head {
 		return next, nil
@@ -245,9 +257,9 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 	return next, err
 }
 
-// FeedEntries returns up to limit entries above a change number, in order, from this node's copy.
-// It returns only entries that survive the loss of this node, and ErrConsumerChanged if the feed
-// no longer exists.
+// FeedEntries returns, in order, up to limit entries whose change number is greater than after. It reads this
+// node's copy of the registry, and waits until a second node has the entries too, so that they survive the loss of
+// this node. It returns ErrConsumerChanged if the feed no longer exists.
 func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, limit int) (entries []FeedEntry, err error) {
 	var at txn.Position
 	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
@@ -272,8 +284,8 @@ func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, 
 	return entries, nil
 }
 
-// VersionBefore returns the newest noncurrent version of a key below a change number, from this node's
-// copy. For a delete marker's number, that is the version which the marker has hidden.
+// VersionBefore returns the newest noncurrent version of a key whose change number is less than seq. If seq is the
+// number of a delete marker, that is the version which the marker hides. It reads this node's copy, which may lag.
 func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found bool, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		v, err := VersionBelow(rows, &VersionRow{Object: Object{Bucket: bucket, Key: key, Seq: seq}})
@@ -285,8 +297,9 @@ func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found
 	return o, found, err
 }
 
-// Excess returns the lowest change number above which the entries take at most keep bytes. It
-// bisects, so it reads at most 64 entries.
+// Excess returns the change number up to which entries must be dropped so that the remaining ones take at most
+// keep bytes. It returns 0 if the feed already fits, or if keep is negative. It uses a binary search, so it reads
+// at most 64 entries.
 func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, error) {
 	if keep < 0 || f.End.Bytes-f.Start.Bytes <= keep {
 		return 0, nil
@@ -307,7 +320,9 @@ func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, e
 	return low, nil
 }
 
-// EndOfMove returns the number of a move's second entry if seq is that of its first, and otherwise seq.
+// EndOfMove helps callers keep the two entries of a moved object together: the copy to the new key, and the delete
+// of the old key. If seq is the number of the first entry, it returns the number of the second. Otherwise it
+// returns seq.
 func (f *FeedRow) EndOfMove(rows pebble.Reader, ref FeedRef, seq uint64) (uint64, error) {
 	if seq == 0 {
 		return 0, nil

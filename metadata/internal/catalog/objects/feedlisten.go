@@ -13,9 +13,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// EntryHeaders returns the headers of the version that a feed entry describes, from the local rows.
-// It returns nil if the version was deleted or replaced, or if the bucket's name now belongs to
-// another owner.
+// EntryHeaders returns the headers of the version that a feed entry (the record of one change in a bucket)
+// describes. It reads this node's rows. It returns nil if the version was deleted or replaced, or if the bucket's
+// name now belongs to another owner.
 func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err error) {
 	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
 		var b Bucket
@@ -31,7 +31,8 @@ func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err 
 		}
 		return nil
 	})
-	// A new bucket with the same name may have no versioning, or be closed.
+	// These errors all mean that the version is gone. The last three can come from a new bucket with the same
+	// name, which may be unversioned, or may be in a restore or migration.
 	for _, gone := range []error{txn.ErrBucketNotFound, txn.ErrObjectNotFound, txn.ErrVersionNotFound, txn.ErrInvalidVersionID, txn.ErrBucketRestoring, txn.ErrBucketIndexing} {
 		if errors.Is(err, gone) {
 			return nil, nil
@@ -40,14 +41,16 @@ func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err 
 	return headers, err
 }
 
-// ListenerBuffer is how many entries a listener may fall behind. It holds several of the largest
-// requests, which delete 1,000 objects.
+// ListenerBuffer is how many entries a listener may fall behind. The largest request deletes 1,000 objects, so the
+// buffer holds the entries of several such requests.
 const ListenerBuffer = 4096
 
-// A Listener receives changes as this node applies them. It needs no consumer and stores nothing.
+// A Listener receives changes as this node applies them. Unlike a consumer of a change feed, it stores nothing in
+// the registry, and also works for a bucket that has no feed.
 type Listener struct {
-	// C is closed when entries would be missed: the buffer is full, the node installs a snapshot, or
-	// the registry closes. In a bucket without a feed, Seq comes from this node and only rises.
+	// C delivers the changes. It is closed when entries would be missed: the buffer is full, the node installs a
+	// snapshot, or the registry closes. For a bucket without a feed, the Hub assigns increasing Seq values that
+	// are valid only on this node.
 	C <-chan FeedEntry
 
 	c      chan FeedEntry
@@ -62,26 +65,26 @@ func (l *Listener) Close() {
 	l.hub.remove(l)
 }
 
-// A Hub passes committed changes from a Machine to the listeners and the feed worker of its node.
-// It never waits for them.
+// A Hub passes committed changes from a Machine to the listeners and watchers on this node. It also wakes the
+// goroutine that delivers change feeds (see FeedSignal). It never blocks on any of them.
 type Hub struct {
 	Signal    chan struct{}
-	listening atomic.Bool // there are listeners; otherwise the machine collects no entries
+	listening atomic.Bool // true if there are listeners or watchers; otherwise the machine collects no entries
 
 	mu        sync.Mutex
 	Listeners map[string]map[*Listener]struct{} // by bucket
-	lastSeq   uint64                            // given to an entry without one
+	lastSeq   uint64                            // the last Seq that the hub assigned to an entry that had none
 	closed    bool
 
 	Watchers     map[string]map[*Watcher]struct{} // by bucket
-	watchedBytes int                              // of the changes in their queues
+	watchedBytes int                              // the total size of the changes in the watchers' queues
 }
 
 // HubOf returns the Hub that serves r's Listen and FeedSignal.
 func HubOf(r *Catalog) *Hub { return &r.hub }
 
-// Attach makes Publish pass m's changes to h. It closes the current listeners, because the rows of
-// m may include changes that they have not seen.
+// Attach makes m.Publish pass the changes of m to h. It closes the current listeners and watchers, because the
+// rows of m may include changes that they have not seen.
 func (h *Hub) Attach(m *Machine) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -89,7 +92,7 @@ func (h *Hub) Attach(m *Machine) {
 	m.hub = h
 }
 
-// Close closes all current and future listeners.
+// Close closes all current and future listeners and watchers.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -122,7 +125,8 @@ func (h *Hub) remove(l *Listener) {
 	close(l.c)
 }
 
-// announce keeps an entry until its batch is committed, if anybody listens.
+// announce buffers an entry, which publishFeeds delivers after the Pebble batch is committed. It does nothing if
+// there are no listeners or watchers.
 func (m *Machine) announce(b *Bucket, e FeedEntry) {
 	if m.hub == nil || !m.hub.listening.Load() {
 		return
@@ -135,7 +139,7 @@ func (m *Machine) announce(b *Bucket, e FeedEntry) {
 	last.Entries = append(last.Entries, e)
 }
 
-// publishFeeds passes on what the committed batches have changed, and may wake the feed worker.
+// publishFeeds delivers the entries that announce has buffered. If wake is true, it also signals FeedSignal.
 func (m *Machine) publishFeeds(wake bool) {
 	announced := m.announced
 	m.announced, m.committed = nil, 0
@@ -153,7 +157,7 @@ func (h *Hub) Deliver(c *Changes) {
 	defer h.deliverToWatchers(c)
 	for i := range c.Entries {
 		e := &c.Entries[i]
-		if e.Time.IsZero() { // the command has no clock
+		if e.Time.IsZero() { // the command carried no wall clock
 			e.Time = time.Now().UTC()
 		}
 		if e.Seq == 0 {
@@ -191,6 +195,6 @@ func (r *Catalog) Listen(bucket string) *Listener {
 	return l
 }
 
-// FeedSignal returns a channel that has a token after this node has applied a change to a feed, a
-// consumer, a bucket or a bucket setting. Only one goroutine may receive from it.
+// FeedSignal returns a channel that receives a value after this node has applied a change to a feed, a consumer, a
+// bucket or a bucket setting. Only one goroutine may receive from it.
 func (r *Catalog) FeedSignal() <-chan struct{} { return HubOf(r).Signal }

@@ -8,17 +8,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// FeedID identifies the change feed of a bucket. It stays the same for the life of the bucket, and
-// differs from that of a deleted bucket with the same name. Zero means none.
+// FeedID identifies the change feed of a bucket: the ordered list of its changes, which consumers read to send
+// notifications or to replicate the bucket. See ../feeds/DESIGN.md.
+//
+// The ID stays the same for the life of the bucket, and differs from the ID that a deleted bucket with the same
+// name had. Zero means no feed.
 type FeedID uint64
 
-// ChangeType says what a feed entry reports. The values are part of the formats.
+// ChangeType says what a feed entry reports. The values are stored and must not change.
 type ChangeType uint8
 
 // The types of feed entries.
 const (
 	ChangePut        ChangeType = iota + 1 // a PUT, a form upload or an append
-	ChangeCopy                             // also the new version of a move or a bucket restore
+	ChangeCopy                             // a copy, or the new version that a move or a bucket restore creates
 	ChangeComplete                         // a completed multipart upload
 	ChangeDelete                           // a version or an unversioned object was removed permanently
 	ChangeMarker                           // a delete marker was created
@@ -30,7 +33,7 @@ const (
 
 // FeedEntry is one change of a bucket.
 type FeedEntry struct {
-	Seq       uint64 // the bucket's change number; it rises, but may skip values
+	Seq       uint64 // the bucket's change number; it increases, but may skip values
 	Type      ChangeType
 	Bucket    string
 	Key       string
@@ -41,13 +44,14 @@ type FeedEntry struct {
 	Origin    txn.Origin
 }
 
-// CompletesMove reports whether e and the entry before it are the two halves of one move.
+// CompletesMove reports whether before and e are the two entries of one move: the copy to the new key, and the
+// delete of the old key.
 func (e FeedEntry) CompletesMove(before *FeedEntry) bool {
 	return before.Type == ChangeCopy && (e.Type == ChangeDelete || e.Type == ChangeMarker) &&
 		e.Key != before.Key && e.Time.Equal(before.Time) && e.Origin == before.Origin
 }
 
-// ConsumerKind says what a consumer does with the feed. The values are part of the formats.
+// ConsumerKind says what a consumer does with the feed. The values are stored and must not change.
 type ConsumerKind uint8
 
 // The kinds of consumers.
@@ -56,14 +60,15 @@ const (
 	ConsumerReplication
 )
 
-// ConsumerID identifies a consumer. A feed has at most one for each target.
+// ConsumerID identifies a consumer. A feed has at most one consumer for each target (a webhook, message broker or
+// remote bucket).
 type ConsumerID struct {
 	Bucket string
 	Feed   FeedID
 	Target string
 }
 
-// Subscription is what a bucket setting asks of one target.
+// Subscription holds the rules that a bucket's notification or replication setting defines for one target.
 type Subscription struct {
 	Target string
 	Rules  []byte // opaque to the registry
@@ -73,53 +78,54 @@ type Subscription struct {
 type Consumer struct {
 	ConsumerID
 	Kind   ConsumerKind
-	Owner  string // of the bucket
+	Owner  string // the owner of the bucket
 	Rules  []byte
-	Cursor uint64 // every entry up to this one is delivered, lost, or covered by a Retry or the Scan
-	Paused bool   // after a registry restore, until an operator resumes it
-	Lost   uint64 // notifications that were dropped
+	Cursor uint64 // every entry up to this change number is delivered, dropped, or left to a Retry or the Scan
+	Paused bool   // set by a registry restore, until an operator resumes the consumer
+	Lost   uint64 // the number of notifications that were dropped
 	Error  string // the last failure, or "" after a success
 	Scan   Scan
 
-	Receipt Receipt // of a replication consumer
+	Receipt Receipt // used only by a replication consumer
 
-	Epoch    uint64    // changes when new rules, an overflow or a pause make work in progress obsolete
-	LostSeen uint64    // Lost when an operator last cleared it
-	Deleted  time.Time // when the bucket was deleted; a bucket that has its name now is another one
+	Epoch    uint64    // changes when new rules, a feed overflow or a pause make work in progress obsolete
+	LostSeen uint64    // the value of Lost when an operator last acknowledged it
+	Deleted  time.Time // when the bucket was deleted, or zero; a later bucket with the same name is unrelated
 }
 
-// Scan is the state of a replication consumer's comparison of both buckets.
+// Scan is the progress of a replication consumer in comparing the source bucket with the destination, key by key.
 type Scan struct {
 	Running  bool
 	CatchUp  bool      // the feed lacks changes that only this scan will deliver
-	Since    uint64    // versions whose Changed is above this may not have been sent
+	Since    uint64    // versions whose ObjectSync.Changed is greater than this may not have been sent
 	After    string    // the scan is complete up to this key
-	Began    time.Time // of a catch-up scan: the time of the oldest change that it covers
-	Finished time.Time // of the last complete scan
+	Began    time.Time // if CatchUp is set, the time of the oldest change that the scan covers
+	Finished time.Time // when the last complete scan ended
 }
 
-// Retry is a key that a replication consumer has set aside, so that its cursor can move on.
+// Retry is a key whose replication is postponed, so that the consumer's cursor can advance past its entries.
 type Retry struct {
 	Key   string
-	Seq   uint64    // of the oldest change that is not delivered; 0 if a scan found the key
+	Seq   uint64    // the change number of the oldest undelivered change; 0 if a scan found the key
 	Since time.Time // the time of that change
-	Error string    // "" while a long transfer is running, or while it waits for a rename
+	Error string    // the last failure; "" during a long transfer, or while the key waits for a rename
 
-	Deleted uint64 // a client has deleted what was written before this change number, or 0; stored since Version8
+	Deleted uint64 // if not 0, a client has deleted the data written before this change number; since Version8
 
-	Rename Rename // stored since Version9
+	Rename Rename // stored since cluster version 9
 }
 
-// Rename is the part that a key has in renames. The destination keeps an old key until it has the new one.
+// Rename records how the key of a Retry is involved in renames. Replication uses it to keep the old key at the
+// destination until the new key has arrived there.
 type Rename struct {
-	To  string // the key that has its former object now
-	Seq uint64 // of the entry that wrote To
+	To  string // the key that this key's object was renamed to
+	Seq uint64 // the change number of the entry that wrote To
 
-	// Without To, these describe that object, which may have moved to another bucket.
+	// If To is empty, Size and ETag describe the object that this key had. It may have moved to another bucket.
 	Size int64
 	ETag string
 
-	Copied bool // its present object is a copy, so it may be the new key of a rename
+	Copied bool // this key's current object is a copy, so this key may be the new key of a rename
 }
 
 func (r *Rename) Code(c *codec.Coder) {
@@ -137,7 +143,7 @@ func (id ConsumerID) RetryKey(key string) []byte {
 	return append(append(id.Key(txn.RowRetry), 0), key...)
 }
 
-// Code leaves out Key, which is in the row's key.
+// Code encodes or decodes the value of a Retry's row. It omits Key, which is part of the row's key.
 func (r *Retry) Code(c *codec.Coder) {
 	r.CodeBare(c)
 	type tail struct {
@@ -180,8 +186,8 @@ func (s *Scan) Code(c *codec.Coder) {
 	c.Time(&s.Finished)
 }
 
-// BeginCatchUp restarts the scan, so that it also covers the changes above since. The oldest of them
-// happened at began.
+// BeginCatchUp restarts the scan, so that it also covers the changes whose number is greater than since. began is
+// the time of the oldest of those changes.
 func (s *Scan) BeginCatchUp(since uint64, began time.Time) {
 	if s.CatchUp {
 		since, began = min(since, s.Since), txn.Earlier(began, s.Began)
@@ -189,23 +195,25 @@ func (s *Scan) BeginCatchUp(since uint64, began time.Time) {
 	*s = Scan{Running: true, CatchUp: true, Since: since, Began: began, Finished: s.Finished}
 }
 
-// Receipt says which destination a replication consumer's progress is true for, and what that
-// destination has confirmed. It needs Version8.
+// Receipt records which destination a replication consumer has been writing to, and what that destination last
+// confirmed. The consumer uses it to detect that the destination was replaced or has lost data. It needs cluster
+// version 8.
 type Receipt struct {
-	Address uint64 // a digest of the URL and the bucket; 0 before the first contact
+	Address uint64 // a digest of the destination's URL and bucket; 0 before the first contact
 	Replica bool
 
-	// Of a replica, as in its ReplicaState.
+	// If the destination is a replica bucket, these repeat the fields of its transfer.ReplicaState.
 	Copy            layout.RequestID
 	Writes, Damaged uint64
-	Diverged        bool // it refuses the source's history
+	Diverged        bool // the replica refuses this source because their histories have diverged
 
-	// Of an ordinary bucket: the last change that was made there.
+	// If the destination is an ordinary bucket, these describe the last change that was replicated to it.
 	Key     string
 	Change  uint64
 	Deleted bool
 
-	// If that was a delete: the last copy that was made and not deleted, if one is known.
+	// If that change was a delete, these describe the last object that was replicated and not deleted since, if
+	// one is known.
 	CopyKey    string
 	CopyChange uint64
 }

@@ -15,7 +15,7 @@ const (
 	// watcherBacklog is how many entries a Watcher may fall behind.
 	watcherBacklog = 16 << 10
 
-	// maxWatchedBytes limits the entries that all watchers of a node have yet to take.
+	// maxWatchedBytes limits the total size of the entries that are queued for the watchers of a node.
 	maxWatchedBytes = 32 << 20
 )
 
@@ -25,20 +25,22 @@ type Changes struct {
 
 	Identity txn.BucketIdentity
 	bytes    int
-	watchers int // that have yet to take them; guarded by Hub.mu
+	watchers int // how many watchers have yet to take these changes; guarded by Hub.mu
 }
 
-// Bucket returns the name, owner and creation time that the bucket had.
+// Bucket returns the name, owner and creation time that the bucket had when the changes were made.
 func (c *Changes) Bucket() Bucket {
 	return Bucket{Name: c.Identity.Name, Owner: c.Identity.Owner, Created: c.Identity.Created}
 }
 
-// Pin is PinBuckets, with the bucket of the changes already pinned.
+// Pin returns a context in which the bucket of the changes is pinned. Commands and queries with that context fail
+// if the bucket was deleted and created again; see txn.PinBuckets.
 func (c *Changes) Pin(ctx context.Context) context.Context {
 	return context.WithValue(ctx, txn.PinsKey{}, &txn.Pins{Buckets: []txn.BucketIdentity{c.Identity}})
 }
 
-// A Watcher is a Listener that has no buffer of its own: all watchers of a bucket share its entries.
+// A Watcher receives the changes of a bucket as this node applies them. It is like a Listener, but does not copy
+// each entry into a channel: all watchers of a bucket share the same Changes values.
 type Watcher struct {
 	hub    *Hub
 	bucket string
@@ -46,7 +48,7 @@ type Watcher struct {
 
 	// These are guarded by Hub.mu.
 	queue          []*Changes
-	entries, bytes int // in the queue
+	entries, bytes int // the number and size of the entries in queue
 	closed         bool
 }
 
@@ -68,7 +70,7 @@ func (r *Catalog) Watch(bucket string) *Watcher {
 	return w
 }
 
-// Ready has a token when Take has something to report.
+// Ready returns a channel that receives a value when Take has something to report.
 func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 
 // Take returns the changes since the last call. ok is false once changes would be missed: the watcher
@@ -107,8 +109,8 @@ func (h *Hub) removeWatcher(w *Watcher) {
 	h.listening.Store(len(h.Listeners)+len(h.Watchers) > 0)
 }
 
-// deliverToWatchers queues changes. If that takes too much memory, it closes the watchers that are
-// furthest behind.
+// deliverToWatchers adds c to the queue of each matching watcher. It closes a watcher that exceeds watcherBacklog.
+// While the queues exceed maxWatchedBytes, it also closes the watchers that are furthest behind.
 func (h *Hub) deliverToWatchers(c *Changes) {
 	for i := range c.Entries {
 		e := &c.Entries[i]

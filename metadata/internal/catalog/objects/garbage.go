@@ -13,30 +13,32 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The garbage queue says whose chunks nobody will ask for again. The state
-// machine fills it; a worker deletes the chunks and then has the rows taken
-// away. The part rows of a whole upload, and those its object does not name, stay
-// until then: they say where the chunks are.
+// The garbage queue lists chunks (the pieces of a part that are stored on drives) that are no longer needed. The
+// state machine adds entries to it. The garbage collector in node/repair deletes their chunks, and then proposes
+// FreeGarbage to remove the entries.
+//
+// An entry for a single part contains the part record. For an entry that covers several parts, the part rows
+// remain until FreeGarbage removes them, because they record where the chunks are.
 
-// Garbage is one entry of the garbage queue: chunks that no record names any
-// more.
+// Garbage is one entry of the garbage queue. It covers a single part, all parts of an upload, or all parts of an
+// upload except those in Kept.
 type Garbage struct {
 	Since    layout.RegistryTime
-	Sequence uint64 // with Since: which entry it is
+	Sequence uint64 // Since and Sequence together identify the entry
 	Upload   layout.UploadID
-	Part     *Part   // nil: every part of the upload
-	Kept     PartSet // of every part: but these, which the upload's object names
+	Part     *Part   // the single part; nil if the entry covers several parts
+	Kept     PartSet // the parts that the upload's object uses, and that are therefore not garbage
 
-	Left int // part rows that are not kept
+	Left int // if Kept is set, the number of part rows that remain to be freed
 }
 
-// garbageExtent says which parts of an upload an entry is about.
+// garbageExtent says which parts of an upload an entry covers.
 type garbageExtent = uint8
 
 const (
 	GarbageWhole garbageExtent = 0
 	GarbagePart  garbageExtent = 1
-	GarbageRest  garbageExtent = 2 // all but some
+	GarbageRest  garbageExtent = 2 // all parts except those in Kept
 )
 
 func (g *Garbage) Extent() garbageExtent {
@@ -83,10 +85,13 @@ func DecodeGarbage(key, value []byte, g *Garbage) error {
 func GarbageKey(t layout.RegistryTime, seq uint64) []byte {
 	return txn.Be64(txn.Be64([]byte{txn.RowGarbage}, uint64(t)), seq)
 }
+
+// RestKey returns the key of the row that points to the garbage entry that discardRest wrote for an upload.
 func RestKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRest, id[:]) }
 
-// DiscardPart queues the chunks of a part whose row is about to go, and keeps
-// in mind that its attempt was once committed.
+// DiscardPart adds a single part to the garbage queue. The caller must delete or overwrite the part's row.
+// DiscardPart also records that the part's attempt ID was committed, so that a delayed duplicate of that commit
+// cannot restore the part.
 func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	g := Garbage{Upload: id, Part: &p}
 	return errors.Join(
@@ -95,15 +100,15 @@ func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	)
 }
 
-// DiscardUpload queues all parts an upload has, in one row. Those that were in
-// the queue before, as ones its object did not name, are among them.
+// DiscardUpload adds all parts of an upload to the garbage queue, as one entry. That entry replaces any entry that
+// discardRest wrote for the upload.
 func (m *Machine) DiscardUpload(id layout.UploadID) error {
 	g := Garbage{Upload: id}
 	return errors.Join(m.forgetRest(id), m.Put(GarbageKey(m.Meta.Time, m.NextSequence()), g.Code))
 }
 
-// discardRest queues all parts of an upload but those its object names, in one
-// row however many they are. left says how many.
+// discardRest adds the parts of a completed upload that its object does not use to the garbage queue, as one
+// entry. named holds the parts that the object uses, and left is the number of the others.
 func (m *Machine) discardRest(id layout.UploadID, named PartSet, left int) error {
 	m.Meta.Format = max(m.Meta.Format, txn.RestFormat)
 	g := Garbage{Upload: id, Kept: named, Left: left}
@@ -111,7 +116,7 @@ func (m *Machine) discardRest(id layout.UploadID, named PartSet, left int) error
 	return errors.Join(m.Put(key, g.Code), m.Put(RestKey(id), func(c *codec.Coder) { c.Fixed(key[1:]) }))
 }
 
-// forgetRest takes the row of discardRest back, if there is one.
+// forgetRest deletes the entry that discardRest wrote for an upload, if there is one.
 func (m *Machine) forgetRest(id layout.UploadID) error {
 	key := GarbageKey(0, 0)
 	found, err := m.Get(RestKey(id), func(c *codec.Coder) { c.Fixed(key[1:]) })
@@ -121,7 +126,7 @@ func (m *Machine) forgetRest(id layout.UploadID) error {
 	return errors.Join(m.Delete(key), m.Delete(RestKey(id)))
 }
 
-// discardOthers queues each part of an upload but those its object names.
+// discardOthers is like discardRest, but writes one entry for each part and deletes the part's row.
 func (m *Machine) discardOthers(id layout.UploadID, named PartSet) error {
 	others, err := AppendParts(nil, m.Batch, id, 0, named, false, txn.MaxParts)
 	for _, p := range others {
@@ -130,29 +135,28 @@ func (m *Machine) discardOthers(id layout.UploadID, named PartSet) error {
 	return err
 }
 
-// FreedGarbage is what a worker deleted of one entry of the garbage queue: all
-// chunks of these parts.
+// FreedGarbage reports that the garbage collector has deleted chunks of one entry of the garbage queue.
 type FreedGarbage struct {
 	Since    layout.RegistryTime
 	Sequence uint64
 	Upload   layout.UploadID
-	Parts    []FreedPart // of an entry for more than one part
+	Parts    []FreedPart // the parts whose chunks are all deleted; empty if the entry is for a single part
 }
 
-// FreedPart names a part whose chunks are gone.
+// FreedPart identifies a part whose chunks have been deleted.
 type FreedPart struct {
 	Number  layout.PartNumber
 	Attempt layout.AttemptID
 }
 
-// Bounds of what one call of FreeGarbage takes.
+// Limits of one call of FreeGarbage.
 const (
 	MaxFreedEntries = 256
-	MaxFreedParts   = 1024 // of one entry
+	MaxFreedParts   = 1024 // for each entry
 )
 
-// FreeGarbage takes rows away whose chunks are gone. It needs no memory of having
-// been done: an entry that is not there any more has been taken away.
+// FreeGarbage is the command that removes garbage entries and part rows whose chunks have been deleted. It needs
+// no request ID to be idempotent, because it ignores entries that no longer exist.
 type FreeGarbage struct {
 	Freed []FreedGarbage
 }
@@ -172,8 +176,8 @@ func (f *FreedGarbage) Code(c *codec.Coder) {
 	})
 }
 
-// Apply refuses the whole command if a part of it makes no sense: then the
-// worker is not what it should be.
+// Apply refuses the whole command if any entry in it is invalid, because that indicates a bug in the garbage
+// collector.
 func (x *FreeGarbage) Apply(m *Machine) (txn.Result, error) {
 	for i := range x.Freed {
 		if ok, err := x.Freed[i].fits(m); err != nil || !ok {
@@ -188,8 +192,9 @@ func (x *FreeGarbage) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// fits reports whether the entry, if it is still there, is of that upload, gives
-// these parts up, and the upload is not open.
+// matchesQueue reports whether f is consistent with the garbage queue. The entry must belong to the same upload.
+// If it covers several parts, it must cover all of f.Parts, and the upload must not be open. An entry that no
+// longer exists is accepted.
 func (f *FreedGarbage) fits(m *Machine) (bool, error) {
 	var g Garbage
 	found, err := m.Get(GarbageKey(f.Since, f.Sequence), g.Code)
@@ -245,14 +250,14 @@ func (f *FreedGarbage) free(m *Machine) error {
 	return m.Delete(key)
 }
 
-// FreeGarbage takes entries away whose chunks are gone. The parts of an entry for
-// more than one are taken away a piece at a time, and the entry with the last.
+// FreeGarbage removes garbage whose chunks have been deleted. The part rows of an entry may be removed over
+// several calls. The entry itself is removed with the last of them.
 func (r *Catalog) FreeGarbage(ctx context.Context, freed []FreedGarbage) error {
 	return r.db.Do(ctx, &FreeGarbage{Freed: freed})
 }
 
-// Garbage lists up to limit entries of this node's copy of the garbage queue,
-// oldest first, that come after the given one (nil: from the start).
+// Garbage returns up to limit entries of the garbage queue, oldest first. It starts after the given entry, or at
+// the beginning if after is nil. It reads this node's copy, which may lag.
 func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error) {
 	from := []byte{txn.RowGarbage}
 	if after != nil {
@@ -270,9 +275,9 @@ func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error)
 	return page, err
 }
 
-// GarbageParts lists up to limit part rows that an entry of the garbage queue
-// gives up, in this node's copy, with numbers above after (-1: from the lowest).
-// An entry for one part has none.
+// GarbageParts returns up to limit of the part rows that a garbage entry covers, with part numbers greater than
+// after. Pass -1 to start at the first part. It returns nothing for an entry for a single part. It reads this
+// node's copy, which may lag.
 func (r *Catalog) GarbageParts(g Garbage, after, limit int) (parts []Part, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
 		parts, err = GarbageParts(rows, &g, after, limit)

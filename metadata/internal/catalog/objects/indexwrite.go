@@ -13,20 +13,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Limits of one step. They are part of the state machine: every node must use the same values.
+// The index consists of rows that Derive computes from the primary rows (garbage entries, objects, noncurrent
+// versions and parts). This file updates it whenever a primary row changes. The index of existing rows is built in
+// steps, in key order, by the command maintenance.BuildIndex.
+//
+// These constants limit one such step. Every node must use the same values, because they affect the rows that a
+// command writes.
 const (
 	IndexStepRows  = 1000
-	IndexStepBytes = 1 << 20 // of primary rows
+	IndexStepBytes = 1 << 20 // the total size of the primary rows that a step reads
 )
 
-// MaxCursorSize is more than the longest key of a primary row, a version's with an escaped key.
+// MaxCursorSize limits IndexState.Cursor. It exceeds the longest key of a primary row, which is that of a
+// noncurrent version whose object key consists of escaped bytes.
 const MaxCursorSize = 3 * txn.MaxKeySize
 
-// IndexState is the value of the RowIndex. Without that row, the index covers nothing.
+// IndexState says how far the index is built. It is stored in txn.RowIndex. Without that row, the index covers
+// nothing.
 type IndexState struct {
 	Complete bool
 	Cursor   []byte // the last key that is covered; empty if Complete
-	Rows     uint64 // primary rows that the steps have read
+	Rows     uint64 // how many primary rows the steps have read
 }
 
 func (s *IndexState) Code(c *codec.Coder) {
@@ -35,7 +42,7 @@ func (s *IndexState) Code(c *codec.Coder) {
 	c.Uint(&s.Rows)
 }
 
-// Covers reports whether the index includes the row with a key, if there is one.
+// Covers reports whether key is a primary row's key in the range that is already indexed.
 func (s *IndexState) Covers(key []byte) bool {
 	return txn.Indexed(key) && (s.Complete || bytes.Compare(key, s.Cursor) <= 0)
 }
@@ -47,14 +54,14 @@ func ReadIndexState(rows pebble.Reader) (s IndexState, err error) {
 	return s, err
 }
 
-// IndexComplete reports whether a query may use the index. Ask the snapshot that the query reads,
-// because Reindex can clear the index at any time.
+// IndexComplete reports whether a query may use the index. Pass the same snapshot that the query reads, because a
+// reindex can clear the index at any time.
 func IndexComplete(rows pebble.Reader) (bool, error) {
 	s, err := ReadIndexState(rows)
 	return s.Complete, err
 }
 
-// BeforeSet updates the index for a primary row that gets a value.
+// BeforeSet updates the index for a primary row that is about to be written.
 func (m *Machine) BeforeSet(key, value []byte) error {
 	if !m.IndexState.Covers(key) {
 		return nil
@@ -98,7 +105,8 @@ func (m *Machine) deriveStored(key []byte) (Derived, error) {
 	return Derive(key, value, m.PurposeOf)
 }
 
-// SchemeOf is released API.
+// SchemeOf returns the erasure coding scheme of a placement group. It remains only because it is part of a
+// released API.
 func (m *Machine) SchemeOf(id layout.GroupID) layout.Scheme { return m.PurposeOf(id).Scheme }
 
 func (m *Machine) PurposeOf(id layout.GroupID) layout.Purpose {
@@ -108,7 +116,8 @@ func (m *Machine) PurposeOf(id layout.GroupID) layout.Purpose {
 	return m.Groups[id].Purpose
 }
 
-// ChangeIndex replaces the contribution of one primary row. Counters change in flushTallies.
+// ChangeIndex replaces the contribution of one primary row to the index. Changes of counters are collected in
+// m.Tallies, and flushTallies writes them.
 func (m *Machine) ChangeIndex(before, after Derived) (err error) {
 	for _, old := range before.Rows {
 		if !slices.ContainsFunc(after.Rows, func(r derivedRow) bool { return bytes.Equal(r.Key, old.Key) }) {
@@ -127,8 +136,9 @@ func (m *Machine) ChangeIndex(before, after Derived) (err error) {
 	return err
 }
 
-// flushTallies writes each counter that the open batch has changed. No command reads counters, and
-// sums do not depend on order, so the rows are the same wherever batches end.
+// flushTallies writes each counter that the open Pebble batch has changed. Different nodes commit their batches at
+// different log entries. They still end up with the same rows, because no command reads the counters, and sums do
+// not depend on order.
 func (m *Machine) flushTallies() error {
 	defer clear(m.Tallies)
 	for name, change := range m.Tallies {
@@ -153,7 +163,8 @@ func (m *Machine) flushTallies() error {
 	return nil
 }
 
-// DropIndex deletes the index from rows that no registry uses yet. The leader builds it again.
+// DropIndex deletes the index from a database that no running registry uses yet. The leader later builds the index
+// again.
 func DropIndex(db *pebble.DB) (err error) {
 	for _, kind := range []byte{txn.RowIndex, txn.RowTally, txn.RowReference, txn.RowPending} {
 		err = errors.Join(err, db.DeleteRange([]byte{kind}, []byte{kind + 1}, pebble.NoSync))

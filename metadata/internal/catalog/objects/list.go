@@ -13,12 +13,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ListQuery selects keys the way both listings do. Limit counts keys and
-// common prefixes together.
+// ListQuery selects the keys of a listing of objects or uploads. Limit counts keys and common prefixes together.
 type ListQuery struct {
 	Prefix    string
 	Delimiter string
-	Marker    string // only keys and prefixes after it; inside a prefix group it skips the group
+	Marker    string // start after this key; if it is within a common prefix, skip that whole prefix
 	Limit     int
 }
 
@@ -29,7 +28,7 @@ type ObjectPage struct {
 	Next           string // last key or prefix of the page; "" when nothing follows
 }
 
-// UploadPage is one page of uploads, by key, then creation order.
+// UploadPage is one page of open uploads, sorted by key and then by creation order.
 type UploadPage struct {
 	Uploads        []Upload
 	CommonPrefixes []string
@@ -37,13 +36,13 @@ type UploadPage struct {
 	NextID         string // last upload ID of the page, "" at the end or if the page ends in a prefix
 }
 
-// Both listings walk rows that are ordered by key, and step over everything
-// below a common prefix with one seek.
+// A listing describes the rows that a listing of objects or uploads reads. The rows are sorted by key, so walk can
+// skip all keys below a common prefix with one seek.
 type listing struct {
-	base   []byte                                 // what all rows of the bucket begin with
-	encode func(b []byte, key string) []byte      // appends a key or a prefix of one
-	decode func(row []byte) (key string, ok bool) // reads the key of a row without base
-	after  []byte                                 // the first row is the smallest above it; nil: none set
+	base   []byte                                 // the key prefix that all of the bucket's rows share
+	encode func(b []byte, key string) []byte      // appends an object key, or a prefix of one, to b
+	decode func(row []byte) (key string, ok bool) // extracts the object key from a row key without base
+	after  []byte                                 // the row key at which the page starts; nil for the beginning
 }
 
 // walk reads one page. It calls row for each row, and returns the common prefixes. next is the last
@@ -67,7 +66,7 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 		}
 		prefix, grouped := commonPrefix(key, q)
 		switch {
-		case grouped && prefix <= q.Marker: // a marker inside a group, or the group itself as marker, has shown it
+		case grouped && prefix <= q.Marker: // the marker is this prefix or a key within it, so an earlier page has returned the prefix
 		case count == q.Limit:
 			return prefixes, last, nil
 		case grouped:
@@ -76,7 +75,7 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 			if err := row(it.Value()); err != nil {
 				return nil, "", err
 			}
-			// Unlike Next, NextPrefix seeks past the old values of a row that is overwritten often.
+			// Unlike Next, NextPrefix seeks past Pebble's obsolete values of a row that is overwritten often.
 			count, last, ok = count+1, key, it.NextPrefix()
 			continue
 		}
@@ -86,8 +85,8 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 	return prefixes, "", it.Error()
 }
 
-// commonPrefix is the key up to and including the first delimiter after the
-// query's prefix.
+// commonPrefix returns key up to and including the first delimiter after the query's prefix. It reports false if
+// there is no such delimiter.
 func commonPrefix(key string, q ListQuery) (string, bool) {
 	if q.Delimiter == "" {
 		return "", false
@@ -112,7 +111,7 @@ func ListObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPag
 	if err != nil || q.Limit <= 0 {
 		return page, err
 	}
-	if b.Versioning != Unversioned { // if every key has a delete marker, there are only tombstones to step over
+	if b.Versioning != Unversioned { // return early if all keys are deleted, because the scan would only skip Pebble tombstones
 		var u UsageRow
 		if _, err := txn.GetRow(rows, UsageKey(bucket), u.Code); err != nil || u.Objects == 0 {
 			return page, err
@@ -135,15 +134,15 @@ func ListObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPag
 	return page, err
 }
 
-// Uploads lists open uploads. afterID continues inside the key q.Marker.
+// Uploads lists open uploads. If afterID is set, the listing continues after that upload of the key q.Marker.
 func (r *Catalog) Uploads(ctx context.Context, bucket string, q ListQuery, afterID string) (UploadPage, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (UploadPage, error) {
 		return ListUploads(rows, bucket, q, afterID)
 	})
 }
 
-// OpenUploads counts the open uploads of a bucket, up to most. The answer is as old
-// as this node's copy.
+// OpenUploads counts the open uploads of a bucket, but stops counting at most. It reads this node's copy, which
+// may lag.
 func (r *Catalog) OpenUploads(_ context.Context, bucket string, most int) (n int, err error) {
 	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
 		n, err = CountUploads(rows, bucket, most)
@@ -191,8 +190,8 @@ func ListUploads(rows pebble.Reader, bucket string, q ListQuery, afterID string)
 	return page, err
 }
 
-// afterUpload is where a listing goes on: behind the given upload of the key,
-// even if it has ended since, or else behind all uploads of the key.
+// afterUpload returns the row key at which a listing of uploads continues. That is just after the upload afterID,
+// even if that upload has ended in the meantime. If afterID is empty or unknown, it is after all uploads of key.
 func afterUpload(rows pebble.Reader, bucket, key, afterID string) ([]byte, error) {
 	behindKey := append(appendEscaped(ListingsPrefix(bucket), key), 0, 2)
 	id, err := layout.ParseUploadID(afterID)
@@ -214,9 +213,9 @@ func ListingsPrefix(bucket string) []byte {
 	return append(txn.RowKey(txn.RowListing, []byte(bucket)), 0)
 }
 
-// ListingKey orders open uploads by key, then creation. A key is any bytes, so
-// zero bytes in it are escaped (0x00 -> 0x00 0xff) and 0x00 0x01 ends it: the
-// order of rows is the order of keys, and no key is a prefix of another's row.
+// ListingKey returns the row key that sorts an open upload by object key and then by creation order. An object key
+// may contain any byte, so each 0x00 in it is escaped as 0x00 0xff, and 0x00 0x01 terminates it. Rows then sort in
+// the order of their object keys, even if one object key is a prefix of another.
 func ListingKey(bucket, key string, seq uint64) []byte {
 	b := appendEscaped(ListingsPrefix(bucket), key)
 	return txn.Be64(append(b, 0, 1), seq)
@@ -231,8 +230,8 @@ func appendEscaped(b []byte, key string) []byte {
 	return b
 }
 
-// Unescape reads a key up to its terminator. Rows are our own, so anything
-// else is damage, reported as false.
+// Unescape decodes an object key in the form that ListingKey writes: the escaped key, its terminator, and an
+// 8-byte number. It reports false for any other input, which means that the row is damaged.
 func Unescape(b []byte) (key string, ok bool) {
 	out := make([]byte, 0, len(b))
 	for i := 0; i < len(b); i++ {

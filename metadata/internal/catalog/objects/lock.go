@@ -13,17 +13,19 @@ import (
 // LegalHold protects a version until it is turned off. The zero value means that it was never set.
 type LegalHold uint8
 
-// The values are part of the formats.
+// The values are stored and must not change.
 const (
 	HoldOn LegalHold = iota + 1
 	HoldOff
 )
 
-// Lock is what protects a version from permanent deletion.
+// Lock is the S3 Object Lock state of a version, which protects it from permanent deletion. See "Object lock" in
+// DESIGN.md.
 type Lock struct {
 	txn.Retention
-	// NotBefore is the registry time before which a compliance retention does not end, unless the
-	// wall clock is trusted. The state machine sets it, and ignores it in a command.
+	// NotBefore is the end of the retention in registry time, the state machine's monotonic clock. A compliance
+	// retention lasts until both Until and NotBefore have passed, so setting the wall clock forward cannot end it.
+	// See endsAtDate for the exceptions. The state machine computes NotBefore, and ignores the value in a command.
 	NotBefore layout.RegistryTime
 	Hold      LegalHold
 }
@@ -41,7 +43,8 @@ const (
 	MaxRetentionYears = 100
 )
 
-// DefaultRetention is the retention of new versions that request none. The zero value is none.
+// DefaultRetention is the retention that a bucket gives to new versions that do not request one. The zero value
+// means no default.
 type DefaultRetention struct {
 	Mode        txn.LockMode
 	Days, Years int // exactly one is set
@@ -72,8 +75,8 @@ func refuseLocked(e txn.LockedError) (r txn.Result, err error) {
 	return r, err
 }
 
-// timeLeft returns how long a retention still lasts, or 0 if it has ended. Unless it ends at its
-// date, it lasts until both the wall clock and registry time say so.
+// timeLeft returns how long a retention still lasts, or 0 if it has ended. The retention lasts until l.Until on
+// the wall clock. Unless endsAtDate is true, it also lasts until l.NotBefore in registry time.
 func (b *BucketState) timeLeft(l Lock) time.Duration {
 	if l.Mode == 0 {
 		return 0
@@ -91,13 +94,15 @@ func (b *BucketState) timeLeft(l Lock) time.Duration {
 	return left
 }
 
-// endsAtDate reports whether the wall clock alone ends a retention.
+// endsAtDate reports whether the wall clock alone ends a retention. From cluster version 8 on, that is the case in
+// governance mode, and if the proposing node has the setting trust_clock.
 func (m *Machine) endsAtDate(mode txn.LockMode) bool {
 	return m.Meta.Version() >= txn.Version8 && (mode == txn.Governance || m.ClockTrusted)
 }
 
-// lateEnd returns LockedError.Ends. The two clocks always differ a little, so it ignores a delay
-// of under a minute until the date has passed.
+// lateEnd returns the value for LockedError.Ends: the time at which a retention really ends, if that is later than
+// its date until. Otherwise it returns the zero time. The wall clock and registry time always differ a little, so
+// it ignores a delay of under a minute while the date is still in the future.
 func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
 	ends := b.Now().Add(left)
 	onTime := b.Now().Before(until) && ends.Sub(until) < time.Minute
@@ -107,7 +112,8 @@ func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
 	return ends.Add(time.Second - 1).Truncate(time.Second)
 }
 
-// CheckLock refuses if a lock is in force. bypass overrides governance retention, and nothing else.
+// CheckLock returns a refusal if a legal hold or a retention is in force. bypass overrides governance retention,
+// and nothing else.
 func (b *BucketState) CheckLock(l Lock, bypass bool) (txn.Result, error) {
 	e := txn.LockedError{Hold: l.Hold == HoldOn}
 	if left := b.timeLeft(l); left > 0 && (l.Mode == txn.Compliance || !bypass) {
@@ -119,8 +125,8 @@ func (b *BucketState) CheckLock(l Lock, bypass bool) (txn.Result, error) {
 	return refuseLocked(e)
 }
 
-// notBefore returns the registry time at which a period that begins now is over. It does not use
-// Duration, which cannot hold the time to the year 9999.
+// notBefore returns the current registry time plus the period between from and until. It does not use
+// time.Duration, which would overflow for dates as late as the year 9999.
 func (m *Machine) notBefore(from, until time.Time) layout.RegistryTime {
 	micros := max(0, until.UnixMicro()-from.UnixMicro())
 	return m.Meta.Time + layout.RegistryTime((micros+999)/1000)
@@ -142,7 +148,7 @@ func (b *BucketState) acceptLock(l *Lock) txn.Result {
 	return txn.Result{}
 }
 
-// applyDefaultRetention gives a new version the bucket's default, unless it has a retention.
+// applyDefaultRetention gives a new version the bucket's default retention, unless the version has its own.
 func (b *BucketState) applyDefaultRetention(o *Object) {
 	d := b.DefaultRetention
 	if d.Mode == 0 || o.Lock.Mode != 0 || o.DeleteMarker {
@@ -153,14 +159,14 @@ func (b *BucketState) applyDefaultRetention(o *Object) {
 	o.Lock.Retention = txn.Retention{Mode: d.Mode, Until: txn.Earlier(until, time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC))}
 }
 
-// changeRetention replaces the retention in l. While one is in force it can only be extended in
-// the same mode, unless it is governance retention and bypass is set.
+// changeRetention replaces the retention in l. A retention that is in force can only be extended, and must keep
+// its mode. The exception is a governance retention if bypass is set.
 func (b *BucketState) changeRetention(l *Lock, to txn.Retention, bypass bool) (txn.Result, error) {
 	next := Lock{Retention: to, Hold: l.Hold}
 	if r := b.acceptLock(&next); r.Code != txn.CodeOK {
 		return r, nil
 	}
-	// Many clients read and write dates in whole seconds.
+	// Compare whole seconds, because many clients drop the fraction when they read a date and write it back.
 	if b.timeLeft(*l) > 0 && to.Mode == l.Mode && to.Until.Unix() >= l.Until.Unix() {
 		next.Until, next.NotBefore = txn.Later(l.Until, to.Until), max(l.NotBefore, next.NotBefore)
 	} else if r, err := b.CheckLock(Lock{Retention: l.Retention, NotBefore: l.NotBefore}, bypass); access.Refused(r, err) {

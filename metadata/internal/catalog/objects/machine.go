@@ -11,32 +11,33 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Machine adds the index, the counters and the feeds to the state machine.
+// Machine is the layer of the state machine that applies commands on buckets and objects. It also maintains the
+// index (see Derive) and reports changes to listeners. See txn.Machine for the rules that all layers follow.
 type Machine struct {
 	*access.Machine
 
-	hub       *Hub       // nil: nobody listens
-	announced []*Changes // for the hub, at the next Publish
-	committed int        // how many of them are from committed batches
+	hub       *Hub       // receives the changes; nil until Hub.Attach is called
+	announced []*Changes // the changes that the next Publish passes to hub
+	committed int        // how many elements of announced belong to committed batches
 
-	limitedUsers map[string]bool // those with a RowQuota, so that writes of the others need not look for one
+	limitedUsers map[string]bool // the users that have a quota, so that other users' writes need not read a RowQuota
 
-	IndexState    IndexState  // a copy of the RowIndex
-	IndexStepRows int         // IndexStepRows, except in tests
-	Tallies       TallySet    // by key: what the open batch adds to each RowTally
-	Displaced     []Displaced // since the last TakeChanges
+	IndexState    IndexState  // an in-memory copy of the RowIndex
+	IndexStepRows int         // equals the constant IndexStepRows, except in tests
+	Tallies       TallySet    // what the open batch adds to each counter of the index
+	Displaced     []Displaced // collected until catalog.Machine.TakeChanges is called
 }
 
-// Publish raises the generation of each table that has changed since the last call. Call it after
-// OpenMachine and Commit, and before a Sync or Propose can return because of the new rows. It also
-// passes the changes to the attached Hub.
+// Publish invalidates the cached queries whose rows have changed since the last call, and passes the changes to
+// the attached Hub. Call it after OpenMachine and after Commit. It must run before any Sync or Propose that waits
+// for the new rows returns, or their callers could read outdated results from the cache.
 func (m *Machine) Publish(g *txn.Generations) {
 	wake := m.FeedsTouched || m.Touched[txn.BucketTable]
 	m.RaiseGenerations(g)
 	m.publishFeeds(wake)
 }
 
-// OpenMachine reads what db holds.
+// OpenMachine returns a Machine that continues from the last log entry applied to db.
 func OpenMachine(db *pebble.DB) (*Machine, error) {
 	below, err := topology.OpenMachine(db)
 	if err != nil {
@@ -48,7 +49,7 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	return m, errors.Join(err, m.loadLimitedUsers())
 }
 
-// Commit makes the batch visible, together with the index and term of its last entry.
+// Commit commits the open Pebble batch, together with the index and term of the last applied log entry.
 func (m *Machine) Commit(index, term uint64) error {
 	if err := m.flushTallies(); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (m *Machine) Commit(index, term uint64) error {
 	return m.CommitBatch(index, term)
 }
 
-// Abandon discards the batch.
+// Abandon discards the open Pebble batch.
 func (m *Machine) Abandon() error {
 	clear(m.Tallies)
 	m.announced = m.announced[:m.committed]

@@ -11,15 +11,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MigrationState says how far a migration is.
+// MigrationState is the phase of a migration, which copies a bucket from another object store, the source.
+//
+// A migration first indexes the source: it lists it, and creates a stub for each version. A stub is a version
+// whose data has not been copied yet. The migration then copies the data while clients use the bucket. The
+// commands are in package transfer; see "Migration" in its DESIGN.md.
 type MigrationState uint8
 
-// The states. The values are part of the formats.
+// The states. The values are stored and must not change.
 const (
-	MigrationIndexing  MigrationState = iota // the bucket is closed to clients
-	MigrationCopying                         // the index is complete
+	MigrationIndexing  MigrationState = iota // stubs are being created; clients cannot use the bucket
+	MigrationCopying                         // all stubs exist, and their data is being copied
 	MigrationFinished                        // no stub is left
-	MigrationCanceling                       // the incomplete index is being deleted; the bucket is still closed
+	MigrationCanceling                       // an incomplete set of stubs is being deleted; clients cannot use the bucket
 )
 
 // Amount counts versions, without delete markers, and their bytes.
@@ -33,14 +37,14 @@ func (a *Amount) Add(versions, size int64) {
 type ListPosition struct{ Key, Version string }
 
 func (p *ListPosition) Code(c *codec.Coder) {
-	c.String(&p.Key, 2*txn.MaxKeySize) // some stores append to the key
+	c.String(&p.Key, 2*txn.MaxKeySize) // some object stores append their own data to the key in a listing marker
 	c.String(&p.Version, txn.MaxKeySize)
 }
 
-// MigrationRequest asks for an empty bucket to be filled from a target.
+// MigrationRequest asks for an empty bucket to be filled from the remote bucket that Target names.
 type MigrationRequest struct {
 	Bucket, Target string
-	Notes          string // for the operator, such as the settings that are not copied
+	Notes          string // remarks for the operator, such as which settings are not copied
 
 	// The settings of the source.
 	Versioning       VersioningState
@@ -48,7 +52,7 @@ type MigrationRequest struct {
 	DefaultRetention DefaultRetention
 }
 
-// Limits of the texts of a migration, in bytes. Longer ones are cut.
+// Size limits of Notes and Error, in bytes. Longer texts are truncated.
 const (
 	MaxMigrationNotes = 4096
 	MaxMigrationError = 512
@@ -72,30 +76,31 @@ type Migration struct {
 	ID layout.RequestID
 	MigrationRequest
 	State  MigrationState
-	Paused bool   // only the worker heeds it
-	Error  string // why the job as a whole does not advance; an index step clears it
+	Paused bool   // stops the background task that copies; the state machine ignores it
+	Error  string // why the migration as a whole is stuck; the next indexing step clears it
 
 	Started, Indexed, Finished time.Time
-	Position                   ListPosition // of the next page of the source's listing
+	Position                   ListPosition // where the next page of the source's listing starts
 
-	// The state machine keeps these exact. Total is the sum of the four that follow it.
-	Total    Amount // indexed so far
-	Left     Amount // stubs
+	// The state machine keeps these counters exact. Total is the sum of Left, Copied, Replaced and Dropped.
+	Total    Amount // all versions that were indexed so far
+	Left     Amount // stubs that remain to be copied
 	Copied   Amount
 	Replaced Amount // overwritten or deleted by clients before they were copied
-	Dropped  Amount // by DropStub
+	Dropped  Amount // stubs that Catalog.DropStub removed without copying them
 	Markers  int64  // delete markers that were indexed
-	SizeOnly int64  // of Copied: versions whose ETag could not be verified
-	Failed   int64  // of Left: stubs with a failure
+	SizeOnly int64  // how many versions in Copied had an ETag that could not be verified
+	Failed   int64  // how many stubs in Left have a recorded failure
 
 	MigrationOutcome
 
-	Step    uint64 // index steps so far
-	Partial bool   // a part of the page at Position is indexed
+	Step    uint64 // the number of indexing steps so far
+	Partial bool   // the page at Position is partly indexed
 	Last    IndexedVersion
 }
 
-// IndexedVersion is the last version that was indexed. While canceling, key is the last one deleted.
+// IndexedVersion identifies the last version that was indexed. While the migration is being canceled, Key is
+// instead the last key that was deleted.
 type IndexedVersion struct {
 	Key      string
 	Seq      uint64
@@ -136,8 +141,9 @@ func SourceVersionOf(o *Object) *SourceVersion {
 // Version returns the ID as clients see it.
 func (s SourceVersion) Version() VersionID { return cmp.Or(s.VersionID, NullVersion) }
 
-// MayHaveIndexed reports whether a migration that is not Tracked could have had a version in its
-// first index, so that a client could have deleted it without a trace.
+// MayHaveIndexed reports whether the migration may have indexed the source's version s at a time when changes by
+// clients were not being recorded (see Tracked). If such a version is missing from the bucket, a client may have
+// deleted it.
 func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	if until := j.Reopening.IndexedUntil; !until.IsZero() {
 		return s.Modified.Before(until.Add(MaxClockStep))
@@ -145,19 +151,19 @@ func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	return !j.Tracked && j.State != MigrationIndexing && s.Key <= j.Last.Key && s.Modified.Before(j.Indexed.Add(MaxClockStep))
 }
 
-// MigrationOutcome is what a migration knows about its own completeness. It needs Version8.
+// MigrationOutcome records whether a migration is known to be complete. It needs cluster version 8.
 type MigrationOutcome struct {
-	Tracked bool // every change by a client has left a trace
+	Tracked bool // every change by a client has been recorded in a VersionTrace
 
 	Compared    time.Time // when the bucket was last compared with the source
-	Differences int64     // that this comparison left
+	Differences int64     // how many differences remained after that comparison
 
-	Added int64 // versions and delete markers that ImportVersion has indexed
+	Added int64 // versions and delete markers that the first listing missed and ImportVersion added
 
 	Canceled  bool
-	Unchecked bool // it was finished without a comparison
+	Unchecked bool // the migration was finished without a comparison
 
-	Reopening Reopening // zero unless it had ended before
+	Reopening Reopening // zero unless the migration had ended and was reopened
 }
 
 func (o *MigrationOutcome) Code(c *codec.Coder) {
@@ -191,13 +197,13 @@ func (s *SourceVersion) Code(c *codec.Coder) {
 	c.Time(&s.Modified)
 }
 
-// A stub is a version whose bytes are still at the source of a migration. Its row is an ordinary
-// one, without an upload ID or parts. Each stub also has a row L, which holds its last failure and
-// lets the worker find stubs without reading the other versions.
+// A stub is stored like any other version, but has no upload ID and no parts. Each stub also has a txn.RowStub.
+// That row holds its last failure, and lets the migration find the stubs without reading the other versions.
 
 func StubsPrefix(bucket string) []byte { return append(txn.RowKey(txn.RowStub, []byte(bucket)), 0) }
 
-// StubKey does not change when the version becomes current or noncurrent.
+// StubKey returns the key of a stub's txn.RowStub. It does not change when the version becomes current or
+// noncurrent.
 func StubKey(o *Object) []byte {
 	key := VersionKey(o.Bucket, o.Key, o.Seq)
 	key[0] = txn.RowStub
@@ -208,7 +214,8 @@ func CodeFailure(text *string) func(*codec.Coder) {
 	return func(c *codec.Coder) { c.String(text, MaxMigrationError) }
 }
 
-// EndStub deletes the row L of a stub, and moves it from j.Left to another counter. The caller saves j.
+// EndStub deletes the txn.RowStub of a stub, and moves the stub from j.Left to the counter outcome. It does
+// nothing if that row does not exist. The caller must save j.
 func (m *Machine) EndStub(j *Migration, stub *Object, outcome *Amount) error {
 	var failure string
 	if found, err := m.Get(StubKey(stub), CodeFailure(&failure)); err != nil || !found {
@@ -222,7 +229,7 @@ func (m *Machine) EndStub(j *Migration, stub *Object, outcome *Amount) error {
 	return m.Delete(StubKey(stub))
 }
 
-// releaseStub accounts for a stub that is destroyed, unless DropStub already has.
+// releaseStub counts a stub that is being deleted as Replaced, unless it was already counted as Dropped.
 func (m *Machine) releaseStub(stub *Object) error {
 	var j Migration
 	if err := txn.Find(m.Batch, MigrationKey(stub.Bucket), j.Code, codec.ErrMalformed); err != nil {

@@ -7,11 +7,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Reopening describes a migration that had ended and is open again. It needs Version9.
+// Reopening describes a migration that had finished and was then reopened, to copy versions that it had missed. It
+// needs cluster version 9.
 type Reopening struct {
 	Reopened bool
-	// IndexedUntil is when the migration last ended, if a comparison had added to its first index.
-	// Any older version of the source may then have been in the bucket, whatever its key.
+	// IndexedUntil is the time at which the migration last finished. It is set only if a comparison with the
+	// source had added versions that the first listing missed. In that case, any version of the source that is
+	// older than IndexedUntil may once have been in the bucket, even if its key sorts after the end of the first
+	// listing.
 	IndexedUntil time.Time
 }
 
@@ -21,8 +24,9 @@ func (r *Reopening) Code(c *codec.Coder) {
 	c.Time(&r.IndexedUntil)
 }
 
-// AsReopened returns a finished migration as it is once it has been reopened. It is not Tracked,
-// because clients have left no traces since its end. What it has dropped counts as never indexed.
+// AsReopened returns the state of a finished migration after it is reopened. The result is not Tracked, because
+// changes by clients were not recorded while the migration was finished. Versions that the migration had dropped
+// are subtracted from Total, as if it had never listed them.
 func (j Migration) AsReopened() Migration {
 	r := Reopening{Reopened: true, IndexedUntil: j.Reopening.IndexedUntil}
 	if j.Added > 0 {

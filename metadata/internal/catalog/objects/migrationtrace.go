@@ -10,14 +10,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Rows W say what the versions of a migrating bucket cannot say themselves. They need Version8.
-// The byte after the bucket's name says which kind a row is.
+// A migration copies the versions of a bucket from another object store, the source. Trace rows (txn.RowTrace)
+// record events during the migration that cannot be derived from the bucket's versions, such as a delete by a
+// client. They need cluster version 8.
+//
+// These are the kinds of trace. The kind follows the bucket's name in the row's key.
 const (
 	TraceChange     = 'c' // a VersionTrace; deleted when the migration ends
-	TraceUnverified = 'u' // a copy that no ETag or checksum confirmed; stays with row J
+	TraceUnverified = 'u' // a version that was copied without verifying an ETag or checksum; kept as long as the Migration
 )
 
-// maxUnverified limits the rows that name unverified copies. Further ones are only counted.
+// maxUnverified limits the number of TraceUnverified rows. Further unverified copies are only counted.
 const maxUnverified = 100_000
 
 func tracesPrefix(bucket string) []byte { return append(txn.RowKey(txn.RowTrace, []byte(bucket)), 0) }
@@ -26,15 +29,16 @@ func TraceKey(bucket string, kind byte, key string, id VersionID) []byte {
 	return append(append(appendEscaped(append(tracesPrefix(bucket), kind), key), 0, 1), id...)
 }
 
-// VersionTrace is what has happened here to one version ID of a key. Without it, a comparison with
-// the source could not tell a version that was never indexed from one that a client has deleted.
-// An empty trace says that the version is an import.
+// VersionTrace records what has happened in this cluster to one version ID of a key. Without it, a comparison with
+// the source could not distinguish a version that the migration missed from one that a client has deleted. An
+// empty trace means that the version came from the source.
 type VersionTrace struct {
 	ByClient bool      // a client has written or deleted the version
-	At       time.Time // when it last did
-	Locked   bool      // a client has changed the lock of the stub
+	At       time.Time // the time of the last write, delete or drop
+	Locked   bool      // a client has changed the object lock of a stub (a version whose data is not copied yet)
 
-	// The import that was overwritten, deleted or dropped, if Ended is set.
+	// Ended is true if a version from the source was overwritten, deleted or dropped. ETag and Modified then
+	// describe that version.
 	Ended    bool
 	ETag     string
 	Modified time.Time
@@ -49,7 +53,7 @@ func (t *VersionTrace) Code(c *codec.Coder) {
 	c.Time(&t.Modified)
 }
 
-// TraceOf returns nil if a version has no trace.
+// TraceOf returns the trace of a version, or nil if it has none.
 func TraceOf(rows pebble.Reader, bucket, key string, id VersionID) (*VersionTrace, error) {
 	t := &VersionTrace{}
 	if found, err := txn.GetRow(rows, TraceKey(bucket, TraceChange, key, id), t.Code); !found || err != nil {
@@ -73,8 +77,8 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 
 func (b *BucketState) keepsTraces() bool { return b.Migrating && b.M.Meta.Version() >= txn.Version8 }
 
-// TraceEnd records that a version ID was written, deleted or dropped. old is the version that had
-// the ID until now, or nil.
+// TraceEnd records that a client has written or deleted a version ID, or that the migration has dropped it
+// (byClient is false). old is the version that had the ID until now, or nil.
 func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClient bool) error {
 	if !b.keepsTraces() || id != NullVersion && !old.Imported() {
 		return nil
@@ -100,7 +104,8 @@ func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClie
 	return b.M.Put(TraceKey(b.Name, TraceChange, key, id), t.Code)
 }
 
-// tracePush records a client's write or delete, if it takes the place of the null version.
+// tracePush records a client's write or delete if it replaces the null version, which it does unless versioning is
+// enabled.
 func (b *BucketState) tracePush(p pushPlan, key string) error {
 	if b.Versioning == VersioningEnabled {
 		return nil
@@ -108,7 +113,7 @@ func (b *BucketState) tracePush(p pushPlan, key string) error {
 	return b.TraceEnd(key, NullVersion, p.destroyed, true)
 }
 
-// traceLock records that a client has changed the lock of a version, if that is a stub.
+// traceLock records that a client has changed the object lock of v, if v is a stub.
 func (b *BucketState) traceLock(v *VersionRow, before Lock) error {
 	if !b.keepsTraces() || v.Stub == NoStub || v.Lock == before {
 		return nil
@@ -116,8 +121,9 @@ func (b *BucketState) traceLock(v *VersionRow, before Lock) error {
 	return b.M.Put(TraceKey(b.Name, TraceChange, v.Key, v.Version()), (&VersionTrace{Locked: true}).Code)
 }
 
-// MayDropStub refuses while a lock that a client has set is in force. A lock that came from the
-// source protects the source's version, and there is no data here.
+// MayDropStub checks that the migration may delete a stub without copying it. It refuses while a lock that a
+// client has set is in force. It ignores a lock that came from the source, because that lock protects the source's
+// version, and the stub has no data to protect.
 func (b *BucketState) MayDropStub(v *VersionRow) (txn.Result, error) {
 	t, err := TraceOf(b.M.Batch, b.Name, v.Key, v.Version())
 	if t == nil || !t.Locked {
@@ -126,7 +132,8 @@ func (b *BucketState) MayDropStub(v *VersionRow) (txn.Result, error) {
 	return b.CheckLock(v.Lock, false)
 }
 
-// TraceUnverifiedCopy names a copy that j.SizeOnly has just counted.
+// TraceUnverifiedCopy records that o was copied without verification. The caller must already have counted o in
+// j.SizeOnly.
 func (b *BucketState) TraceUnverifiedCopy(j *Migration, o *Object) error {
 	if !b.keepsTraces() || j.SizeOnly > maxUnverified {
 		return nil
@@ -134,7 +141,7 @@ func (b *BucketState) TraceUnverifiedCopy(j *Migration, o *Object) error {
 	return b.M.Put(TraceKey(b.Name, TraceUnverified, o.Key, o.Version()), SourceVersionOf(o).Code)
 }
 
-// ForgetTraces deletes the rows W of a bucket: those of one kind, or all.
+// ForgetTraces deletes the traces of a bucket. If a kind is given, it deletes only traces of that kind.
 func (m *Machine) ForgetTraces(bucket string, kind ...byte) error {
 	prefix := append(tracesPrefix(bucket), kind...)
 	if none, err := txn.Empty(m.Batch, prefix); none || err != nil {
@@ -143,8 +150,8 @@ func (m *Machine) ForgetTraces(bucket string, kind ...byte) error {
 	return m.DeleteSpan(prefix, txn.Successor(prefix))
 }
 
-// UnverifiedCopies lists, by key, the versions that a migration has copied although no ETag or
-// checksum confirmed their bytes. It knows the first 100,000 since cluster version 8.
+// UnverifiedCopies lists, sorted by key, the versions that a migration has copied although no ETag or checksum
+// confirmed their data. Only the first 100,000 are recorded, and only from cluster version 8 on.
 func (r *Catalog) UnverifiedCopies(ctx context.Context, bucket string, limit int) ([]SourceVersion, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (all []SourceVersion, err error) {
 		err = txn.Scan(rows, append(tracesPrefix(bucket), TraceUnverified), func(_, value []byte) error {

@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NextPart returns the part number for an AppendObject with AnyObject, or ErrNotAppendable if the
-// object cannot grow in place. The command checks this again.
+// NextPart returns the part number to use in an AppendObject with AnyObject. It returns ErrNotAppendable if a part
+// cannot be added to the object, in which case the caller must rewrite the object. The append command checks this
+// again.
 func (r *Catalog) NextPart(ctx context.Context, o Object) (layout.PartNumber, error) {
 	var next int
 	var ok bool
@@ -26,21 +27,24 @@ func (r *Catalog) NextPart(ctx context.Context, o Object) (layout.PartNumber, er
 	return layout.PartNumber(next), err
 }
 
-// nextPart returns the number after the object's last part, and whether the object can grow in place.
+// nextPart returns the number that follows the object's last part, and reports whether a part can be added to the
+// object.
 func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if o.Appendable {
 		return o.Parts, true, nil
 	}
-	// Migration and replication notice that a client changed their copy only if it is replaced.
+	// Migration and replication detect that a client has changed an object they wrote only if the object is
+	// replaced, so such an object must not be extended.
 	var b Bucket
 	if _, err := txn.GetRow(rows, txn.BucketKey(o.Bucket), b.Code); err != nil || b.Migrating || o.ObjectSync != (ObjectSync{Changed: o.Changed}) {
 		return 0, false, err
 	}
-	// A new part would also become part of every copy.
+	// Copies share the object's part rows, so a new part would change every copy too.
 	if shared, err := txn.GetRow(rows, NamesKey(o.ID), func(c *codec.Coder) { c.Uint(new(uint64)) }); shared || err != nil {
 		return 0, false, err
 	}
-	// Garbage collection would take a new part for one that the upload left out.
+	// If the upload has unused parts in the garbage queue, the garbage collector would treat a new part as one of
+	// them and delete it.
 	if kept, err := keptParts(rows, o.ID); kept != nil || err != nil {
 		return 0, false, err
 	}
@@ -52,10 +56,10 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if it.Last() {
 		err = codec.Decode(it.Value(), last.Code)
 	}
-	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // only a last part may be empty
+	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // an empty part must remain the last part
 }
 
-// CheckNextPart checks that a version of a replica can grow by a part, and writes nothing.
+// CheckNextPart checks that p can be appended to o, a version in a replica bucket. It writes no rows.
 func (m *Machine) CheckNextPart(o Object, p *Part) (txn.Result, error) {
 	o.ObjectSync = ObjectSync{}
 	next, grows, err := nextPart(m.Batch, &o)

@@ -15,29 +15,29 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Object is a completed upload, or a payload put in one piece.
+// Object is one version of an object. It results from a PUT, a completed multipart upload, a copy or an append.
 type Object struct {
 	Bucket   string
 	Key      string
-	ID       layout.UploadID // the upload it came from; names its part records
+	ID       layout.UploadID // the upload that it came from; its part rows are stored under this ID
 	Size     int64
-	ETag     string // without quotes: hex MD5, "md5-n", or what the client gave to Complete
+	ETag     string // without quotes: the hex MD5, "md5-n" for n parts, or the value passed to CompleteUpload
 	Parts    int    // number of part records
 	Modified time.Time
 	Headers  Headers
-	// Appendable objects grow at their end. Each append is a part record, and
-	// no other object names them.
+	// Appendable objects can be extended with AppendObject. Each append adds a part. No other object may reference
+	// those parts.
 	Appendable bool
 	Optional
 
 	VersionID    VersionID // "" for the null version; see Version
 	Seq          uint64    // the bucket's change number; 0 if written before the bucket was versioned
-	DeleteMarker bool      // it has no payload, and hides the older versions of its key
+	DeleteMarker bool      // the version has no data, and hides the older versions of its key
 	ObjectSync
 }
 
-// Headers are what a client gave to be kept with an object, as it gave them.
-// Names are lower case.
+// Headers are the HTTP headers that a client asked to store with an object. Names are in lower case, and values
+// are stored unchanged.
 type Headers map[string]string
 
 func (o *Object) Code(c *codec.Coder) {
@@ -78,7 +78,8 @@ func CodeHeaders(c *codec.Coder, v *Headers) {
 func objectsPrefix(bucket string) []byte  { return append(txn.RowKey(txn.RowObject, []byte(bucket)), 0) }
 func ObjectKey(bucket, key string) []byte { return append(objectsPrefix(bucket), key...) }
 
-// SeenObject identifies an object as a caller has read it, by a digest of its row.
+// SeenObject identifies an object in the exact state in which a caller read it, by a digest of its row. Commands
+// use it to act only on an object that has not changed since.
 type SeenObject struct {
 	Bucket string
 	Key    string
@@ -97,8 +98,8 @@ func (v *SeenObject) Code(c *codec.Coder) {
 	c.Fixed(v.Digest[:])
 }
 
-// seen returns the version with an ID, or the current one for "", if it is as somebody has seen it:
-// the same payload and headers, and nothing was appended. It returns nil for a delete marker.
+// seen returns the version with the given ID, or the current version if id is "". It returns nil if that version
+// does not exist, is a delete marker, or no longer matches the digest in from.
 func (m *Machine) seen(from SeenObject, id VersionID) (*VersionRow, error) {
 	v, err := FindVersion(m.Batch, from.Bucket, from.Key, id)
 	if v == nil || v.DeleteMarker {
@@ -110,18 +111,19 @@ func (m *Machine) seen(from SeenObject, id VersionID) (*VersionRow, error) {
 	return v, nil
 }
 
-// PutObject creates or replaces an object from one committed payload. ID is
-// fresh for every call of the client, and names the command.
+// PutObject is a request to create or replace an object that consists of one part, whose chunks are already
+// stored. ID must be new for every client request, because it also identifies duplicates of the command.
 type PutObject struct {
 	Bucket  string
 	Key     string
 	ID      layout.UploadID
-	Part    Part // Number is ignored, and Checksum: the object has it
+	Part    Part // its Number and Checksum are ignored; the object's checksum is in Optional
 	Headers Headers
 	Optional
-	If Condition // on what it replaces
+	If Condition // a condition on the object that is replaced
 }
 
+// PutObjectCommand is the command for a PutObject request.
 type PutObjectCommand struct{ PutObject }
 
 func (*PutObjectCommand) CommandKind() txn.Kind { return txn.KindPutObject }
@@ -176,11 +178,11 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 		return r, err
 	}
 	err = errors.Join(m.putNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
-	done := m.donePut(wish, &o) // after Push, so that a repeat gets the version ID
+	done := m.donePut(wish, &o) // after Push, so that the stored result includes the version ID
 	return ObjectResult(&o, err, m.PutFor(txn.AttemptLifetime, DoneKey(x.ID), done.Code))
 }
 
-// object returns the object as far as the command determines it.
+// object returns the new object, without the fields that are assigned when the command is applied.
 func (x *PutObjectCommand) object() Object {
 	return Object{
 		Bucket: x.Bucket, Key: x.Key, ID: x.ID, Size: x.Part.Size, ETag: hex.EncodeToString(x.Part.ETag[:]),
@@ -188,8 +190,9 @@ func (x *PutObjectCommand) object() Object {
 	}
 }
 
-// repeated answers a command whose upload has already ended: with the object,
-// if it is the command that made it, else with the refusal. put is the command, if it is a PUT.
+// repeated handles a command whose upload has already ended. If digest matches that of the command that created
+// the object, repeated returns the object again. Otherwise it refuses with the error refusal. ended is false if
+// the upload has not ended. put is the command if it is a PUT, and nil otherwise.
 func (m *Machine) repeated(id layout.UploadID, wish [16]byte, put *PutObjectCommand, refusal error) (r txn.Result, ended bool, err error) {
 	var done DoneRow
 	ended, err = m.Get(DoneKey(id), done.Code)
@@ -218,6 +221,7 @@ func (r *Catalog) PutObject(ctx context.Context, p PutObject) (Object, error) {
 	return ProposeObject(ctx, r.db, &PutObjectCommand{p})
 }
 
+// ProposeObject proposes a command whose result is an Object.
 func ProposeObject(ctx context.Context, db *txn.Client, cmd txn.Command) (o Object, err error) {
 	err = db.ProposeFor(ctx, cmd, o.Code)
 	return o, err
@@ -232,7 +236,8 @@ func (r *Catalog) Object(ctx context.Context, bucket, key string) (Object, error
 	return o, err
 }
 
-// ObjectParts is Object with the part records in order, all of one instant. It is what a reader needs.
+// ObjectParts is like Object, but also returns the object's part records in order, from the same snapshot. They
+// contain everything that is needed to read the data.
 func (r *Catalog) ObjectParts(ctx context.Context, bucket, key string) (Object, []Part, error) {
 	o, parts, err := r.VersionParts(ctx, bucket, key, "")
 	if err == nil && o.DeleteMarker {
@@ -241,6 +246,7 @@ func (r *Catalog) ObjectParts(ctx context.Context, bucket, key string) (Object, 
 	return o, parts, err
 }
 
+// ObjectParts returns the part records of o in order.
 func ObjectParts(rows pebble.Reader, o *Object) ([]Part, error) {
 	kept, err := keptParts(rows, o.ID)
 	if err != nil {
@@ -253,8 +259,9 @@ func ObjectParts(rows pebble.Reader, o *Object) ([]Part, error) {
 	return parts, err
 }
 
-// putOutcome is what applying a PUT added to its object. A repeat of the command brings all the
-// rest, so the RowDone need not hold the key and the headers for a day.
+// putOutcome holds the fields that the state machine assigned to the object of a PUT. A duplicate of the command
+// contains all the other fields. The DoneRow, which is kept for a day, therefore need not store the key and the
+// headers.
 type putOutcome struct {
 	seq      uint64 // 0 in an unversioned bucket, and then modified and hasID are not set
 	modified time.Time
@@ -276,8 +283,8 @@ func (p *putOutcome) Code(c *codec.Coder) {
 	}
 }
 
-// donePut returns the RowDone of a PUT that created o. A lock depends on the bucket's settings and
-// on registry time, so a locked object is stored whole.
+// donePut returns the DoneRow for a PUT that created o. If o has an object lock, the row stores the whole object,
+// because the lock depends on the bucket's settings and on the time, and so cannot be rebuilt from the command.
 func (m *Machine) donePut(wish [16]byte, o *Object) DoneRow {
 	if m.Meta.Version() < txn.Version7 || o.Lock != (Lock{}) {
 		return DoneRow{wish: wish, Object: o}

@@ -6,60 +6,65 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Optional is what an object or an upload may have besides. What is missing takes no
-// byte. Fields need Version2 unless they name another: until the cluster has that, a field
-// is left out or the command is refused with ErrNotYet, as each says.
+// Optional holds the optional fields of an object or an upload. Empty fields are not encoded.
+//
+// Each field needs a minimum cluster version. Below that version, the field is either dropped from the command, or
+// the command is refused with ErrNotYet. The comment of each field says which.
 type Optional struct {
-	// Checksum is that of the payload. That of an upload has no Sum: it says which one its
-	// object is to get from those of the parts, if all have it. Left out until then.
+	// Checksum is the checksum of the data. In an upload it has no Sum, and only selects the algorithm. The
+	// object's checksum is then computed from those of the parts, if every part has one with that algorithm. It is
+	// dropped below version 2.
 	Checksum Checksum
-	// Tags are refused until then.
+	// Tags are refused below version 2.
 	Tags Tags
-	// Owner is the ID of the user who wrote the object or began the upload; "" means the
-	// owner of the bucket. Left out until then.
+	// Owner is the ID of the user who wrote the object or began the upload; "" means the owner of the bucket. It
+	// is dropped below version 2.
 	Owner string
-	// DataKey is what the payload is encrypted with, sealed by a key of the nodes, which it
-	// names; nil if there is none, or the customer has it. Refused until then.
+	// DataKey is the key that encrypts the data. It is itself encrypted with one of the cluster's key-encryption
+	// keys, and includes the ID of that key. It is nil if the data is not encrypted, or if the client holds the
+	// key (SSE-C). It is refused below version 2.
 	DataKey []byte
-	// PublicRead is the ACL public-read. It takes effect while the bucket's Ownership enables
-	// ACLs. Refused below Version7.
+	// PublicRead is the ACL public-read. It takes effect while the bucket's Ownership enables ACLs. It is refused
+	// below version 7.
 	PublicRead bool
-	// UploadACL is the canned ACL that CreateMultipartUpload named. It grants nothing: policy
-	// conditions see it in the parts and in Complete. Left out below Version7.
+	// UploadACL is the canned ACL that was given to CreateMultipartUpload. It grants nothing. It is stored so that
+	// policy conditions can test it when parts are uploaded and when the upload is completed. It is dropped below
+	// version 7.
 	UploadACL string
-	// Lock protects a version. In a command or an upload it is the requested lock; a copy never
-	// takes its source's. Refused below Version7.
+	// Lock is the object lock of a version. In a command or an upload, it is the lock that the client requested. A
+	// copy never inherits the lock of its source. It is refused below version 7.
 	Lock Lock
 }
 
-// Checksum is what clients verify a payload by, besides its ETag. The zero value is none.
+// Checksum is an additional checksum, besides the ETag, with which clients verify data. The zero value means no
+// checksum.
 type Checksum struct {
 	Algorithm checksum.Algorithm
-	Composite bool // it is one of the parts' checksums, not of the bytes
+	Composite bool // Sum is computed over the checksums of the parts, not over the data
 	Sum       []byte
 }
 
-// Tags are names and values that a client can change without touching the object.
+// Tags are name-value pairs that a client can change without rewriting the object.
 type Tags map[string]string
 
-// What an optional field is announced by. The bits are part of formats.
+// The flags that say which optional fields are present in an encoding. They are stored and must not change.
 const (
-	FlagOwn uint16 = 1 << iota // a property of whoever has the byte
+	FlagOwn uint16 = 1 << iota // a boolean of the enclosing value, such as Object.Appendable
 	flagChecksum
 	flagTags
 	flagOwner
 	flagDataKey
-	flagVersion // of an Object, which codes it after the other fields
+	flagVersion // only in an Object, which encodes its version after the optional fields
 	flagLock
 	flagSecondByte
 	flagPublicRead // 0x01 of the second byte
 	flagUploadACL
-	flagSync // of an Object, which codes it last
+	flagSync // only in an Object, which encodes its ObjectSync last
 
 	flagsKnown = 1<<iota - 1
 )
 
-// codeFlags codes one byte of flags, and a second if the first announces it.
+// codeFlags encodes or decodes one byte of flags, and a second byte if the first has flagSecondByte set.
 func codeFlags(c *codec.Coder, flags *uint16) {
 	first, second := uint8(*flags), uint8(*flags>>8)
 	if c.Byte(&first); uint16(first)&flagSecondByte != 0 {
@@ -69,7 +74,8 @@ func codeFlags(c *codec.Coder, flags *uint16) {
 	*flags = uint16(first) | uint16(second)<<8
 }
 
-// Code codes a byte of flags, and the fields it announces. own and ofObject are flags of the caller.
+// Code encodes or decodes the flags, followed by the fields that are present. The enclosing value stores its own
+// flags in the same bytes: own is FlagOwn, and ofObject holds flagVersion and flagSync.
 func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	var flags uint16
 	if !c.Decoding {
@@ -78,7 +84,7 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	codeFlags(c, &flags)
 	*ofObject = flags & (flagVersion | flagSync)
 	if flags &^= *ofObject; *ofObject&flagSync != 0 && flags < flagPublicRead {
-		flags &^= flagSecondByte // only the caller needs it
+		flags &^= flagSecondByte // the second byte exists only for flagSync
 	}
 	if flags&^flagsKnown != 0 {
 		c.Fail("optional fields %#x; this release reads %#x", flags, flagsKnown)
@@ -114,7 +120,7 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	}
 }
 
-// flags announces what there is.
+// flags returns the flags for the fields that are not empty, plus FlagOwn if own is true.
 func (o *Optional) flags(own bool) (flags uint16) {
 	for i, has := range [...]bool{own, o.Checksum.Algorithm != 0, len(o.Tags) > 0, o.Owner != "", len(o.DataKey) > 0} {
 		if has {
@@ -133,7 +139,8 @@ func (o *Optional) flags(own bool) (flags uint16) {
 	return flags
 }
 
-// codeEnd is Code at the end of what is read as a whole: without a flag there is no byte.
+// codeEnd is like Code, for optional fields at the end of a command or row. If no flag is set, even the flags byte
+// is omitted.
 func (o *Optional) codeEnd(c *codec.Coder, own *bool) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && o.flags(*own) == 0 {
 		return
@@ -146,7 +153,7 @@ func (o *Optional) codeEnd(c *codec.Coder, own *bool) {
 	}
 }
 
-// CodeAlone is CodeEnd for who has no property of its own.
+// CodeAlone is like codeEnd, for an enclosing value that does not use FlagOwn.
 func (o *Optional) CodeAlone(c *codec.Coder) {
 	own := false
 	if o.codeEnd(c, &own); own {
@@ -174,7 +181,8 @@ func (s *Checksum) Code(c *codec.Coder) {
 	}
 }
 
-// Since returns the cluster version that added the algorithm. Checksums as such need Version2.
+// Since returns the cluster version that added the algorithm. It returns Version1 for the original algorithms,
+// although storing any checksum needs version 2.
 func (s Checksum) Since() txn.Version {
 	switch {
 	case s.Algorithm >= checksum.XXHASH64:
@@ -185,8 +193,9 @@ func (s Checksum) Since() txn.Version {
 	return txn.Version1
 }
 
-// OfParts is the checksum that an object gets from those of its parts, if s is what its
-// upload wants. For no parts there is none.
+// OfParts computes the checksum of an object from the checksums of its parts. s is the upload's Checksum, which
+// selects the algorithm. OfParts returns the zero value if parts is empty, or if the algorithm cannot combine
+// checksums in the requested way.
 func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 	switch {
 	case len(parts) == 0 || !s.Composite && !s.Algorithm.HasFullObject():
@@ -199,8 +208,8 @@ func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 	return s
 }
 
-// known is what of the optional fields the cluster can have yet, if no more than left
-// out is needed.
+// dropUnsupported clears the fields that the cluster version does not support yet and that may be dropped. It
+// keeps the fields that must cause a refusal; see Optional.
 func (r *Catalog) known(o Optional) Optional {
 	if !r.db.Replica.Knows(txn.Version2) {
 		o.Checksum, o.Owner = Checksum{}, ""

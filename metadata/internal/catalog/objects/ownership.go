@@ -12,7 +12,8 @@ const (
 	OwnershipDeleted Ownership = "-" // acts like OwnerEnforced, but clients are told that there is none
 )
 
-// ACLForm begins the documents of SettingOwnership, and a bucket ACL set through S3. Both need Version7.
+// ACLForm is the first byte of a stored SettingOwnership document, and of a bucket ACL that was set through the S3
+// API. It marks their format, which needs cluster version 7.
 const ACLForm = PolicyForm
 
 // EnablesACLs reports whether S3 ACLs take effect.

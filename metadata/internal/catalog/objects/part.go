@@ -19,28 +19,29 @@ import (
 // ETag is the MD5 of a payload.
 type ETag [16]byte
 
-// Part is a part record: a committed attempt.
+// Part is a part record: it describes the data of one PUT or one part of a multipart upload. The data is erasure
+// coded into chunks. Layout says which slots of a placement group hold them, and each slot is assigned to a drive.
+// Layout also contains the ID of the attempt, the particular try to upload the part that wrote these chunks.
 type Part struct {
 	Number   layout.PartNumber
 	Size     int64
 	ETag     ETag
-	Modified time.Time // wall clock of the coordinator at commit; decides nothing
+	Modified time.Time // the wall clock of the node that received the part; informational only
 	Layout   layout.Layout
-	Salt     Salt // of a sealed part, else zero
-	// Checksum is that of the payload, if its client gave one. Until the cluster has
-	// Version2 it is left out.
+	Salt     Salt // zero unless the part is encrypted
+	// Checksum is the checksum of the data, if the client supplied one. It is dropped below cluster version 2.
 	Checksum Checksum
 }
 
-// Salt makes the key of a sealed part different from that of any other.
+// Salt makes the encryption key of a part different from the key of every other part.
 type Salt [32]byte
 
-// Sealed reports whether the chunks hold a sealed form of the payload. It is
-// longer than the payload.
+// Sealed reports whether the part is encrypted. Encryption adds bytes, so the stored size then differs from the
+// size of the data.
 func (p *Part) Sealed() bool { return p.Layout.Size != p.Size }
 
-// Code codes a part at the end of what is read as a whole. Without a checksum there is
-// no byte of it.
+// Code encodes or decodes a part. The part must come last in its row or command, because a missing checksum is
+// encoded as no bytes.
 func (p *Part) Code(c *codec.Coder) {
 	p.codeBare(c)
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && p.Checksum.Algorithm == 0 {
@@ -52,7 +53,7 @@ func (p *Part) Code(c *codec.Coder) {
 	}
 }
 
-// codeBare codes all but the checksum.
+// codeBare encodes or decodes all fields except the checksum.
 func (p *Part) codeBare(c *codec.Coder) {
 	p.CodeHead(c)
 	CodeLayout(c, &p.Layout)
@@ -61,7 +62,7 @@ func (p *Part) codeBare(c *codec.Coder) {
 	}
 }
 
-// CodeHead codes what comes before the layout, which begins with the attempt.
+// CodeHead encodes or decodes the fields that precede the layout. The next bytes are the layout's attempt ID.
 func (p *Part) CodeHead(c *codec.Coder) {
 	codec.Uint(c, &p.Number, layout.MaxPartNumber)
 	c.Size(&p.Size)
@@ -86,18 +87,19 @@ func PartKey(id layout.UploadID, n layout.PartNumber) []byte {
 func CountKey(id layout.UploadID) []byte    { return txn.RowKey(txn.RowCount, id[:]) }
 func AttemptKey(id layout.AttemptID) []byte { return txn.RowKey(txn.RowAttempt, id[:]) }
 
-// PartCount is the value of a RowCount. It exists from the first part of an open upload, or from
-// the start of one that is Tracked.
+// PartCount counts the parts of an open upload, and is stored in a txn.RowCount. The row is created with the first
+// part, or with the upload itself if it is Tracked.
 type PartCount struct {
 	Parts int
 
-	// Counted says that the parts are in the usage of the bucket, with Bytes in all. An upload that
-	// got a part before Version7 is never counted: its object is charged when it is completed.
+	// Counted is true if Bytes, the total size of the parts, is included in the bucket's usage. An upload that
+	// received a part before cluster version 7 is never counted. Its size is added to the usage when it is
+	// completed.
 	Counted bool
 	Bytes   int64
 
-	// Tracked says that the upload and the number of its parts are in that usage too. It implies
-	// Counted, and is set when an upload is opened at Version8.
+	// Tracked is true if the bucket's usage also includes the upload itself and its number of parts. It implies
+	// Counted, and is set for uploads that are opened at cluster version 8 or later.
 	Tracked bool
 }
 
@@ -125,8 +127,8 @@ func (m *Machine) UploadCount(id layout.UploadID) (n PartCount, err error) {
 	return n, err
 }
 
-// CommitPart names bucket and key by digest, so that the most frequent command
-// stays small however long the key is.
+// CommitPart is the command that adds a part to an open upload. It identifies the bucket and key by a digest, so
+// that this most frequent command stays small however long the key is.
 type CommitPart struct {
 	Upload layout.UploadID
 	Key    keyDigest
@@ -140,7 +142,7 @@ func (x *CommitPart) Code(c *codec.Coder) {
 	x.Part.Code(c)
 }
 
-// keyDigest stands for a bucket and a key.
+// keyDigest is a hash of a bucket name and an object key.
 type keyDigest [16]byte
 
 func DigestKey(bucket, key string) keyDigest {
@@ -165,7 +167,7 @@ func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
 	if replaces && old.Layout.Attempt == x.Part.Layout.Attempt {
 		return txn.Result{}, nil
 	}
-	// Committed before and superseded since: done, and not to be reinstated.
+	// If this attempt was committed earlier and has since been replaced, report success but do not restore it.
 	if superseded, err := m.Has(AttemptKey(x.Part.Layout.Attempt)); superseded || err != nil {
 		return txn.Result{}, err
 	}
@@ -193,7 +195,8 @@ func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, m.putNewPart(x.Upload, &x.Part))
 }
 
-// countPart counts a new or replaced part that adds so many bytes, unless a quota refuses them.
+// countPart updates the upload's PartCount and the bucket's usage for a new or replaced part. bytes is the net
+// change in size. It returns a refusal if that would exceed a quota.
 func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (txn.Result, error) {
 	count, err := m.UploadCount(ref.ID)
 	if err != nil {
@@ -222,9 +225,9 @@ func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (txn.Resu
 	return txn.Result{}, errors.Join(b.Save(), m.Put(CountKey(ref.ID), count.Code))
 }
 
-// RefuseAttempt makes the refusal of an attempt permanent, so that its caller may delete the chunks.
-// Otherwise a delayed copy of the command could succeed once a quota has room, or once an old group
-// is current again.
+// RefuseAttempt stores the refusal r of an attempt and returns it. The refusal is then permanent, so the node that
+// uploaded the part may delete its chunks. Otherwise a delayed duplicate of the command could still succeed, for
+// example after the quota was raised, or after the part's placement group accepts new parts again.
 func (m *Machine) RefuseAttempt(id layout.AttemptID, r txn.Result) (txn.Result, error) {
 	if m.Meta.Version() < txn.Version4 {
 		return r, nil
@@ -240,7 +243,7 @@ func (m *Machine) EarlierRefusal(id layout.AttemptID) (r txn.Result, err error) 
 	return r, err
 }
 
-// PartIsValid checks what must hold for every part record, whoever proposes it.
+// PartIsValid checks the invariants of a part record, whichever command writes it.
 func (m *Machine) PartIsValid(p *Part) bool {
 	if p.Size > txn.MaxPartSize || !p.SizesAgree() {
 		return false
@@ -253,18 +256,19 @@ func (m *Machine) PartIsValid(p *Part) bool {
 	}
 	g := m.GroupOf(p.Layout)
 	if g.Ended && m.Meta.Version() >= txn.Version4 {
-		return p.Layout.Validate() == nil // it comes too late, which is for ForgetMoved to say
+		return p.Layout.Validate() == nil // the group no longer accepts parts; ForgetMoved reports that, with a more specific error
 	}
 	return g.Check(p.Layout) == nil
 }
 
-// SizesAgree reports whether the chunks hold what a payload of that size becomes.
+// SizesAgree reports whether the stored size equals the size of the data, or the size that the data has when
+// encrypted.
 func (p *Part) SizesAgree() bool {
 	return p.Layout.Size == p.Size || p.Layout.Size == layout.SealedSize(p.Size)
 }
 
-// CommitPart makes p exist as part p.Number of the upload. It replaces an earlier part of
-// that number; the attempt in p.Layout names the command.
+// CommitPart adds p to an open upload, and replaces any earlier part with the same number. The attempt ID in
+// p.Layout identifies duplicates of the command.
 func (r *Catalog) CommitPart(ctx context.Context, ref UploadRef, p Part) error {
 	if !r.db.Replica.Knows(txn.Version2) {
 		p.Checksum = Checksum{}
@@ -275,10 +279,11 @@ func (r *Catalog) CommitPart(ctx context.Context, ref UploadRef, p Part) error {
 // PartPage is one page of the parts of an upload, by number.
 type PartPage struct {
 	Parts []Part
-	Total int // parts of the upload, not of the page
+	Total int // the number of parts in the whole upload
 }
 
-// Parts lists the parts of an open upload with numbers above after (-1: from the lowest).
+// Parts lists up to limit parts of an open upload whose numbers are greater than after. Pass -1 to start at the
+// first part.
 func (r *Catalog) Parts(ctx context.Context, ref UploadRef, after, limit int) (PartPage, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (PartPage, error) {
 		return ListParts(rows, ref, after, limit)
@@ -298,8 +303,7 @@ func ListParts(rows pebble.Reader, ref UploadRef, after, limit int) (page PartPa
 	return page, err
 }
 
-// PartRows lists up to limit part rows of an upload in this node's copy, with
-// numbers above after (-1: from the lowest), whatever has become of the upload.
+// PartRows is like Parts, but also works for an upload that has ended. It reads this node's copy, which may lag.
 func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		parts, err = AppendParts(nil, rows, id, after+1, nil, false, limit)
@@ -308,15 +312,16 @@ func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, 
 	return parts, err
 }
 
-// Displaced is a chunk that a new record lacks, in a slot that changed hands while the part was
-// written. The pass that fills the slot may be past that record, or over.
+// Displaced identifies a chunk that is missing from a new part because its slot was reassigned to another drive
+// during the upload. The new drive must be told to rebuild it, because its scan for the slot's chunks may already
+// have passed the part or finished.
 type Displaced struct {
 	PartRef
 	Index  uint8
-	Holder layout.StoreID // of the slot now
+	Holder layout.StoreID // the drive that holds the slot now
 }
 
-// putNewPart writes the record of a part that a client sent.
+// putNewPart writes the record of a newly uploaded part, and adds its displaced chunks to m.Displaced.
 func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 	l := p.Layout
 	for i, slot := range l.Slots {
@@ -327,7 +332,7 @@ func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 	return m.Put(PartKey(id, p.Number), p.Code)
 }
 
-// PartRef names an attempt at a part.
+// PartRef identifies one attempt to upload a part.
 type PartRef struct {
 	Upload  layout.UploadID
 	Number  layout.PartNumber

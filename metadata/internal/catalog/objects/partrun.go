@@ -11,25 +11,26 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// PartSelection says which parts of an object a reader needs: those that hold Length bytes from
-// Offset on, or else the Nth.
+// PartSelection says which parts of an object a reader needs. If Nth is 0, it selects the parts that contain the
+// Length bytes starting at Offset. Otherwise it selects the Nth part.
 type PartSelection struct {
 	Offset, Length int64
-	Nth            int // counted from 1, whatever the part numbers are; 0 selects by bytes
+	Nth            int // a position counted from 1, not a part number
 }
 
 // PartRun is a sequence of consecutive parts of an object.
 type PartRun struct {
 	Parts  []Part
-	Before int   // how many parts precede them
-	Offset int64 // of the first, in the object
+	Before int   // how many parts of the object precede Parts
+	Offset int64 // the byte offset of Parts[0] in the object
 }
 
-// fewParts is how many part rows are cheaper to read than to cache.
+// fewParts is the number of parts up to which reading all part rows is cheaper than caching their offsets.
 const fewParts = 4
 
-// VersionRun is VersionParts for a reader of a range. The run has at least the selected parts that
-// exist. choose is called at most once, and must not block.
+// VersionRun is like VersionParts, but reads only the parts that a range request needs. It calls choose at most
+// once to select them, and choose must not block. The returned run contains all selected parts that exist, and may
+// contain others.
 func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id VersionID, choose func(*Object) PartSelection) (Object, PartRun, error) {
 	var run PartRun
 	o, err := r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
@@ -43,11 +44,12 @@ func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id Version
 	return o, run, err
 }
 
-// PartOffsets locates the parts of an object. That never changes for an upload ID, a part count and
-// a size. Layouts do change, so they are not cached.
+// PartOffsets holds the part numbers of an object and the byte offset of each part. They never change for a given
+// upload ID, part count and size, so they can be cached. The locations of a part's chunks can change, so they are
+// always read from its row.
 type PartOffsets struct {
 	numbers []layout.PartNumber
-	starts  []int64 // and the size of the object at the end
+	starts  []int64 // the offset of each part, followed by the size of the object
 }
 
 const partOffsetBytes = 2 + 8
@@ -71,7 +73,8 @@ func (x PartOffsets) find(s PartSelection) (first, end int) {
 	return first, max(first, end)
 }
 
-// readRun reads only the selected rows, unless the object's offsets are not cached.
+// readRun reads the selected part rows. If the object's offsets are not cached yet, it reads all of its part rows
+// and caches the offsets.
 func (r *Catalog) readRun(rows pebble.Reader, o *Object, s PartSelection) (PartRun, error) {
 	key := string(txn.Be64(txn.Be64(o.ID[:], uint64(o.Parts)), uint64(o.Size)))
 	x, cached := r.offsets.Get(0, key)
@@ -85,7 +88,7 @@ func (r *Catalog) readRun(rows pebble.Reader, o *Object, s PartSelection) (PartR
 		}
 		r.offsets.Add(0, key, x, len(parts)*partOffsetBytes)
 		first, end := x.find(s)
-		return PartRun{slices.Clone(parts[first:end]), first, x.starts[first]}, nil // a slow download must not hold the others
+		return PartRun{slices.Clone(parts[first:end]), first, x.starts[first]}, nil // cloned so that a slow download does not keep all parts in memory
 	}
 	first, end := x.find(s)
 	run := PartRun{Before: first, Offset: x.starts[first]}
@@ -103,7 +106,7 @@ func (r *Catalog) readRun(rows pebble.Reader, o *Object, s PartSelection) (PartR
 	return run, err
 }
 
-// describes reports whether a run that should end before position end is what x says.
+// describes reports whether run ends just before position end, and its part numbers and sizes match x.
 func (x PartOffsets) describes(run PartRun, end int) bool {
 	if run.Before+len(run.Parts) != end {
 		return false

@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// PartSet is a set of part numbers, a bit for each; nil is the empty one.
+// PartSet is a set of part numbers, stored as a bitmap. nil is the empty set.
 type PartSet []byte
 
 // Has reports whether a number is in the set.
@@ -21,7 +21,7 @@ func (s PartSet) Has(n layout.PartNumber) bool {
 	return i < len(s) && s[i]>>(n%8)&1 == 1
 }
 
-// With is the set with one more number. It may be s itself.
+// With adds n to the set and returns the result. Like append, it may modify s.
 func (s PartSet) With(n layout.PartNumber) PartSet {
 	if more := int(n)/8 + 1 - len(s); more > 0 {
 		s = append(s, make([]byte, more)...)
@@ -30,8 +30,8 @@ func (s PartSet) With(n layout.PartNumber) PartSet {
 	return s
 }
 
-// Next is the first number from n on that is in the set, or that is not. It may
-// be above layout.MaxPartNumber, and then there is none.
+// Next returns the lowest number, starting at n, for which Has equals in. If there is none, the result is greater
+// than layout.MaxPartNumber.
 func (s PartSet) Next(n int, in bool) int {
 	for n <= int(layout.MaxPartNumber) && s.Has(layout.PartNumber(n)) != in {
 		n++
@@ -39,7 +39,8 @@ func (s PartSet) Next(n int, in bool) int {
 	return n
 }
 
-// Code accepts one encoding of each set, and not the empty one.
+// Code encodes or decodes a set. It rejects the empty set, and also trailing zero bytes, so that each set has only
+// one encoding.
 func (s *PartSet) Code(c *codec.Coder) {
 	c.Bytes((*[]byte)(s), int(layout.MaxPartNumber)/8+1)
 	if c.Err == nil && (len(*s) == 0 || (*s)[len(*s)-1] == 0) {
@@ -47,8 +48,9 @@ func (s *PartSet) Code(c *codec.Coder) {
 	}
 }
 
-// ScanParts visits the part rows of an upload whose numbers are first or above and
-// are in the set, or are not, until visit returns false. It steps over the others.
+// ScanParts visits the part rows of an upload in order, starting at the part number first, until visit returns
+// false. If in is true, it visits only the numbers in set. Otherwise it visits only the numbers that are not in
+// set. It seeks past the other rows.
 func ScanParts(r pebble.Reader, id layout.UploadID, first int, set PartSet, in bool, visit func(value []byte) (more bool, err error)) error {
 	next := set.Next(max(first, int(layout.MinPartNumber)), in)
 	if next > int(layout.MaxPartNumber) {
@@ -93,7 +95,7 @@ func AppendParts(parts []Part, r pebble.Reader, id layout.UploadID, first int, s
 	return parts, err
 }
 
-// PartNumberOf reads the number out of the key of a part row.
+// PartNumberOf returns the part number in the key of a part row.
 func PartNumberOf(key []byte) (int, error) {
 	if len(key) != len(PartKey(layout.UploadID{}, 0)) {
 		return 0, fmt.Errorf("part row %x: %w", key, codec.ErrMalformed)
@@ -101,8 +103,8 @@ func PartNumberOf(key []byte) (int, error) {
 	return int(binary.BigEndian.Uint16(key[len(key)-2:])), nil
 }
 
-// keptParts is what of an upload's parts its object names, while there are others;
-// nil: all there are.
+// keptParts returns the parts that the object of a completed upload uses, if the upload also has unused parts that
+// are waiting in the garbage queue. It returns nil if all part rows of the upload belong to the object.
 func keptParts(rows pebble.Reader, id layout.UploadID) (PartSet, error) {
 	key := GarbageKey(0, 0)
 	found, err := txn.GetRow(rows, RestKey(id), func(c *codec.Coder) { c.Fixed(key[1:]) })

@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ProvisionItem is a *BucketSettings, *AccessKey, *User, *UserLimit, *NamedPolicy, *UserGroup,
-// *Provider, *Target or *BucketDocument.
+// A ProvisionItem is something that provisioning can create or update from a declarative document (see
+// catalog.Provisioned). It is a *BucketSettings, *UserLimit or *BucketDocument, or a pointer to an AccessKey,
+// User, NamedPolicy, UserGroup, Provider or Target of package access.
 type ProvisionItem interface {
 	Code(*codec.Coder)
 	ProvisionID() access.ProvisionID
@@ -68,10 +69,10 @@ func (b *BucketSettings) Code(c *codec.Coder) {
 	b.CodeTail(c)
 }
 
-// MaxSubscriptions limits the targets of one bucket setting.
+// MaxSubscriptions limits the number of targets in a bucket's notification or replication setting.
 const MaxSubscriptions = 16
 
-// CodeSubscriptions codes the subscriptions in a command.
+// CodeSubscriptions encodes or decodes the subscriptions in a command.
 func CodeSubscriptions(c *codec.Coder, list *[]Subscription) {
 	codec.List(c, list, MaxSubscriptions, func(s *Subscription, c *codec.Coder) {
 		c.String(&s.Target, txn.MaxNameSize)
@@ -85,12 +86,13 @@ type BucketDocument struct {
 	Setting  Setting
 	Document []byte // nil if not set
 
-	// ChangeNumber is that of the bucket when the item was read. It is not encoded.
+	// ChangeNumber is the number of the bucket's last change at the time when the item was read. It is not
+	// encoded.
 	ChangeNumber uint64
 
-	// These are only written, and are empty in an item that was read.
-	Owner         string         // that the bucket must have
-	Subscriptions []Subscription // of a notification or replication setting
+	// These fields are used only to write the item. They are empty in an item that was read.
+	Owner         string         // the owner that the bucket must have
+	Subscriptions []Subscription // only for a notification or replication setting
 }
 
 func (d *BucketDocument) ProvisionID() access.ProvisionID {

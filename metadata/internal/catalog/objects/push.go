@@ -10,18 +10,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Every command that adds a version calls Push, and every command that removes one calls Destroy.
-// A refusal does not roll back the batch, so each has a check that writes nothing and comes first:
-// PlanPush and MayDestroy.
+// Every command that adds an object version calls Push, and every command that removes one calls Destroy. Refusing
+// a command does not roll back its writes, so a command must make all checks before its first write. PlanPush and
+// MayDestroy are those checks, and they write nothing.
+//
+// Each change in a versioned bucket gets a change number and a stamp, which is its timestamp. The bucket's horizon
+// is the earliest time to which the bucket can still be restored exactly. See UsageRow, and "Versions" in
+// DESIGN.md.
 
-// MaxClockStep is how far a command's clock may be behind the last stamp before that stamp counts
-// as wrong. It is the skew that request signatures allow.
+// MaxClockStep is how far a command's wall clock may be behind the bucket's last stamp. If it is further behind,
+// the stamp is assumed to have come from a wrong clock. The value is the clock skew that request signatures allow.
 const MaxClockStep = 15 * time.Minute
 
-// FirstSeq is the lowest change number. Lower ones are reserved for imported versions.
+// FirstSeq is the lowest change number of a new change. Lower numbers are reserved for versions that a migration
+// imports.
 const FirstSeq = 1 << 32
 
-// Now returns the proposer's wall clock, or the last stamp if the command has none.
+// Now returns the wall clock of the node that proposed the command, or the bucket's last stamp if the command
+// carries no clock.
 func (b *BucketState) Now() time.Time {
 	if b.M.Now.IsZero() {
 		return b.Stamp
@@ -29,15 +35,18 @@ func (b *BucketState) Now() time.Time {
 	return b.M.Now
 }
 
-// BeginVersions starts the change numbers and stamps of a bucket that becomes versioned.
+// BeginVersions initializes the change number, stamp and horizon of a bucket that becomes versioned.
 func (b *BucketState) BeginVersions() {
 	b.Stamp = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
 	b.Seq = max(b.Seq, FirstSeq, uint64(b.Stamp.UnixMicro()))
 	b.Base, b.Horizon = b.Seq, b.Stamp
 }
 
-// Tick takes the command's stamp, once. Stamps follow the order of the log, except after a wrong
-// clock was corrected: otherwise one date in the future would stay for years.
+// Tick sets b.Stamp to the stamp of the current command. Further calls for the same command do nothing.
+//
+// Stamps normally never decrease, so they follow the order of the log. If the command's clock is more than
+// MaxClockStep behind, Tick moves the stamp back and records an event. Otherwise a single wrong date in the future
+// would determine all stamps for years.
 func (b *BucketState) Tick() error {
 	if b.Stamped {
 		return nil
@@ -61,20 +70,20 @@ func (b *BucketState) Current(key string) (*VersionRow, error) {
 	switch {
 	case found && v.Bucket == b.Name:
 		return v, nil
-	case err != nil || b.Versioning == Unversioned: // it has no markers
+	case err != nil || b.Versioning == Unversioned: // an unversioned bucket has no delete markers
 		return nil, err
 	}
 	return GetVersion(b.M.Batch, b.Name, MarkerKey(b.Name, key))
 }
 
-// pushPlan is what a new version does to the others of its key.
+// pushPlan describes the effect of a new version on the existing versions of its key.
 type pushPlan struct {
 	demoted   *VersionRow // the current version, if it becomes noncurrent
-	destroyed *VersionRow // the null version, unless versioning is enabled
-	delta     Usage       // the change of the counters, with the new version
+	destroyed *VersionRow // the null version, which is replaced unless versioning is enabled
+	delta     Usage       // the net change in the bucket's usage, including the new version
 }
 
-// PlanPush checks that o may become the current version of its key.
+// PlanPush checks that o may become the current version of its key, and returns the plan to pass to Push.
 func (b *BucketState) PlanPush(o *Object) (p pushPlan, r txn.Result, err error) {
 	if p.demoted, err = b.Current(o.Key); err != nil {
 		return p, r, err
@@ -101,10 +110,10 @@ func (b *BucketState) PlanPush(o *Object) (p pushPlan, r txn.Result, err error) 
 	return p, r, err
 }
 
-// keeps reports whether o gets a row. A delete in an unversioned bucket leaves no marker.
+// keeps reports whether o is stored. It is false only for a delete marker in an unversioned bucket.
 func (b *BucketState) keeps(o *Object) bool { return !o.DeleteMarker || b.Versioning != Unversioned }
 
-// planWrite is PlanPush and the quota check, for a client's write.
+// planWrite is like PlanPush, but also checks the quotas.
 func (b *BucketState) planWrite(o *Object) (p pushPlan, r txn.Result, err error) {
 	if p, r, err = b.PlanPush(o); !access.Refused(r, err) {
 		r, err = b.M.Admit(UsageChange{b, p.delta})
@@ -112,9 +121,11 @@ func (b *BucketState) planWrite(o *Object) (p pushPlan, r txn.Result, err error)
 	return p, r, err
 }
 
-// Push makes o the current version of its key. In a versioned bucket it sets the ID, number, time
-// and default retention of o. The caller has counted o among the objects that share its parts.
-// The feed gets one entry; change is its type, unless o is a delete marker.
+// Push makes o the current version of its key. In a versioned bucket, it sets the version ID, change number,
+// modification time and default retention of o. If o shares its parts with another version, the caller must
+// already have called AddName.
+//
+// Push records one entry in the bucket's change feed. The entry has the type change, unless o is a delete marker.
 func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change ChangeType) error {
 	o.Seq, o.VersionID, o.ObjectSync = 0, "", ObjectSync{}
 	if b.Versioning != Unversioned {
@@ -135,7 +146,8 @@ func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change Chang
 	}
 	if v := p.demoted; v != nil {
 		err = errors.Join(err, b.Remove(v, v.DeleteMarker == o.DeleteMarker))
-		// A noncurrent version may share its parts with a restored one, so they must not grow.
+		// A point-in-time restore may make another version share the parts of this one, so it must no longer be
+		// appendable.
 		v.Current, v.Superseded, v.Appendable = false, b.Stamp, false
 		err = errors.Join(err, b.Insert(v))
 	}
@@ -145,7 +157,8 @@ func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change Chang
 	return errors.Join(err, b.Insert(next))
 }
 
-// recordPush reports a push, and sets o.Changed. Deleting an absent key changes nothing.
+// recordPush records the feed entry for Push, and sets o.Changed. It records nothing for the delete of a missing
+// key in an unversioned bucket.
 func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error {
 	switch {
 	case !b.keeps(o) && p.destroyed == nil:
@@ -168,11 +181,11 @@ func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error
 
 // MayDestroy decides whether a version may be removed permanently.
 func (b *BucketState) MayDestroy(v *VersionRow, bypass bool) (txn.Result, error) {
-	if b.ObjectLock && !v.DeleteMarker { // see restorehold.go
+	if b.ObjectLock && !v.DeleteMarker { // a registry restore blocks deletes in such buckets; see restorehold.go
 		if held, err := b.M.Has(holdKey()); held || err != nil {
 			return txn.Refuse(txn.ErrRegistryHold), err
 		}
-		if v.Stub == StubListed { // its lock is not known
+		if v.Stub == StubListed { // a migration has not fetched this version's lock yet
 			return txn.Refuse(txn.ErrStub), nil
 		}
 	}
@@ -193,7 +206,7 @@ func (b *BucketState) Destroy(v *VersionRow) error {
 		return nil
 	}
 	below, err := VersionBelow(b.M.Batch, v)
-	if err != nil || below == nil && v.DeleteMarker { // without a lone marker the key is just as absent
+	if err != nil || below == nil && v.DeleteMarker { // the key reads as absent with or without a lone delete marker, so the horizon stays
 		return err
 	}
 	err = b.Tick()
@@ -205,7 +218,7 @@ func (b *BucketState) Destroy(v *VersionRow) error {
 	return errors.Join(err, b.Insert(below))
 }
 
-// raiseHorizon records that the times at which v was current can no longer be restored.
+// raiseHorizon records that the bucket can no longer be restored to a time at which v was current.
 func (b *BucketState) raiseHorizon(v *VersionRow) {
 	if v.Current {
 		b.Horizon = b.Stamp
@@ -214,7 +227,8 @@ func (b *BucketState) raiseHorizon(v *VersionRow) {
 	}
 }
 
-// Release gives up a version's share of its parts.
+// Release drops the reference from a version to its parts. For a version that a migration has not copied yet, it
+// updates the migration's counters instead.
 func (b *BucketState) Release(v *VersionRow) error {
 	if v.DeleteMarker {
 		return nil
@@ -225,7 +239,7 @@ func (b *BucketState) Release(v *VersionRow) error {
 	return b.M.dropName(v.ID)
 }
 
-// Insert writes and counts the rows of a version.
+// Insert writes the rows of a version and adds it to the bucket's usage.
 func (b *BucketState) Insert(v *VersionRow) error {
 	b.use(v.Usage())
 	err := b.M.PutVersion(v)
@@ -235,7 +249,8 @@ func (b *BucketState) Insert(v *VersionRow) error {
 	return err
 }
 
-// Remove undoes insert. It saves the tombstone for a current row that is about to be overwritten.
+// Remove is the inverse of Insert. Set overwritten if the caller is about to write a new current version under the
+// same row key. Remove then skips the delete, which avoids a Pebble tombstone.
 func (b *BucketState) Remove(v *VersionRow, overwritten bool) error {
 	b.use(Usage{}.Minus(v.Usage()))
 	if overwritten {

@@ -12,22 +12,25 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SplitPutHeader is among the headers of a hidden upload that holds the body of one PUT. Only the
-// process that receives the body can finish such an upload.
+// SplitPutHeader is a header that marks a hidden upload (see HiddenUpload) as holding the body of one large PUT.
+// Only the process that receives the body can finish such an upload, so it can be aborted once that process has
+// ended.
 const SplitPutHeader = "split-put"
 
-// PutParts is PutObject for a payload that is too large for one part. The object takes all parts
-// of a hidden upload, and its data key.
+// PutParts is like PutObject for a body that is too large for one part. The caller first stores the body in a
+// hidden upload, which is a multipart upload that clients cannot see. The object then takes over the parts and the
+// data key of that upload.
 type PutParts struct {
 	UploadRef      // the object's bucket and key, and the ID of the hidden upload
 	Parts     int  // how many parts that upload must have
-	ETag      ETag // of the whole payload
+	ETag      ETag // the MD5 of the whole body
 	Modified  time.Time
 	Headers   Headers
 	Optional            // DataKey is ignored
-	If        Condition // on what it replaces; if it does not hold, the upload stays open
+	If        Condition // a condition on the object that is replaced; if it fails, the upload stays open
 }
 
+// PutPartsCommand is the command for a PutParts request.
 type PutPartsCommand struct {
 	Request layout.RequestID
 	PutParts

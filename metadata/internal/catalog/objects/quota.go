@@ -13,11 +13,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Charge is usage as quotas count it, or a change of that.
+// Charge is the usage that counts toward a quota, or a change in that usage.
 type Charge struct {
 	Bytes, Objects int64
 	Others         int64 // delete markers and open uploads
-	Parts          int64 // of open uploads
+	Parts          int64 // parts of open uploads
 }
 
 func (u Usage) Charge() Charge {
@@ -34,8 +34,9 @@ func refuseQuota(e *txn.QuotaError) (r txn.Result, err error) {
 	return r, err
 }
 
-// exceeded returns the limit that net would raise usage above, or nil. MaxQuota applies where no
-// limit is set: copies take no space, so nothing else would keep the counters from overflowing.
+// exceeded returns an error if adding net to used would exceed a limit of q. A change that does not increase the
+// usage is always allowed. If q has no limit, MaxQuota applies. Copies use no drive space, so nothing else would
+// keep the counters from overflowing.
 func (q Quota) exceeded(used, net Charge) *txn.QuotaError {
 	if limit := cmp.Or(q.Bytes, MaxQuota); net.Bytes > 0 && net.Bytes > limit-used.Bytes {
 		return &txn.QuotaError{Limit: limit}
@@ -60,8 +61,8 @@ type UsageChange struct {
 	Delta  Usage
 }
 
-// Admit refuses changes that together raise the usage of a bucket or its owner above a limit. Call
-// it before the first write of a command.
+// Admit returns a refusal if the changes together would raise the usage of a bucket or its owner above a quota.
+// Call it before the first write of a command.
 func (m *Machine) Admit(changes ...UsageChange) (txn.Result, error) {
 	if m.Meta.Version() < txn.Version7 {
 		return txn.Result{}, nil
@@ -101,17 +102,17 @@ func (m *Machine) admitOwner(user string, net Charge) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// Delete markers, open uploads, their parts and empty objects take space in the registry, but no
-// bytes of a quota. From Version8 on, every quota therefore also limits their number. These constants
-// are part of the state machine, and must not change.
+// Delete markers, open uploads, their parts and empty objects use space in the registry, but count few or no bytes
+// toward a quota. From cluster version 8 on, every quota therefore also limits the number of these records. The
+// constants must not change, because all nodes must reach the same decisions.
 const (
-	baseRecords    = 256      // that even the smallest quota allows
-	bytesPerRecord = 256      // of a quota without an object limit
-	bytesPerPart   = 64 << 10 // far below MinPartSize, so only tiny parts reach the limit
+	baseRecords    = 256      // the number of records that even the smallest quota allows
+	bytesPerRecord = 256      // a quota without an object limit allows one more record for this many bytes
+	bytesPerPart   = 64 << 10 // likewise for parts; far below MinPartSize, so only tiny parts reach the limit
 )
 
-// RecordLimit returns how many versions, delete markers and open uploads the quota allows together,
-// or 0 if there is no quota. It leaves space for a delete marker above each object.
+// RecordLimit returns how many versions, delete markers and open uploads the quota allows together, or 0 if there
+// is no quota. An object limit allows two records for each object, so that every object can get a delete marker.
 func (q Quota) RecordLimit() int64 {
 	switch {
 	case q.Objects > 0:
@@ -122,7 +123,7 @@ func (q Quota) RecordLimit() int64 {
 	return 0
 }
 
-// exceeded is Quota.exceeded with the limits on records.
+// exceeded is like Quota.exceeded, but also checks the limits on the number of records.
 func (m *Machine) exceeded(q Quota, used, net Charge) *txn.QuotaError {
 	if e := q.exceeded(used, net); e != nil || m.Meta.Version() < txn.Version8 {
 		return e
@@ -137,7 +138,8 @@ func (m *Machine) exceeded(q Quota, used, net Charge) *txn.QuotaError {
 	return nil
 }
 
-// AdmitMarker checks the quotas for a delete marker. One that hides an object is always accepted.
+// AdmitMarker checks the quotas for a new delete marker. hidden is the version that was current, or nil. A marker
+// that hides an object is always accepted, so that a full quota never prevents a delete.
 func (b *BucketState) AdmitMarker(hidden *VersionRow, delta Usage) (txn.Result, error) {
 	if hidden != nil && !hidden.DeleteMarker {
 		return txn.Result{}, nil
@@ -152,11 +154,12 @@ type PlannedWrite struct {
 
 	Append bool              // extends the object instead of replacing it
 	Upload layout.UploadID   // set for a part
-	Part   layout.PartNumber // its number
+	Part   layout.PartNumber // the part's number
 }
 
-// CheckQuota returns a QuotaError if committing the write now would exceed a quota. A refusal is
-// linearizable, but success promises nothing. Without a quota it costs one cache lookup.
+// CheckQuota returns a QuotaError if committing the write now would exceed a quota. It lets a node refuse a write
+// before it reads the body. A refusal is confirmed with a linearizable read. Success does not guarantee that the
+// commit will be accepted. Without a quota, the call costs one cache lookup.
 func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	if limited, err := bucketLimited.Local(r.db, &r.limited, w.Bucket); err != nil || !limited {
 		return err
@@ -164,8 +167,9 @@ func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	return r.db.Recent(ctx, txn.ErrQuotaExceeded, w.check)
 }
 
-// bucketLimited says whether a bucket or its owner has a quota. A RowQuota changes with every
-// write, so only setting or removing one counts as a change of BucketTable.
+// bucketLimited is the cached query for whether a bucket or its owner has a quota. A user's RowQuota is rewritten
+// by every write, so changes of that row do not invalidate the cache. Instead, PutUserQuota and DeleteUserQuota
+// invalidate it explicitly.
 var bucketLimited = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, name string) (bool, int, error) {
 	var b Bucket
 	if found, err := txn.GetRow(rows, txn.BucketKey(name), b.Code); err != nil || !found || b.Quota != (Quota{}) {
@@ -175,7 +179,8 @@ var bucketLimited = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, L
 	return limited, 0, err
 }}
 
-// check leaves every refusal other than that of a quota to the commit.
+// check returns a QuotaError if the write would exceed a quota. It ignores other problems, such as a missing
+// bucket, which the commit reports.
 func (w PlannedWrite) check(rows pebble.Reader) error {
 	var b Bucket
 	if found, err := txn.GetRow(rows, txn.BucketKey(w.Bucket), b.Code); err != nil || !found {

@@ -11,18 +11,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A restored registry lacks the retention extensions and legal holds that came after its backup.
-// So while row H exists, no version in a bucket with object lock is destroyed, and the operator
-// has time to apply them again. The row has no value.
+// A registry that was restored from a backup lacks the retention extensions and legal holds that were set after
+// the backup. A restore therefore starts a hold: while the row txn.RowHold exists, no version in a bucket with
+// object lock can be deleted permanently. This gives the operator time to set those locks again. The row has no
+// value.
 
 func holdKey() []byte { return []byte{txn.RowHold} }
 
-// SeqGap is how far a restore advances the change number of each bucket that has one, so that
-// no number of a lost version or feed entry is used again.
+// SeqGap is how far a restore advances each bucket's change number, the counter that numbers its versions and
+// change feed entries. The gap ensures that numbers which were assigned after the backup are not used again.
 const SeqGap = 1 << 32
 
-// SkipLostVersions advances the change numbers by SeqGap, and starts the hold if any bucket has
-// object lock. It writes nothing to rows from before Version7.
+// SkipLostVersions is called during a restore. It advances every nonzero change number by SeqGap, and starts the
+// hold if any bucket has object lock. A registry below cluster version 7 has neither, so it is left unchanged.
 func (m *Machine) SkipLostVersions() error {
 	err := txn.Scan(m.DB, []byte{txn.RowUsage}, func(key, value []byte) error {
 		var u UsageRow
@@ -46,7 +47,7 @@ func anyLockBucket(rows pebble.Reader) (found bool, err error) {
 	return found, err
 }
 
-// SetHold starts or ends the hold.
+// SetHold is the command that starts or ends the hold.
 type SetHold struct {
 	Request layout.RequestID
 	Held    bool
@@ -67,8 +68,8 @@ func (x *SetHold) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// HoldVersions keeps every version in buckets with object lock until ReleaseVersions. It does
-// nothing if there is no such bucket.
+// HoldVersions starts the hold, which lasts until ReleaseVersions is called. It does nothing if no bucket has
+// object lock.
 func (r *Catalog) HoldVersions(ctx context.Context) error {
 	needed, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) {
 		held, heldErr := txn.GetRow(rows, holdKey(), nil)

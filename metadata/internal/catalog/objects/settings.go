@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Setting names a document that a bucket's owner keeps with the bucket. What
-// is in it is the business of the layer above.
+// Setting is the name of a configuration document of a bucket, such as its policy. The registry stores the
+// document, and the client APIs interpret it.
 type Setting string
 
 // The settings of a bucket.
@@ -28,22 +28,22 @@ const (
 	SettingVersioning   Setting = "versioning"
 	SettingPublicAccess Setting = "publicAccess"
 	SettingTags         Setting = "tags"
-	SettingEncryption   Setting = "encryption" // there if whatever is written to the bucket is to be encrypted
+	SettingEncryption   Setting = "encryption" // exists if new objects in the bucket are encrypted by default
 	SettingOwnership    Setting = "ownership"  // see Ownership
-	SettingWebsite      Setting = "website"    // since Version8
+	SettingWebsite      Setting = "website"    // since cluster version 8
 
-	SettingBlockedEncryption Setting = "blockedEncryption" // since Version9; see BlockedEncryption
+	SettingBlockedEncryption Setting = "blockedEncryption" // since cluster version 9; see BlockedEncryption
 )
 
-// LaterForm begins a document of a form that came with Version2. Older programs take
-// every document for one of theirs.
+// LaterForm is the first byte of a document in a format that cluster version 2 added. Such a document is refused
+// below that version, because older binaries would misread it as one of their own formats.
 const LaterForm = 2
 
-// PolicyForm begins an S3 bucket policy in the format that came with Version7, in which
-// every S3 action counts.
+// PolicyForm is the first byte of an S3 bucket policy in the format that cluster version 7 added. In that format,
+// a policy can apply to every S3 action.
 const PolicyForm = 7
 
-// MaxSettingSize bounds one document, in bytes.
+// MaxSettingSize limits the size of one document, in bytes.
 const MaxSettingSize = 128 << 10
 
 func settingsPrefix(bucket string) []byte {
@@ -64,7 +64,7 @@ func (m *Machine) PutSetting(bucket string, s Setting, document []byte) error {
 	return m.Put(SettingKey(bucket, s), CodeSetting(&document))
 }
 
-// ForgetSettings deletes what a bucket that ends was given.
+// ForgetSettings deletes the settings and domain bindings of a bucket that is being deleted.
 func (m *Machine) ForgetSettings(bucket string) error {
 	var keys [][]byte
 	err := txn.Scan(m.Batch, settingsPrefix(bucket), func(k, _ []byte) error {
@@ -82,14 +82,14 @@ func (m *Machine) ForgetSettings(bucket string) error {
 	return err
 }
 
-// Setting returns a document of a bucket, nil if it is not set.
+// Setting returns a setting of a bucket, or nil if it is not set.
 func (r *Catalog) Setting(ctx context.Context, bucket string, s Setting) (document []byte, err error) {
 	err = r.readBucketRow(ctx, bucket, SettingKey(bucket, s), CodeSetting(&document))
 	return document, err
 }
 
-// Encrypts reports whether what is written to a bucket is to be encrypted, as of some
-// instant up to RightsAge ago. A bucket that is not there does not ask for it.
+// Encrypts reports whether new objects in a bucket must be encrypted. It returns false if the bucket does not
+// exist. The result may be as old as metadata.RightsAge (one second).
 func (r *Catalog) Encrypts(ctx context.Context, bucket string) (encrypts bool, err error) {
 	return bucketEncrypts.Run(ctx, r.db, &r.encrypts, bucket, txn.ReadRecent)
 }
@@ -99,7 +99,7 @@ var bucketEncrypts = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, 
 	return encrypts, 0, err
 }}
 
-// BucketsWith returns the documents of all buckets that have this one.
+// BucketsWith returns the document of the setting s for every bucket that has it, by bucket name.
 func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[string][]byte, err error) {
 	documents = map[string][]byte{}
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
@@ -117,27 +117,29 @@ func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[str
 	return documents, err
 }
 
-// BucketRights is a bucket with the documents that say who may do what in it;
-// a document that was never set is nil.
+// BucketRights is a bucket with the settings that are needed to authorize and serve a request. A setting that is
+// not set is nil.
 type BucketRights struct {
 	Bucket
 	ACL, Policy []byte
-	Public      []byte // what is closed to everybody; nil too if nothing can be public
-	CORS        []byte // and what browsers may show to whom
-	Lifecycle   []byte // so that a response can say when an object expires
+	Public      []byte // Block Public Access; also nil if the bucket has no ACL or policy and ACLs are disabled
+	CORS        []byte // the cross-origin rules for browsers
+	Lifecycle   []byte // the lifecycle rules, so that a response can say when an object expires
 	Ownership   Ownership
 	Mirror      []byte // where missing objects are fetched from
 	Logging     []byte // where requests are logged
 	Website     []byte // how the website listener serves the bucket
 }
 
-// BucketRights finds a bucket and who may do what in it. A positive answer may be
-// as old as RightsAge, a negative one is a fact. The documents are shared and must not be modified.
-// It pins the bucket; see PinBuckets.
+// BucketRights returns a bucket and its settings. They may be as old as metadata.RightsAge (one second), but
+// ErrBucketNotFound is confirmed with a linearizable read. The documents are shared and must not be modified.
+//
+// It also pins the bucket, so that the rest of the request cannot act on another bucket with the same name; see
+// txn.PinBuckets.
 func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
 	generation := r.db.Replica.Generations().Of(txn.BucketTable)
 	b, err := BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadRecent)
-	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil { // this node may not have the pinned bucket yet
+	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil { // this node may lag behind the bucket that is already pinned, so read again
 		if b, err = BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadCurrent); err == nil {
 			err = txn.Pin(ctx, b.identity(), generation)
 		}
@@ -148,7 +150,8 @@ func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, 
 	return *b, nil
 }
 
-// LocalBucketRights is BucketRights from this node's copy, however old it is. It never waits.
+// LocalBucketRights is like BucketRights, but reads this node's copy however old it is, and does not pin the
+// bucket. It never waits.
 func (r *Catalog) LocalBucketRights(name string) (*BucketRights, error) {
 	return BucketRightsQuery.Local(r.db, &r.rights, name)
 }

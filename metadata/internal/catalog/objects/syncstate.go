@@ -7,16 +7,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// BucketSync is a bucket's part in change feeds, migration and replication. It needs Version7.
+// BucketSync holds the state of a bucket that concerns its change feed, migration and replication. The change feed
+// is the list of changes that consumers read to send notifications or to replicate the bucket. BucketSync needs
+// cluster version 7.
 type BucketSync struct {
 	Feed       FeedID // set while the bucket has consumers
-	FeedFull   bool   // a blocking consumer is at the limit: object writes are refused
-	Replicated bool   // it has a replication consumer, so its versions store Changed
-	Migrating  bool   // a migration is not finished, so it may have stubs
-	Replica    bool   // only replication may write to it
-	Source     FeedID // the feed that a replica is bound to; 0 until its first write
-	Indexing   bool   // its migration's index is incomplete: objects can be neither read nor written
-	Imported   bool   // it may have versions with the IDs of another store
+	FeedFull   bool   // the feed has reached its size limit and may not drop entries, so object writes are refused
+	Replicated bool   // the bucket has a replication consumer, so its versions store ObjectSync.Changed
+	Migrating  bool   // a migration into the bucket is not finished, so it may have stubs (see StubState)
+	Replica    bool   // the bucket is a copy of a bucket in another cluster, and only replication may write to it
+	Source     FeedID // for a replica, the feed of its source bucket; 0 until the first replicated write
+	Indexing   bool   // a migration is still listing its source, so objects can be neither read nor written
+	Imported   bool   // the bucket may have versions whose IDs come from another object store
 }
 
 func (s *BucketSync) Code(c *codec.Coder) {
@@ -30,29 +32,30 @@ func (s *BucketSync) Code(c *codec.Coder) {
 	c.Bool(&s.Imported)
 }
 
-// StubState says whether the bytes of a version are still at the source of a migration. The values
-// are part of the formats.
+// StubState says whether a version is a stub: a version that a migration has listed, but whose data is still at
+// the source. The values are stored and must not change.
 type StubState uint8
 
-// The states of a version, in the order in which a migration passes them.
+// The stub states. A migrated version goes from StubListed to StubDescribed, and becomes NoStub when its data is
+// copied.
 const (
 	NoStub        StubState = iota
 	StubListed              // only the size, ETag, time and version ID are known
 	StubDescribed           // the headers, tags and lock are known too
 )
 
-// ObjectSync is a version's part in migration and replication. It needs Version7.
+// ObjectSync holds the state of a version that concerns migration and replication. It needs cluster version 7.
 type ObjectSync struct {
-	Changed uint64 // in a replicated bucket or a replica: the change number of its last write, tag or lock change
+	Changed uint64 // in a replicated bucket or a replica, the change number of the last write, tag or lock change
 	Stub    StubState
-	Replica bool // replication wrote it
+	Replica bool // the version was written by replication
 
-	// These are set in a replica, and need Version8.
-	Damaged  bool      // it cannot be read, so the source must send it again
-	Retained time.Time // since when the source no longer has it; only then do lifecycle rules apply
+	// These fields are set only in a replica bucket, and need cluster version 8.
+	Damaged  bool      // the data cannot be read, so the source must send it again
+	Retained time.Time // when the source deleted the version, or zero; lifecycle rules apply only once it is set
 }
 
-// The flags of an ObjectSync. The values are part of the formats.
+// The flags in the encoding of an ObjectSync. They are stored and must not change.
 const (
 	flagReplica uint8 = 1 << iota
 	flagDamaged
@@ -93,10 +96,11 @@ func (s *ObjectSync) Code(c *codec.Coder) {
 	}
 }
 
-// UnboundSource marks a replica that was promoted before its first write.
+// UnboundSource is the Source of a replica that was promoted before its first replicated write. It is nonzero so
+// that Promoted reports true.
 const UnboundSource = ^FeedID(0)
 
-// Promoted reports whether the bucket has been a replica, and is none now.
+// Promoted reports whether the bucket was a replica and has been made writable.
 func (s BucketSync) Promoted() bool { return !s.Replica && s.Source != 0 }
 
 // AcceptsReplication returns nil if a source may write to the bucket as its replica.

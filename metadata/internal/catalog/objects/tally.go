@@ -15,18 +15,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ErrIndexDamaged reports a counter that no set of primary rows adds up to. A query that gets it
-// scans the primary rows instead.
+// ErrIndexDamaged means that a counter in the index has an impossible value, such as a negative one. A query that
+// gets this error scans the counted rows instead.
 var ErrIndexDamaged = errors.New("the registry index has an impossible counter")
 
-// Shape is what redundancy and slot sizes depend on in a part's layout. Parts of the same shape
-// share a RowTally. The order of the chunks is left out, which keeps the number of shapes small.
+// Shape holds the properties of a part's layout that determine its redundancy and the space that it uses in each
+// slot. (A slot is one position in a placement group, and is assigned to a drive.) The index keeps one counter, a
+// Tally, for all parts of the same shape, so that statistics need not scan the parts. A shape omits the order of
+// the chunks, which keeps the number of shapes small.
 type Shape struct {
-	Group   layout.GroupID // as recorded; 0 for an empty part
+	Group   layout.GroupID // the group in the part record, even if it was split since; 0 for an empty part
 	Scheme  layout.Scheme
-	Small   bool    // at most layout.BlockSize bytes
-	Slots   []uint8 // ascending
-	Durable uint32  // bit i: the chunk in Slots[i] is recorded as durable
+	Small   bool    // the part has at most layout.BlockSize bytes
+	Slots   []uint8 // the slots that hold its chunks, in ascending order
+	Durable uint32  // bit i is set if the chunk in Slots[i] is recorded as durable
 }
 
 func ShapeOf(l layout.Layout) Shape {
@@ -57,7 +59,7 @@ func (s Shape) Key() []byte {
 	return append(binary.BigEndian.AppendUint32(key, s.Durable), s.Slots...)
 }
 
-// DecodeShape undoes key.
+// DecodeShape is the inverse of Shape.Key.
 func DecodeShape(key []byte) (Shape, error) {
 	if len(key) < shapeHeadSize || key[7] > 1 {
 		return Shape{}, fmt.Errorf("%w: counter key %x", codec.ErrMalformed, key)
@@ -71,17 +73,19 @@ func DecodeShape(key []byte) (Shape, error) {
 	}, nil
 }
 
-// GarbageCountKey is the RowTally that counts the entries of the garbage queue.
+// GarbageCountKey returns the key of the counter for the entries of the garbage queue.
 func GarbageCountKey() []byte { return []byte{txn.RowTally} }
 
-// Tally is the value of a RowTally, or a change to it. A row of zeros is deleted.
+// Tally is a counter in the index (a txn.RowTally), or a change to a counter. A counter whose fields are all zero
+// is deleted.
 //
-// The numbers are signed. In a damaged index they may fall below zero, and that must neither stop
-// the state machine nor be corrected: the result would depend on where its batches end.
+// The fields are signed, and in a damaged index they may become negative. The state machine must neither fail on
+// that nor clamp them to zero. Counters are written once for each Pebble batch, and nodes end their batches at
+// different log entries, so either reaction would make the nodes diverge.
 type Tally struct {
-	Count      int64 // primary rows
+	Count      int64 // the number of parts, or of garbage entries
 	Bytes      int64 // the sum of Layout.Size
-	ChunkBytes int64 // the sum of the size of one chunk of each part, so the bytes in each slot
+	ChunkBytes int64 // the size of one chunk of each part, summed; this is the space used in each slot
 	Overhead   int64 // how much of Bytes was added by encryption
 }
 
@@ -99,7 +103,7 @@ func (t *Tally) Add(u Tally) {
 
 func (t *Tally) Subtract(u Tally) { t.Add(Tally{-u.Count, -u.Bytes, -u.ChunkBytes, -u.Overhead}) }
 
-// Code codes each number as its two's complement.
+// Code encodes or decodes each field as an unsigned number, in two's complement.
 func (t *Tally) Code(c *codec.Coder) {
 	for _, n := range [...]*int64{&t.Count, &t.Bytes, &t.ChunkBytes, &t.Overhead} {
 		u := uint64(*n)
@@ -109,8 +113,8 @@ func (t *Tally) Code(c *codec.Coder) {
 	}
 }
 
-// EachShape visits the counters of all part rows, in the order of their groups. The index must be
-// complete. If it returns ErrIndexDamaged, discard what was visited.
+// EachShape visits the counter of each shape, in order of placement group. The index must be complete. If
+// EachShape returns ErrIndexDamaged, the caller must discard what it has visited.
 func EachShape(rows pebble.Reader, visit func(Shape, Tally)) error {
 	return txn.ScanRange(rows, []byte{txn.RowTally, 0}, []byte{txn.RowTally + 1}, func(key, value []byte) error {
 		s, err := DecodeShape(key)
@@ -141,7 +145,7 @@ func GarbageCount(rows pebble.Reader) (int64, error) {
 	return t.Count, nil
 }
 
-// TallySet has tallies by the keys of their rows.
+// TallySet maps row keys to tallies.
 type TallySet map[string]*Tally
 
 func (c TallySet) Of(s Shape) *Tally { return c.at(s.Key()) }

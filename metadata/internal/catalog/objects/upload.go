@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// UploadRef names an upload the way the wire does. The three must agree: the
-// ID of an upload of another key is an unknown upload.
+// UploadRef identifies an upload as a client request does. All three fields must match: an ID that belongs to
+// another bucket or key is treated as unknown.
 type UploadRef struct {
 	Bucket string
 	Key    string
@@ -35,14 +35,14 @@ func (r *UploadRef) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
 }
 
-// codeBare codes what every upload has.
+// codeBare encodes or decodes the upload without its optional fields.
 func (u *Upload) codeBare(c *codec.Coder) {
 	u.UploadRef.Code(c)
 	c.Time(&u.Created)
 	CodeHeaders(c, &u.Headers)
 }
 
-// UploadRow is an open upload and its place in creation order.
+// UploadRow is the stored form of an open upload. seq orders uploads by creation.
 type UploadRow struct {
 	Upload
 	seq uint64
@@ -56,20 +56,20 @@ func (u *UploadRow) Code(c *codec.Coder) {
 
 func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.seq) }
 
-// DoneRow remembers how an upload ended, for as long as a repeat of the
-// command that ended it may come.
+// DoneRow records how an upload ended, so that a duplicate of the command that ended it gets the same result. It
+// is kept for txn.AttemptLifetime. A single PUT writes one too.
 type DoneRow struct {
-	seq    uint64   // creation order of the upload, for listings that stopped at it
-	wish   [16]byte // digest of the command that made the object
-	Object *Object  // nil: aborted, or put is set
+	seq    uint64   // the upload's UploadRow.seq, so that a listing can continue after it
+	wish   [16]byte // the digest of the command that created the object
+	Object *Object  // the object; nil if the upload was aborted, or if put is set instead
 	put    *putOutcome
 }
 
-// What follows the sequence number of a DoneRow.
+// The forms of an encoded DoneRow. This byte follows seq.
 const (
 	doneAborted uint8 = 0
 	doneObject  uint8 = 1
-	donePut     uint8 = 2 // since Version7
+	donePut     uint8 = 2 // since cluster version 7
 )
 
 func (d *DoneRow) Code(c *codec.Coder) {
@@ -102,6 +102,7 @@ func (d *DoneRow) Code(c *codec.Coder) {
 func UploadKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowUpload, id[:]) }
 func DoneKey(id layout.UploadID) []byte   { return txn.RowKey(txn.RowDone, id[:]) }
 
+// CreateUpload is the command that opens a multipart upload.
 type CreateUpload struct{ Upload Upload }
 
 func (*CreateUpload) CommandKind() txn.Kind { return txn.KindCreateUpload }
@@ -128,7 +129,7 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 		return txn.Result{}, nil
 	}
 	if ended, err := m.Has(DoneKey(id)); ended || err != nil {
-		return txn.Result{}, err // a repeat that comes after the end
+		return txn.Result{}, err // a duplicate that arrives after the upload has ended
 	}
 	b, r, err := m.OpenBucket(x.Upload.Bucket)
 	if access.Refused(r, err) {
@@ -137,17 +138,18 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	if b.Indexing {
 		return txn.Refuse(txn.ErrBucketIndexing), nil
 	}
-	if why := b.ReadOnly(); why != nil { // an abort is always accepted, and adds a feed entry
+	if why := b.ReadOnly(); why != nil { // refused here because aborting the upload, which is never refused, would add a change feed entry
 		return txn.Refuse(why), nil
 	}
 	row := UploadRow{Upload: x.Upload}
-	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK { // Complete keeps it, even if its date has passed by then
+	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK { // the object gets this lock even if its date has passed by completion
 		return r, nil
 	}
 	return b.openUpload(&row, true)
 }
 
-// openUpload writes the rows of a new upload. With tracked, it counts toward the quotas from Version8 on.
+// openUpload writes the rows of a new upload. If tracked is true and the cluster version is at least 8, the upload
+// itself counts toward the quotas.
 func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error) {
 	m := b.M
 	if tracked && m.Meta.Version() >= txn.Version8 {
@@ -164,6 +166,7 @@ func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error)
 	return txn.Result{}, errors.Join(m.Put(UploadKey(u.ID), u.Code), m.Put(u.ListingKey(), func(c *codec.Coder) { c.Fixed(u.ID[:]) }))
 }
 
+// AbortUpload is the command that ends an upload without creating an object.
 type AbortUpload struct{ Ref UploadRef }
 
 func (*AbortUpload) CommandKind() txn.Kind { return txn.KindAbortUpload }
@@ -180,7 +183,7 @@ func (x *AbortUpload) Apply(m *Machine) (txn.Result, error) {
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if u.Hidden() && !count.Tracked { // its bucket may be gone
+	if u.Hidden() && !count.Tracked { // the upload is not in any bucket's usage, and its destination bucket may have been deleted
 		return txn.Result{}, errors.Join(m.endUpload(&u, DoneRow{seq: u.seq}), m.DiscardUpload(u.ID))
 	}
 	b, r, err := m.OpenBucket(u.ChargedBucket())
@@ -193,14 +196,14 @@ func (x *AbortUpload) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, b.abort(&u, count))
 }
 
-// abort ends an upload that is in the bucket's usage, and discards its parts.
+// abort ends an upload, subtracts it from the bucket's usage, and adds its parts to the garbage queue.
 func (b *BucketState) abort(u *UploadRow, count PartCount) error {
 	b.use(Usage{}.Minus(count.Usage()))
 	return errors.Join(b.Save(), b.M.endUpload(u, DoneRow{seq: u.seq}), b.M.DiscardUpload(u.ID))
 }
 
-// abortNothing answers the abort of an upload that is not open: done, if it
-// ended or never was, unless there is no bucket either.
+// abortNothing returns the result of aborting an upload that is not open. The abort succeeds, unless the upload is
+// unknown and its bucket does not exist.
 func (m *Machine) abortNothing(ref UploadRef) (txn.Result, error) {
 	if ended, err := m.Has(DoneKey(ref.ID)); ended || err != nil || ref.Hidden() {
 		return txn.Result{}, err
@@ -211,8 +214,8 @@ func (m *Machine) abortNothing(ref UploadRef) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// endUpload takes an upload out of sight and remembers how it ended. Its part
-// rows stay: they are the object's now, or garbage as a whole.
+// endUpload deletes the rows of an open upload and records how it ended. The part rows remain, because they now
+// belong either to the object or to an entry in the garbage queue.
 func (m *Machine) endUpload(u *UploadRow, done DoneRow) error {
 	return errors.Join(
 		m.Delete(UploadKey(u.ID)),
@@ -222,7 +225,7 @@ func (m *Machine) endUpload(u *UploadRow, done DoneRow) error {
 	)
 }
 
-// CreateUpload opens an upload under the fresh ID in u.
+// CreateUpload opens a multipart upload. The caller must put a new ID in u.
 func (r *Catalog) CreateUpload(ctx context.Context, u Upload) error {
 	u.Optional = r.known(u.Optional)
 	return r.db.Do(ctx, &CreateUpload{Upload: u})
@@ -234,14 +237,14 @@ func (r *Catalog) AbortUpload(ctx context.Context, ref UploadRef) error {
 	return r.db.Do(ctx, &AbortUpload{Ref: ref})
 }
 
-// Upload finds an open upload.
+// Upload returns an open upload, or ErrUploadNotFound.
 func (r *Catalog) Upload(ctx context.Context, ref UploadRef) (Upload, error) {
 	row, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (UploadRow, error) { return findUpload(rows, ref) })
 	return row.Upload, err
 }
 
-// UploadOpen is a cheaper Upload for callers whose next step decides again: a positive
-// answer may be as old as this node's copy, a negative one is a fact.
+// UploadOpen is a cheaper form of Upload, for callers whose next command checks the upload again. It trusts this
+// node's copy, which may lag, if that copy has the upload. It returns an error only after a linearizable read.
 func (r *Catalog) UploadOpen(ctx context.Context, ref UploadRef) (u Upload, err error) {
 	if err = r.db.Replica.InService(); err == nil {
 		err = r.db.View(ctx, func(rows pebble.Reader) error {
@@ -253,7 +256,7 @@ func (r *Catalog) UploadOpen(ctx context.Context, ref UploadRef) (u Upload, err 
 	if err == nil {
 		return u, nil
 	}
-	return r.Upload(ctx, ref) // only the cluster can say that it is not there
+	return r.Upload(ctx, ref) // a lagging copy cannot prove that the upload does not exist
 }
 
 func findUpload(rows pebble.Reader, ref UploadRef) (u UploadRow, err error) {

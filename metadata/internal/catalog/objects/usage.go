@@ -36,7 +36,7 @@ type NoncurrentBucket struct {
 	Lifecycle []byte // its rules; nil if it has none
 }
 
-// LocalNoncurrentBuckets returns all such buckets by name. It reads this node's rows, which may lag.
+// LocalNoncurrentBuckets returns every NoncurrentBucket, sorted by name. It reads this node's rows, which may lag.
 func (r *Catalog) LocalNoncurrentBuckets() (buckets []NoncurrentBucket, err error) {
 	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowUsage}, func(key, value []byte) error {
@@ -53,7 +53,7 @@ func (r *Catalog) LocalNoncurrentBuckets() (buckets []NoncurrentBucket, err erro
 	return buckets, err
 }
 
-// Usage is how much there is in a bucket.
+// Usage counts the objects, versions and uploads in a bucket, and their bytes.
 type Usage struct {
 	Objects int64 // current versions, without delete markers
 	Bytes   int64
@@ -61,9 +61,10 @@ type Usage struct {
 	NoncurrentObjects int64 // without delete markers
 	NoncurrentBytes   int64
 	DeleteMarkers     int64 // current and noncurrent
-	UploadBytes       int64 // in the parts of open uploads
+	UploadBytes       int64 // the size of the parts of open uploads
 
-	// These count only uploads that were opened at Version8, including the hidden ones of a replica.
+	// These fields count only uploads that were opened at cluster version 8 or later. In a replica bucket, they
+	// include the hidden uploads of replication (see HiddenUpload).
 	Uploads     int64
 	UploadParts int64
 }
@@ -80,15 +81,16 @@ func (u Usage) Minus(d Usage) Usage {
 	return u.Plus(Usage{-d.Objects, -d.Bytes, -d.NoncurrentObjects, -d.NoncurrentBytes, -d.DeleteMarkers, -d.UploadBytes, -d.Uploads, -d.UploadParts})
 }
 
-// UsageRow holds what changes with every write to a bucket.
+// UsageRow holds the state of a bucket that changes with every write.
 type UsageRow struct {
 	Usage
 
-	// Seq is zero until the bucket is versioned or has a feed, and the rest until it is versioned.
+	// Seq is zero until the bucket is versioned or has a change feed. The other fields are zero until it is
+	// versioned. See "Versions" in DESIGN.md.
 	Seq     uint64    // the number of the last change
 	Stamp   time.Time // the time of the last change, in whole milliseconds
-	Base    uint64    // versions up to this number have no usable stamp
-	Horizon time.Time // the earliest time that can be restored exactly
+	Base    uint64    // versions with a number up to Base have modification times that a restore cannot rely on
+	Horizon time.Time // the earliest time to which the bucket can be restored exactly
 }
 
 func UsageKey(bucket string) []byte { return txn.RowKey(txn.RowUsage, []byte(bucket)) }
@@ -130,8 +132,8 @@ type BucketState struct {
 	UsageRow
 
 	M       *Machine
-	saved   UsageRow // what the row holds
-	Stamped bool     // the command has taken its stamp
+	saved   UsageRow // the stored value of UsageRow
+	Stamped bool     // Tick has already set Stamp for this command
 }
 
 // OpenBucket reads the state of a bucket, or refuses with ErrBucketNotFound.
@@ -140,12 +142,12 @@ func (m *Machine) OpenBucket(name string) (*BucketState, txn.Result, error) {
 	if found, err := m.Get(txn.BucketKey(name), b.Bucket.Code); err != nil || !found {
 		return nil, txn.Refuse(txn.ErrBucketNotFound), err
 	}
-	_, err := m.Get(UsageKey(name), b.UsageRow.Code) // no row: nothing was ever in it
+	_, err := m.Get(UsageKey(name), b.UsageRow.Code) // the row is missing if the bucket was never written to
 	b.saved = b.UsageRow
 	return b, txn.Result{}, err
 }
 
-// writableBucket is AvailableBucket for a command that changes objects.
+// writableBucket is like AvailableBucket, but also refuses a bucket that is ReadOnly.
 func (m *Machine) writableBucket(name string) (*BucketState, txn.Result, error) {
 	b, r, err := m.AvailableBucket(name)
 	if !access.Refused(r, err) && b.ReadOnly() != nil {
@@ -154,7 +156,7 @@ func (m *Machine) writableBucket(name string) (*BucketState, txn.Result, error) 
 	return b, r, err
 }
 
-// AvailableBucket is OpenBucket for a command that must wait for the end of a restore, or of a migration's index.
+// AvailableBucket is like OpenBucket, but refuses a bucket that is Closed by a restore or a migration.
 func (m *Machine) AvailableBucket(name string) (*BucketState, txn.Result, error) {
 	b, r, err := m.OpenBucket(name)
 	if !access.Refused(r, err) && b.Closed() != nil {
@@ -163,17 +165,18 @@ func (m *Machine) AvailableBucket(name string) (*BucketState, txn.Result, error)
 	return b, r, err
 }
 
-// use changes the counters.
+// use adds delta to the bucket's usage in memory. Save writes it.
 func (b *BucketState) use(delta Usage) { b.Usage = b.Plus(delta) }
 
-// Save writes the counters if they have changed. Every change of usage passes through it.
+// Save writes the counters if they have changed, and updates the usage of the bucket's owner. It is the only
+// writer of a bucket's usage.
 func (b *BucketState) Save() error {
 	if b.UsageRow == b.saved {
 		return nil
 	}
 	net := b.Minus(b.saved.Usage).Charge()
 	b.saved = b.UsageRow
-	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code)) // ChargeOwner may read the old row
+	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code)) // ChargeOwner runs first, because it may sum the old usage rows
 }
 
 // SaveBucket is Save for a command that has also changed the bucket's settings.
@@ -184,11 +187,11 @@ func (b *BucketState) SaveBucket() error {
 // Usage returns how much a bucket holds.
 func (r *Catalog) Usage(ctx context.Context, bucket string) (Usage, error) {
 	var u UsageRow
-	err := r.readBucketRow(ctx, bucket, UsageKey(bucket), u.Code) // no row: nothing was ever in it
+	err := r.readBucketRow(ctx, bucket, UsageKey(bucket), u.Code) // the row is missing if the bucket was never written to
 	return u.Usage, err
 }
 
-// Usages returns how much each bucket holds that ever held something.
+// Usages returns the usage of all buckets, by name. It omits buckets that were never written to.
 func (r *Catalog) Usages(ctx context.Context) (all map[string]Usage, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		all = map[string]Usage{}

@@ -12,13 +12,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// UserQuota is a user's limits, and the usage of all buckets that the user owns. Only a user with
-// a limit has this row.
+// UserQuota holds a user's limits, and the total usage of all buckets that the user owns. It is stored only for a
+// user that has a limit.
 type UserQuota struct {
 	Quota          Quota
 	Bytes, Objects int64
 
-	// These are counted from the first change at Version8 on.
+	// Cluster version 8 added these fields. An older row gets them when it is next written, and Counted says that
+	// it has them.
 	OtherRecords int64 // delete markers and open uploads
 	UploadParts  int64
 	Counted      bool
@@ -45,13 +46,14 @@ func (q *UserQuota) Code(c *codec.Coder) {
 	}
 }
 
-// decodeForCaller leaves out what only the state machine needs.
+// decodeForCaller decodes the row and clears Counted, which only the state machine needs.
 func (q *UserQuota) decodeForCaller(c *codec.Coder) {
 	q.Code(c)
 	q.Counted = false
 }
 
-// userQuota reads the row of a user who has one, and adds the counters that Version8 introduced.
+// userQuota reads the row of a user that has a quota. If the row lacks the counters that cluster version 8 added,
+// userQuota computes them from the user's buckets.
 func (m *Machine) userQuota(user string) (q UserQuota, err error) {
 	if _, err := m.Get(QuotaKey(user), q.Code); err != nil || q.Counted || m.Meta.Version() < txn.Version8 {
 		return q, err
@@ -71,7 +73,8 @@ func (m *Machine) loadLimitedUsers() error {
 	})
 }
 
-// ChargeOwner keeps a user's usage equal to that of the user's buckets. Call it for every change.
+// ChargeOwner adds net to the usage of a user, if the user has a quota. It must be called for every change in the
+// usage of a bucket, so that the user's usage remains the sum over the user's buckets.
 func (m *Machine) ChargeOwner(user string, net Charge) error {
 	if net == (Charge{}) || !m.limitedUsers[user] {
 		return nil
@@ -84,7 +87,7 @@ func (m *Machine) ChargeOwner(user string, net Charge) error {
 	return m.Put(QuotaKey(user), q.Code)
 }
 
-// UserLimit is the quota of a user without its usage. The zero Quota means that there is none.
+// UserLimit is a user's quota without the usage. A zero Quota means no limit.
 type UserLimit struct {
 	User  string
 	Quota Quota
@@ -99,14 +102,14 @@ func (l *UserLimit) Code(c *codec.Coder) {
 	l.Quota.Code(c)
 }
 
-// DecodeRow takes the limits from a RowQuota.
+// DecodeRow decodes a stored UserQuota and keeps only its limits.
 func (l *UserLimit) DecodeRow(c *codec.Coder) {
 	var row UserQuota
 	row.Code(c)
 	l.Quota = row.Quota
 }
 
-// SetUserQuota changes the limits of a user.
+// SetUserQuota is the command that changes the limits of a user.
 type SetUserQuota struct {
 	Request layout.RequestID
 	UserLimit
@@ -123,6 +126,8 @@ func (x *SetUserQuota) Apply(m *Machine) (txn.Result, error) {
 	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) { return m.PutUserQuota(x.User, x.Quota) })
 }
 
+// PutUserQuota changes the limits of a user, and computes the user's usage. It deletes the row if no limit
+// remains.
 func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if _, found, err := access.GetUser(m.Batch, user); err != nil || !found {
 		return txn.Refuse(txn.ErrUserNotFound), err
@@ -139,7 +144,7 @@ func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if err != nil || !fits {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // see bucketLimited
+	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // invalidates the cached query bucketLimited
 	q := UserQuota{Quota: limit, Counted: m.Meta.Version() >= txn.Version8}
 	q.setCharge(used)
 	return txn.Result{}, m.Put(QuotaKey(user), q.Code)
@@ -154,8 +159,8 @@ func (m *Machine) DeleteUserQuota(user string) error {
 	return m.Delete(QuotaKey(user))
 }
 
-// ownedUsage adds up the buckets of a user. Quotas change too rarely to keep an index for it.
-// fits is false if the sum is so large that counting on could overflow.
+// ownedUsage returns the total usage of a user's buckets. It scans all buckets, because quotas change too rarely
+// to justify an index. fits is false if the sum is so large that further additions could overflow.
 func ownedUsage(rows pebble.Reader, user string) (sum Charge, fits bool, err error) {
 	fits = true
 	err = txn.Scan(rows, []byte{txn.RowBucket}, func(key, value []byte) error {
@@ -171,8 +176,8 @@ func ownedUsage(rows pebble.Reader, user string) (sum Charge, fits bool, err err
 	return sum, fits, err
 }
 
-// SetUserQuota changes the limits on all buckets that a user owns. A limit of 0 is removed, and
-// KeepLimit stays as it is.
+// SetUserQuota changes the limits on the total usage of a user's buckets. A field of 0 removes that limit, and a
+// field of KeepLimit leaves it unchanged.
 func (r *Catalog) SetUserQuota(ctx context.Context, user string, q Quota) error {
 	return r.db.Do(ctx, &SetUserQuota{layout.NewRequestID(), UserLimit{user, q}})
 }

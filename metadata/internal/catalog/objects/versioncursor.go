@@ -12,23 +12,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// VersionCursor walks the versions of a bucket by key, and within a key from newest to oldest. It
-// merges the rows o, O and v. Give it a snapshot or a batch, so that all three are of one instant.
+// VersionCursor iterates over the versions of a bucket by key, and within a key from newest to oldest. It merges
+// three kinds of rows: current objects (txn.RowObject), current delete markers (txn.RowMarker) and noncurrent
+// versions (txn.RowVersion). It must read from a snapshot or a batch, so that all three are consistent.
 //
-// A delete marker leaves a Pebble tombstone among the o rows, and an expired version leaves one
-// among the v rows. The cursor reads both with a limit, so it never steps over the tombstones of
-// keys that it does not reach.
+// Adding a delete marker leaves a Pebble tombstone among the objects, and deleting a noncurrent version leaves one
+// among the noncurrent versions. The cursor advances both of those iterators with a limit, so that it never spends
+// time skipping the tombstones of keys that it does not reach.
 type VersionCursor struct {
 	bucket                  string
 	objects, markers, Older *pebble.Iterator
 
 	Key     string           // the key that the cursor is at
-	Current *pebble.Iterator // objects or markers, whichever has that key; nil at the end
+	Current *pebble.Iterator // objects or markers, whichever is positioned at Key; nil at the end
 	inOlder bool             // the cursor is at a noncurrent version
-	end     []byte           // above the v rows of the key
+	end     []byte           // the upper bound of the noncurrent rows of Key
 }
 
-// NewVersionCursor returns a cursor over the keys with a prefix. Call seek first, and close at the end.
+// NewVersionCursor returns a cursor over the keys with a prefix. Call Seek first, and Close at the end.
 func NewVersionCursor(rows pebble.Reader, bucket, prefix string) (*VersionCursor, error) {
 	c := &VersionCursor{bucket: bucket}
 	open := func(it **pebble.Iterator, lower []byte) (err error) {
@@ -46,7 +47,8 @@ func NewVersionCursor(rows pebble.Reader, bucket, prefix string) (*VersionCursor
 	return c, nil
 }
 
-// Close returns the error, if any, that made a move report false.
+// Close closes the iterators. If Seek or another move returned false because of an error, Close returns that
+// error.
 func (c *VersionCursor) Close() (err error) {
 	for _, it := range []*pebble.Iterator{c.objects, c.markers, c.Older} {
 		if it != nil {
@@ -81,8 +83,8 @@ func (c *VersionCursor) Next() bool {
 	return c.atOlder() || c.NextKey()
 }
 
-// SeekOlder moves to the newest noncurrent version of the key whose number is at most seq. If there
-// is none, only seek and NextKey may follow.
+// SeekOlder moves to the newest noncurrent version of the key whose change number (Object.Seq) is at most seq. If
+// it returns false, the next move must be Seek or NextKey.
 func (c *VersionCursor) SeekOlder(seq uint64) bool {
 	c.end = txn.Successor(KeyVersionsPrefix(c.bucket, c.Key))
 	c.Older.SeekGEWithLimit(VersionKey(c.bucket, c.Key, seq), c.end)
@@ -94,7 +96,8 @@ func (c *VersionCursor) atOlder() bool {
 	return c.inOlder
 }
 
-// objectLimit is where the o row of the next marker's key would be; nil if no marker follows.
+// objectLimit returns the limit for the objects iterator: the row key that the next delete marker would have as an
+// object. It returns nil if no marker follows.
 func (c *VersionCursor) objectLimit() []byte {
 	if !c.markers.Valid() {
 		return nil
@@ -102,7 +105,7 @@ func (c *VersionCursor) objectLimit() []byte {
 	return txn.RowKey(txn.RowObject, c.markers.Key()[1:])
 }
 
-// choose moves to the smaller of the keys that objects and markers are at.
+// choose positions the cursor at the objects iterator or the markers iterator, whichever has the smaller key.
 func (c *VersionCursor) choose() bool {
 	c.Current, c.inOlder = nil, false
 	switch {

@@ -13,9 +13,9 @@ import (
 // VersionQuery selects versions. Limit counts versions, delete markers and common prefixes together.
 type VersionQuery struct {
 	ListQuery
-	// VersionMarker continues inside the key Marker, after this version, even if it has been deleted.
-	// If a deleted version's ID does not tell its position, as with NullVersion, the listing continues
-	// at the key's newest version: it may repeat versions, but skips none.
+	// VersionMarker makes the listing continue after this version of the key Marker, even if the version has been
+	// deleted. Some IDs, such as NullVersion, do not encode a position. If such a version was deleted, the listing
+	// continues at the key's newest version, so it may repeat versions but never skips any.
 	VersionMarker VersionID
 }
 
@@ -34,8 +34,8 @@ type VersionPage struct {
 	NextVersion    VersionID // last version of the page; "" at the end or if the page ends in a prefix
 }
 
-// ObjectVersions lists the versions and delete markers of a bucket. In a bucket that was never
-// versioned, each object is its null version.
+// ObjectVersions lists the versions and delete markers of a bucket. In a bucket that was never versioned, each
+// object is listed as one version with the ID NullVersion.
 func (r *Catalog) ObjectVersions(ctx context.Context, bucket string, q VersionQuery) (VersionPage, error) {
 	if q.VersionMarker != "" && (q.Marker == "" || !q.VersionMarker.Importable()) {
 		return VersionPage{}, txn.ErrInvalidVersionID
@@ -60,7 +60,7 @@ func ListVersions(rows pebble.Reader, bucket string, q VersionQuery) (page Versi
 	for count := 0; ok && err == nil; {
 		prefix, grouped := commonPrefix(c.Key, q.ListQuery)
 		switch {
-		case grouped && prefix <= q.Marker: // an earlier page has shown this prefix
+		case grouped && prefix <= q.Marker: // an earlier page has returned this prefix
 		case count == q.Limit:
 			return page, nil
 		case grouped:
@@ -94,11 +94,14 @@ func resumeVersions(rows pebble.Reader, c *VersionCursor, q VersionQuery) (ok bo
 		return false, err
 	}
 	seq, known := q.VersionMarker.Seq()
-	known = known && seq >= FirstSeq // an imported ID may contain any number; only a lower one could skip versions
+	// a migrated ID may contain any number; one that is too high only repeats versions, but a low one could skip
+	// some
+	known = known && seq >= FirstSeq
 	if marker != nil {
 		seq, known = marker.Seq, true
 	}
-	// If the marker and all newer versions are gone, an older one is current now.
+	// If the marker's version and all newer ones were deleted, the current version is older than the marker, so
+	// the listing continues with it.
 	if current, err := c.Version(); err != nil || !known || current.Seq < seq {
 		return true, err
 	}

@@ -15,12 +15,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Each version of a key is one row. The current one is a RowObject, or a RowMarker if it is a
-// delete marker, so that plain listings never step over markers. The others are RowVersion rows, newest
-// first, and exist only while the key has a current version. At most one version is the null version.
+// Each version of a key is one row. The current version is a txn.RowObject, or a txn.RowMarker if it is a delete
+// marker, so that plain listings never have to skip markers. Noncurrent versions are txn.RowVersion rows, sorted
+// newest first, and exist only while the key has a current version. At most one version of a key has the ID
+// NullVersion.
+//
+// A version's change number (Object.Seq) comes from a counter in its bucket, and orders the versions of a key.
 
-// VersionID identifies a version of a key: 32 hex digits, or NullVersion. An imported version
-// keeps the ID that another store gave it. In a request, "" means the current version.
+// VersionID identifies a version of a key. It is 32 hex digits, or NullVersion. A version that a migration has
+// imported keeps the ID from its source, which may have any form. In a request, "" means the current version.
 type VersionID string
 
 // NullVersion is the ID of a version that was written while versioning was not enabled.
@@ -28,13 +31,14 @@ const NullVersion VersionID = "null"
 
 const versionIDSize = 32
 
-// NewVersionID returns the change number, followed by the random end of the command's ID. The
-// latter keeps IDs unique if numbers repeat, as in a bucket that was created again.
+// NewVersionID returns an ID that consists of the change number and the last 8 bytes of the command's ID, which
+// are random. The random bytes keep IDs unique if change numbers repeat, as they can in a bucket that was deleted
+// and created again.
 func NewVersionID(seq uint64, command [16]byte) VersionID {
 	return VersionID(hex.EncodeToString(append(txn.Be64(nil, seq), command[8:]...)))
 }
 
-// Valid reports whether a version could have this ID.
+// Valid reports whether id has a form that this cluster generates.
 func (id VersionID) Valid() bool {
 	_, ok := id.Seq()
 	return ok || id == NullVersion
@@ -43,7 +47,8 @@ func (id VersionID) Valid() bool {
 // Importable reports whether an imported version could have this ID.
 func (id VersionID) Importable() bool { return id != "" && Printable(string(id)) }
 
-// Printable reports whether a text from another store fits a row, and is safe in an HTTP header.
+// Printable reports whether a string from another object store is short enough to store, and safe to send in an
+// HTTP header.
 func Printable(s string) bool {
 	return len(s) <= txn.MaxNameSize && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
@@ -69,7 +74,7 @@ func (id *VersionID) Code(c *codec.Coder) { c.String((*string)(id), txn.MaxNameS
 // Version returns the ID of the object as clients see it.
 func (o Object) Version() VersionID { return cmp.Or(o.VersionID, NullVersion) }
 
-// Imported reports whether a migration gave the version its change number.
+// Imported reports whether the version has a change number that a migration assigned.
 func (o *Object) Imported() bool { return o.Seq > 0 && o.Seq < FirstSeq }
 
 func (o *Object) HasVersion() bool { return o.Seq != 0 || o.VersionID != "" || o.DeleteMarker }
@@ -90,16 +95,20 @@ func versionsPrefix(bucket string) []byte {
 	return append(txn.RowKey(txn.RowVersion, []byte(bucket)), 0)
 }
 
-// KeyVersionsPrefix escapes the key as ListingKey does.
+// KeyVersionsPrefix returns the prefix of the rows of a key's noncurrent versions. It escapes the key as
+// ListingKey does.
 func KeyVersionsPrefix(bucket, key string) []byte {
 	return append(appendEscaped(versionsPrefix(bucket), key), 0, 1)
 }
 
+// VersionKey returns the row key of a noncurrent version. The change number is inverted so that newer versions
+// sort first.
 func VersionKey(bucket, key string, seq uint64) []byte {
 	return txn.Be64(KeyVersionsPrefix(bucket, key), ^seq)
 }
 
-// VersionIDKey is the row that locates a noncurrent version whose ID does not contain its change number.
+// VersionIDKey returns the key of the row that maps a version ID to its change number. Only noncurrent versions
+// whose ID does not contain their change number have such a row.
 func VersionIDKey(bucket, key string, id VersionID) []byte {
 	b := append(KeyVersionsPrefix(bucket, key), id...)
 	b[0] = txn.RowVersionID
@@ -111,11 +120,12 @@ func CodeSeq(seq *uint64) func(*codec.Coder) { return func(c *codec.Coder) { c.U
 // VersionRow is a version and where it is stored.
 type VersionRow struct {
 	Object
-	Superseded time.Time // the stamp of the change that made it noncurrent
+	Superseded time.Time // when the version became noncurrent
 	Current    bool      // not encoded: it follows from the row's kind
 }
 
-// Code codes a noncurrent version, or a current one if current is set.
+// Code encodes or decodes the value of a version's row. Current must be set beforehand, because only a noncurrent
+// version stores Superseded.
 func (v *VersionRow) Code(c *codec.Coder) {
 	if !v.Current {
 		c.Time(&v.Superseded)
@@ -133,8 +143,9 @@ func (v *VersionRow) RowKey() []byte {
 	return ObjectKey(v.Bucket, v.Key)
 }
 
-// NeedsIDRow reports whether only a RowVersionID leads from the version's ID to its row. An imported
-// ID may look like one of ours, and contain another number.
+// NeedsIDRow reports whether the version needs a row under VersionIDKey, because it is noncurrent and its ID does
+// not contain its change number. An imported ID may have the same form as a generated one but contain a different
+// number.
 func (v *VersionRow) NeedsIDRow() bool {
 	seq, inID := v.VersionID.Seq()
 	return !v.Current && (!inID || seq != v.Seq)
@@ -186,7 +197,8 @@ func noncurrentVersion(rows pebble.Reader, bucket, key string, id VersionID) (*V
 	return versionAt(rows, bucket, key, seq, id)
 }
 
-// versionAt returns the noncurrent version with a change number, or nil unless it has the ID.
+// versionAt returns the noncurrent version with the change number seq. It returns nil if there is none, or if that
+// version's ID is not id.
 func versionAt(rows pebble.Reader, bucket, key string, seq uint64, id VersionID) (*VersionRow, error) {
 	v, err := GetVersion(rows, bucket, VersionKey(bucket, key, seq))
 	if v == nil || v.Version() != id {
@@ -252,7 +264,8 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 	return o, err
 }
 
-// VersionParts is ObjectVersion with the part records in order, all of one instant.
+// VersionParts is like ObjectVersion, but also returns the version's part records in order, from the same
+// snapshot.
 func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id VersionID) (o Object, parts []Part, err error) {
 	o, err = r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
 		parts, err = ObjectParts(rows, o)
@@ -261,7 +274,8 @@ func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id Versi
 	return o, parts, err
 }
 
-// versionWith is ObjectVersion. Unless it finds a delete marker, it calls more with the same snapshot.
+// versionWith is like ObjectVersion, but also calls more with the version and the snapshot that it was read from.
+// It does not call more for a delete marker.
 func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id VersionID, more func(pebble.Reader, *Object) error) (o Object, err error) {
 	checked := false
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
@@ -301,15 +315,15 @@ func ReadVersion(rows pebble.Reader, bucket, key string, id VersionID) (Object, 
 	return Object{}, txn.ErrVersionNotFound
 }
 
-// checkOpen returns an error if the bucket of an object that was just read is closed to
-// clients. It uses the cached bucket, which is as new as the last Sync.
+// checkOpen returns an error if the bucket of o, an object that was just read, is Closed. It uses the cached
+// bucket, which is at least as new as the caller's last Sync.
 func (r *Catalog) checkOpen(o *Object) error {
 	if !r.db.Replica.Knows(txn.Version7) {
 		return nil
 	}
 	b, err := BucketRightsQuery.Local(r.db, &r.rights, o.Bucket)
 	switch {
-	case errors.Is(err, txn.ErrBucketNotFound): // emptied and deleted since the read
+	case errors.Is(err, txn.ErrBucketNotFound): // the bucket was emptied and deleted after o was read
 		return nil
 	case err == nil:
 		return b.Closed()
