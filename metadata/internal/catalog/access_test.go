@@ -53,8 +53,8 @@ func sampleScopedKey() access.AccessKey {
 	}
 }
 
-// cachingReplica runs a Catalog on a bench. Its rows always count as recent, and it lets commands
-// through at any version.
+// cachingReplica runs a Catalog on a bench (a state machine without Raft). Its rows always count as recent, so
+// queries may use their caches. It accepts commands at any cluster version.
 type cachingReplica struct {
 	Replica
 	b           *bench
@@ -102,7 +102,7 @@ func noErrors(t testing.TB, errs ...error) {
 	}
 }
 
-// newAccessBench has one access row of each kind.
+// newAccessBench returns a bench with one row of each kind that package access stores.
 func newAccessBench(t *testing.T) *bench {
 	b := newBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -297,7 +297,8 @@ func TestNamesAndRulesCompareByValue(t *testing.T) {
 	}
 }
 
-// A session is valid while its user has the epoch that the session recorded.
+// A session is valid only while its user's epoch equals the epoch that the session recorded. This test checks
+// which changes give a user a new epoch.
 func TestEpochs(t *testing.T) {
 	c, _ := newCatalog(t, txn.Version7)
 	ctx := t.Context()

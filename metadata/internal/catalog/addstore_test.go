@@ -20,7 +20,7 @@ func TestAddStore(t *testing.T) {
 	b.want(add(id, testNodeID(43), 1), txn.ErrInvalid)
 	b.want(add(layout.StoreID{}, one, 1), txn.ErrInvalid)
 	b.must(add(id, one, 100))
-	b.must(add(id, one, 200)) // a late repeat must not undo a newer size
+	b.must(add(id, one, 200)) // a delayed duplicate must not undo a newer size
 	b.want(add(id, two, 100), txn.ErrInvalid)
 	fresh, err := OpenMachine(b.DB)
 	if err != nil {

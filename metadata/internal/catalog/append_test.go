@@ -10,8 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// appendOf is a command that appends size bytes to what is there now, or begins
-// it.
+// appendOf returns a command that appends size bytes to the current object of key, or creates the object if there
+// is none.
 func (b *bench) appendOf(key string, id uint64, size int64) *objects.AppendObjectCommand {
 	b.t.Helper()
 	b.requests++
@@ -32,10 +32,10 @@ func TestAppendExtends(t *testing.T) {
 			t.Errorf("object = %+v, %v; want %d bytes in %d parts, ETag %s", o, err, size, parts, etag)
 		}
 	}
-	b.must(b.appendOf("log", 1, 0)) // begins without a byte
+	b.must(b.appendOf("log", 1, 0)) // creates an empty object
 	check(0, 0, "70bf45eba5f29d5e8b43d742746214f0-0")
 	second := b.appendOf("log", 0, 5)
-	second.Headers = nil // count once
+	second.Headers = nil // only the headers of the first append are used
 	b.must(second)
 	check(5, 1, "3e645fc5a0608804703e0ff71b21a783-1")
 	third := b.appendOf("log", 0, 6)
@@ -46,7 +46,7 @@ func TestAppendExtends(t *testing.T) {
 	check(11, 2, "2cc56ef8f33fbe125b893d3ed772c94f-2")
 	gone := b.appendOf("log", 0, 6)
 	b.must(&objects.DeleteObject{Request: testRequest(51), Bucket: "b", Key: "log"})
-	b.want(gone, txn.ErrPosition) // though the object had no byte, perhaps
+	b.want(gone, txn.ErrPosition) // the object no longer exists
 	if b.rows(txn.RowPart) != 2 {
 		t.Errorf("%d part rows", b.rows(txn.RowPart))
 	}
@@ -57,7 +57,7 @@ func TestAppendRefuses(t *testing.T) {
 	b.putSmall(1, "plain")
 	b.want(b.appendOf("plain", 0, 5), txn.ErrNotAppendable)
 	late := b.appendOf("log", 2, 5)
-	rival := b.appendOf("log", 3, 5) // also begins it
+	rival := b.appendOf("log", 3, 5) // also tries to create the object
 	b.must(late)
 	b.want(rival, txn.ErrPosition)
 	one, two := b.appendOf("log", 0, 5), b.appendOf("log", 0, 7)
@@ -78,7 +78,7 @@ func TestAppendRefuses(t *testing.T) {
 	fenced := b.appendOf("log", 0, 5)
 	fenced.Part.Layout.Attempt = layout.NewAttemptID(99, 0, 1)
 	b.want(fenced, txn.ErrAttemptFenced)
-	again := b.appendOf("third", 2, 5) // by the ID of another object
+	again := b.appendOf("third", 2, 5) // reuses the upload ID of another object
 	b.want(again, txn.ErrInvalid)
 	b.want(b.copyOf("log", "copy"), txn.ErrInvalid)
 	if o, err := findObject(b.DB, "b", "log"); err != nil || o.Size != 10 || o.Parts != 2 {
@@ -89,7 +89,7 @@ func TestAppendRefuses(t *testing.T) {
 	}
 }
 
-// A move takes the parts along, and appends go on under the new key.
+// A moved object keeps its parts, and appends continue under the new key.
 func TestAppendableObjectMoves(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(b.appendOf("log", 1, 5))

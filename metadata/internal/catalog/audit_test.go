@@ -28,7 +28,7 @@ func (b *bench) audit() maintenance.AuditResult {
 	return result
 }
 
-// plant writes a row behind the state machine's back. A nil value deletes it.
+// plant writes a row directly to the database, bypassing the state machine. A nil value deletes the row.
 func (b *bench) plant(key, value []byte) {
 	b.t.Helper()
 	if value == nil {
@@ -105,7 +105,8 @@ func TestAuditNamesPlantedFaults(t *testing.T) {
 	}
 }
 
-// A wrong counter does not say that chunks are unused, and no command corrects it.
+// A wrong usage counter cannot make chunks appear unused, and no command corrects it. It therefore must not stop
+// garbage collection.
 func TestWrongUsageDoesNotStopGarbageCollection(t *testing.T) {
 	b, _ := newAuditBench(t)
 	b.plant(objects.UsageKey("b"), []byte{9, 0})
@@ -137,7 +138,8 @@ func TestAuditStopsWhenPaceFails(t *testing.T) {
 	}
 }
 
-// With more bad rows than a second pass may keep, the rest are still counted.
+// The second pass of an audit identifies bad rows, but keeps only a limited number of them. The rest must still be
+// counted.
 func TestLedgerNamesOnlyWhatFits(t *testing.T) {
 	first, second := verify.NewLedger(), verify.NewLedger()
 	fill := func(l *verify.Ledger) {
@@ -153,7 +155,7 @@ func TestLedgerNamesOnlyWhatFits(t *testing.T) {
 	}
 }
 
-// A reader that cannot seek gives the same report, if the backup is small.
+// A small backup produces the same report from a reader that cannot seek as from a file.
 func TestSmallStreamNamesBadRows(t *testing.T) {
 	b, _ := newAuditBench(t)
 	b.plant(objects.NamesKey(testUpload(1)), nil)

@@ -22,7 +22,8 @@ func deltaOf(t testing.TB, base, backup []byte) []byte {
 	return delta.Bytes()
 }
 
-// differentBackups are backups of which each has rows that another lacks or has with another value.
+// differentBackups returns several backups. Between any two of them, some rows are missing or have different
+// values.
 func differentBackups(t testing.TB) [][]byte {
 	var empty bytes.Buffer
 	if err := verify.WriteBackup(&empty, nil, testBackupInfo); err != nil {
@@ -100,7 +101,7 @@ func TestAScanLeavesOutPartsThatAreGarbage(t *testing.T) {
 	if err != nil || len(attempts) != 7 {
 		t.Errorf("the scan has %d parts, want 5 and two appended ones; %v", len(attempts), err)
 	}
-	// The others were replaced, aborted, overwritten, or not listed when their upload was completed.
+	// The other parts were replaced, aborted, overwritten, or not listed when their upload was completed.
 	for _, sequence := range []uint64{0, 3, 4, 10, 77} {
 		if !attempts[b.attempt(sequence)] {
 			t.Errorf("the scan lacks attempt %d", sequence)

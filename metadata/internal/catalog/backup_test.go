@@ -23,7 +23,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// newVariedBench has rows of every kind.
+// newVariedBench returns a bench (a state machine without Raft) with rows of every kind.
 func newVariedBench(t testing.TB) *bench {
 	b := newStockedBench(t)
 	done, open, gone := b.open(1, "done\x00"), b.open(2, "open"), b.open(3, "gone")
@@ -31,7 +31,7 @@ func newVariedBench(t testing.TB) *bench {
 		p := testPart(layout.PartNumber(i), txn.MinPartSize+int64(i), b.attempt(uint64(i)))
 		b.must(commitOf(ref, p))
 	}
-	b.must(commitOf(open, testPart(1, 7, b.attempt(77)))) // in place of the first
+	b.must(commitOf(open, testPart(1, 7, b.attempt(77)))) // replaces the first part
 	b.must(&objects.AbortUpload{Ref: gone})
 	b.must(&objects.CompleteUploadCommand{Request: testRequest(60), CompleteUpload: objects.CompleteUpload{UploadRef: done, Parts: []objects.CompletePart{{Number: 0}, {Number: 3}}}})
 	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "small", ID: testUpload(9), Part: testPart(0, 1, b.attempt(9))}})
@@ -57,8 +57,9 @@ func backupOf(t testing.TB, b *bench) []byte {
 	return out.Bytes()
 }
 
-// verify counts the problems of the index and of derived rows as Problems too. It returns an error if the one pass over
-// a stream comes to another verdict than the passes over a file, or if a restore would fail unexpectedly.
+// verifyBytes verifies a backup, and adds the problems of the index and of derived rows to Problems. It returns an
+// error if verifying the backup as a stream and as a file give different results, or if a restore would fail
+// unexpectedly.
 func verifyBytes(b []byte) (verify.BackupReport, error) {
 	report, err := verify.VerifyBackup(bytes.NewReader(b), func(int) {})
 	if err != nil {
@@ -90,8 +91,8 @@ func TestBackupIsVerifiedWithoutARegistry(t *testing.T) {
 	}
 }
 
-// The bytes of a backup outlive the binary that made it. If this fails, the
-// change needs a new version of backups, or of rows.
+// A backup must remain readable by later binaries. If this test fails, the change needs a new backup format or a
+// new row format.
 func TestBackupFormatIsStable(t *testing.T) {
 	const path = "testdata/backup.golden"
 	got := backupOf(t, newVariedBench(t))
@@ -106,7 +107,7 @@ func TestBackupFormatIsStable(t *testing.T) {
 	}
 }
 
-// A backup of rows before there was anything that an object leaves.
+// The file is a backup in row format 3, from before garbage entries for the unused parts of an upload existed.
 func TestBackupOfAnEarlierFormatIsVerified(t *testing.T) {
 	b, err := os.ReadFile("testdata/backup-3.golden")
 	if err != nil {
@@ -117,8 +118,7 @@ func TestBackupOfAnEarlierFormatIsVerified(t *testing.T) {
 	}
 }
 
-// Each bit of a backup counts: no damage of one bit, no cut and no addition is
-// taken for a backup.
+// Verification must reject a backup with any flipped bit, a truncated backup, and a backup with extra bytes.
 func TestDamagedBackupIsRefused(t *testing.T) {
 	r := testrand.New(t)
 	whole := backupOf(t, newVariedBench(t))
@@ -137,7 +137,7 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 	}
 }
 
-// Rows that are sound and contradict each other are found.
+// Verification must find rows that are valid individually but contradict each other.
 func TestVerifyFindsRowsThatContradict(t *testing.T) {
 	part := func(id layout.UploadID, n layout.PartNumber) []byte {
 		enc, err := codec.Encode(func(c *codec.Coder) { p := testPart(n, 5, layout.AttemptID{1}); p.Code(c) })

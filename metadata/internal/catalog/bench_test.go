@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// cpuTime is what this process has used, all nodes together. Unlike the
-// elapsed time it says the same on a busy machine.
+// cpuTime returns the CPU time that this process has used. Unlike elapsed time, it is not inflated on a busy
+// machine.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -23,7 +23,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkApply is the state machine alone, in packs of 64.
+// BenchmarkApply measures the state machine alone, with 64 commands in each log entry.
 func BenchmarkApply(b *testing.B) {
 	kinds := map[string]func(s *bench, ref objects.UploadRef, i uint64) txn.Command{
 		"createUpload": func(_ *bench, ref objects.UploadRef, i uint64) txn.Command {
@@ -60,13 +60,13 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkComplete is the state machine's part of a Complete of 10,000 parts,
-// the longest step any command has: of all of them, of every second one and of
-// one, which makes garbage of the others; and of one as earlier logs have it.
+// BenchmarkComplete measures applying CompleteUpload to an upload of 10,000 parts, which is the slowest of all
+// commands. The cases list all parts, every second part, or one part; unlisted parts become garbage. The last case
+// lists one part with the command that older releases wrote (ByRow).
 func BenchmarkComplete(b *testing.B) {
 	for _, of := range []struct {
 		name  string
-		step  int // every how manieth part is named
+		step  int // the command lists every step-th part
 		byRow bool
 	}{{name: "all", step: 1}, {name: "half", step: 2}, {name: "one", step: partsPerUpload}, {"one-by-row", partsPerUpload, true}} {
 		b.Run(of.name, func(b *testing.B) {
@@ -98,7 +98,7 @@ func BenchmarkComplete(b *testing.B) {
 
 const partsPerUpload = 10_000
 
-// scalePart is a part as they really are: no two compress well.
+// scalePart returns a part with realistic values, which do not compress well across rows.
 func scalePart(i int, attempt layout.AttemptID) objects.Part {
 	p := testPart(layout.PartNumber(i%partsPerUpload), 5<<20, attempt)
 	p.Modified = time.UnixMicro(1_700_000_000_000_000 + int64(i)*7_919_137%1_000_000_000_000).UTC()

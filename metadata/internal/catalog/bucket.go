@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// createBucketWithPolicy creates a bucket and its policy in one step, so that no reader and no
-// crash finds the bucket without the policy. It leaves an existing bucket unchanged.
+// createBucketWithPolicy is the command that creates a bucket and its policy atomically, so the bucket never
+// exists without the policy, even after a crash. It leaves an existing bucket unchanged.
 type createBucketWithPolicy struct {
 	objects.CreateBucket
 	Policy []byte
@@ -40,8 +40,8 @@ func (x *createBucketWithPolicy) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// CreateBucketWithPolicy creates a bucket that has a policy from the start. Below Version7 this
-// takes two commands, and an error may leave the bucket without the policy.
+// CreateBucketWithPolicy creates a bucket that has a policy from the start. Below cluster version 7 this takes two
+// commands, and an error may leave the bucket without the policy.
 func (r *Catalog) CreateBucketWithPolicy(ctx context.Context, b objects.Bucket, policy []byte) error {
 	_, err := r.db.Propose(ctx, &createBucketWithPolicy{objects.CreateBucket{Request: layout.NewRequestID(), Bucket: b}, policy})
 	if !errors.Is(err, txn.ErrNotYet) || !r.db.Replica.Knows(txn.Version2) {
@@ -53,6 +53,8 @@ func (r *Catalog) CreateBucketWithPolicy(ctx context.Context, b objects.Bucket, 
 	return r.ChangeSetting(ctx, b.Name, objects.SettingPolicy, policy)
 }
 
+// deleteBucket is the command that deletes an empty bucket. It is in this package because it removes rows of
+// several subpackages.
 type deleteBucket struct {
 	Request layout.RequestID
 	Name    string
@@ -79,7 +81,7 @@ func (x *deleteBucket) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// DeleteBucket ends a bucket that is empty.
+// DeleteBucket deletes an empty bucket, together with its settings and counters.
 func (r *Catalog) DeleteBucket(ctx context.Context, name string) error {
 	return r.db.Do(ctx, &deleteBucket{Request: layout.NewRequestID(), Name: name})
 }

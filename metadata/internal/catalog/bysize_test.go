@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Only in a group with BySize is 4+1 the full scheme of a part of 100 KiB in 5+1. That holds for the index
-// and for widening, after a split, and in a backup.
+// A part is narrow if it has a weaker scheme than its placement group, and must then be re-encoded. In a 5+1
+// group, a part of 100 KiB that is stored as 4+1 is narrow, unless the group has BySize set. The index and
+// re-encoding must agree on that, also after the group is split and in a backup.
 func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 	wide, reduced := layout.Scheme{Data: 5, Parity: 1}, layout.Scheme{Data: 4, Parity: 1}
 	for _, bySize := range []bool{false, true} {

@@ -11,13 +11,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
-// Replica orders commands and holds the rows that result from them.
+// A Replica is one node's copy of the registry. It puts commands in order, applies them, and holds the resulting
+// rows.
 type Replica interface {
 	txn.Replica
 	topology.Source
 }
 
-// Embedded fields need different names.
+// These aliases let Catalog embed several types that are all named Catalog.
 type (
 	topologyCatalog    = topology.Catalog
 	accessCatalog      = access.Catalog
@@ -28,8 +29,8 @@ type (
 	verifyCatalog      = verify.Catalog
 )
 
-// Catalog has the commands and queries of the registry. It runs them on a Replica, and is safe for
-// concurrent use. Methods with a context are linearizable unless they say otherwise.
+// Catalog provides the commands and queries of the registry. It runs them on a Replica, and is safe for concurrent
+// use. Methods that take a context are linearizable unless their comment says otherwise.
 type Catalog struct {
 	db *txn.Client
 
@@ -49,5 +50,5 @@ func New(r Replica) *Catalog {
 	return &Catalog{db, topology.New(db, r), access.New(db), o, feeds.New(db, o), transfer.New(db), maintenance.New(db, r), verify.New(db)}
 }
 
-// HubOf returns the hub of a catalog's listeners and watchers.
+// HubOf returns the Hub that delivers committed object changes to the listeners and watchers of r.
 func HubOf(r *Catalog) *objects.Hub { return objects.HubOf(r.objectsCatalog) }

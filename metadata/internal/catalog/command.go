@@ -15,20 +15,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// kinds is what there is to know of each kind of command.
+// kinds lists the properties of each kind of command, indexed by txn.Kind.
 var kinds = [256]struct {
-	empty func() txn.Command // to be decoded; nil: nobody knows the kind
+	empty func() txn.Command // returns a command to decode into; nil if the kind is unknown
 
-	// since is the version of the cluster from which on such commands may be in the log.
-	// Without one they are refused; RaiseVersion is not, as it takes another way.
+	// since is the lowest cluster version at which the command may be written to the log. A kind without a version
+	// is always refused. The exception is RaiseVersion, which the leader proposes without that check.
 	since txn.Version
 
-	// grows says that a command adds more to the registry than it takes away. A Complete
-	// does not: the part rows stay what they are.
+	// grows is true if the command adds more data to the registry than it removes. Such a command is refused while
+	// the registry is full (low on disk space). CompleteUpload does not grow it, because the object reuses the
+	// upload's part rows.
 	grows bool
 
-	// mends says that the cluster, or who runs it, may need the command while a node is
-	// away. It is answered though no other has it; see metadata/elsewhere.go.
+	// allowOneCopy is true if the cluster or an operator may need the command while a node is offline. In a
+	// cluster with a single voter and other members, a command is normally acknowledged only after a second node
+	// has stored it. These commands are acknowledged even if no second node is available.
 	mends bool
 }{
 	txn.KindCreateBucket:    {empty: func() txn.Command { return &objects.CreateBucket{} }, since: txn.Version1, grows: true},
@@ -76,14 +78,16 @@ var kinds = [256]struct {
 
 	txn.KindCreateBucketWithPolicy: {empty: func() txn.Command { return &createBucketWithPolicy{} }, since: txn.Version7, grows: true},
 
-	// Changes do not count as growth: they may revoke access, which must work in a full registry.
+	// Changes to users and policies do not count as growth. They may revoke access, which must work in a full
+	// registry.
 	txn.KindChangeUser:     {empty: func() txn.Command { return &access.ChangeUser{} }, since: txn.Version7, mends: true},
 	txn.KindCreateItem:     {empty: func() txn.Command { return &access.CreateItem{} }, since: txn.Version7, grows: true, mends: true},
 	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, mends: true},
 	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, mends: true},
 	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, mends: true},
 
-	// A full registry must not keep showing an outdated result.
+	// This does not count as growth, because a full registry would otherwise keep showing the result of an
+	// outdated bucket comparison.
 	txn.KindRecordComparison: {empty: func() txn.Command { return &transfer.RecordComparison{} }, since: txn.Version8},
 
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, mends: true},
@@ -114,12 +118,14 @@ var kinds = [256]struct {
 	txn.KindChangeVersion:   {empty: func() txn.Command { return &objects.ChangeVersion{} }, since: txn.Version7},
 	txn.KindCopyVersion:     {empty: func() txn.Command { return &objects.CopyObjectCommand{SourceID: objects.NullVersion} }, since: txn.Version7, grows: true},
 
-	// A restore closes its bucket, so it must be possible to abort it whenever there is a leader.
+	// Clients cannot use a bucket while it is being restored, so aborting a restore must work whenever there is a
+	// leader.
 	txn.KindBeginRestore: {empty: func() txn.Command { return &transfer.BeginRestore{} }, since: txn.Version7, grows: true},
 	txn.KindStepRestore:  {empty: func() txn.Command { return &transfer.StepRestore{} }, since: txn.Version7, grows: true},
 	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, mends: true},
 
-	// A migration closes its bucket too. Reading a stub describes it, which must work in a full registry.
+	// Clients cannot use a bucket while a migration indexes it, so canceling must always work too. DescribeStub
+	// runs when a client reads an object that is not copied yet, so it must work in a full registry.
 	txn.KindStartMigration:     {empty: func() txn.Command { return &transfer.StartMigration{} }, since: txn.Version7, grows: true},
 	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, mends: true},
 	txn.KindIndexStubs:         {empty: func() txn.Command { return &transfer.IndexStubs{} }, since: txn.Version7, grows: true},
@@ -133,7 +139,7 @@ var kinds = [256]struct {
 	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, mends: true},
 	txn.KindReopenMigration:    {empty: func() txn.Command { return &transfer.ReopenMigration{} }, since: txn.Version9, grows: true},
 
-	// A full registry must still let feeds drain.
+	// The consumers of change feeds must still be able to advance in a full registry.
 	txn.KindSubscribe:    {empty: func() txn.Command { return &feeds.Subscribe{} }, since: txn.Version7, grows: true},
 	txn.KindAdvance:      {empty: func() txn.Command { return &feeds.AdvanceCommand{} }, since: txn.Version7},
 	txn.KindTrimFeed:     {empty: func() txn.Command { return &feeds.TrimFeed{} }, since: txn.Version7},
@@ -148,18 +154,19 @@ var kinds = [256]struct {
 	txn.KindRecount:     {empty: func() txn.Command { return &verify.CorrectCount{} }, since: txn.Version7, mends: true},
 }
 
-// kindSince is never for a kind that nobody gave a version.
+// kindSince returns the cluster version that a kind of command requires, or txn.Never if kinds lists none.
 func kindSince(k txn.Kind) txn.Version {
 	return cmp.Or(kinds[k].since, txn.Never)
 }
 
-// Grows reports whether an encoded command adds to the registry.
+// Grows reports whether the command adds data to the registry, and must therefore be refused while the registry is
+// full.
 func (p Proposal) Grows() bool {
 	return len(p.Command) >= 2 && kinds[p.Command[1]].grows && !p.onlyRemoves()
 }
 
-// onlyRemoves reports whether a command of a kind that usually grows deletes a setting, or a version
-// of a replica.
+// onlyRemoves reports whether the command only deletes data although its kind is marked with grows. That is true
+// if it deletes a bucket setting, or a version in a replica bucket.
 func (p Proposal) onlyRemoves() bool {
 	if kind := txn.Kind(p.Command[1]); kind != txn.KindChangeSetting && kind != txn.KindSubscribe && kind != txn.KindWriteReplica {
 		return false
@@ -179,17 +186,18 @@ func (p Proposal) onlyRemoves() bool {
 	return false
 }
 
-// Mends reports whether an encoded command is answered in one copy, too.
+// Mends reports whether the command may be acknowledged while only one node has stored it. See allowOneCopy in
+// kinds.
 func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].mends }
 
-// Proposal is an encoded command that may get into the log.
+// A Proposal is an encoded command that is ready to be proposed.
 type Proposal struct {
 	Command []byte
-	Needs   txn.Version // that the cluster must have
+	Needs   txn.Version // the lowest cluster version that accepts the command
 }
 
-// EncodeCommand returns the command's bytes. Values that no node would accept
-// are refused here, with ErrInvalid.
+// EncodeCommand encodes a command. It returns ErrInvalid if the command contains a value that nodes could not
+// decode, such as a key that is too long.
 func EncodeCommand(cmd txn.Command) (Proposal, error) {
 	c := &codec.Coder{Buf: []byte{txn.CommandVersion, byte(cmd.CommandKind())}, Needs: uint8(kindSince(cmd.CommandKind()))}
 	if x, ok := cmd.(*txn.ClockedCommand); ok {
@@ -205,7 +213,7 @@ func EncodeCommand(cmd txn.Command) (Proposal, error) {
 	return Proposal{c.Buf, txn.Version(c.Needs)}, nil
 }
 
-// DecodeCommand also returns the version that the command needs.
+// DecodeCommand decodes a command, and returns the cluster version that the command requires.
 func DecodeCommand(b []byte) (txn.Command, txn.Version, error) {
 	if len(b) < 2 || len(b) > txn.MaxCommandSize {
 		return nil, txn.Never, fmt.Errorf("%w: command of %d bytes", codec.ErrMalformed, len(b))

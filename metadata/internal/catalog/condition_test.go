@@ -28,8 +28,8 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// Every command that makes an object judges what is there when it takes effect. A refused
-// one changes nothing, and stays refused when what it wanted has come true.
+// Every command that creates an object evaluates its condition when it is applied. A refused command changes
+// nothing, and a duplicate of it is refused even if the condition holds by then.
 func TestCommandsJudgeWhatTheyReplace(t *testing.T) {
 	absent := objects.Condition{Kind: objects.IfAbsent}
 	b := newStockedBench(t)

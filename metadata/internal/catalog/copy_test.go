@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// copyOf is a command that copies within bucket "b" what is there now.
+// copyOf returns a command that copies the current object of a key within bucket "b".
 func (b *bench) copyOf(from, to string) *objects.CopyObjectCommand {
 	b.t.Helper()
 	o, err := findObject(b.DB, "b", from)
@@ -36,7 +36,7 @@ func (b *bench) moveOf(from, to string) *objects.CopyObjectCommand {
 	return x
 }
 
-// copyAnyhow copies or moves an object, if it is there.
+// copyIfExists copies or moves an object, if the object exists.
 func (b *bench) copyAnyhow(from, to string, move bool) {
 	b.t.Helper()
 	if _, err := findObject(b.DB, "b", from); err != nil {
@@ -47,7 +47,7 @@ func (b *bench) copyAnyhow(from, to string, move bool) {
 	b.must(x)
 }
 
-// garbage is the uploads that are garbage as a whole.
+// garbage returns the uploads whose parts are all in the garbage queue.
 func (b *bench) garbage() map[layout.UploadID]bool {
 	b.t.Helper()
 	ids := map[layout.UploadID]bool{}
@@ -65,7 +65,7 @@ func (b *bench) garbage() map[layout.UploadID]bool {
 	return ids
 }
 
-// checkObjects makes sure that what an object names is not garbage.
+// checkObjects checks that no object references an upload that is garbage.
 func (b *bench) checkObjects() {
 	b.t.Helper()
 	garbage := b.garbage()
@@ -88,8 +88,8 @@ func (b *bench) putSmall(id uint64, key string) layout.UploadID {
 	return testUpload(id)
 }
 
-// The parts of an object outlive every name but the last, whatever becomes of
-// the others.
+// Parts become garbage only when the last object that references them is gone, however the other objects were
+// removed.
 func TestPartsGoWithTheLastName(t *testing.T) {
 	remove := func(b *bench, key string) {
 		b.requests++
@@ -99,13 +99,13 @@ func TestPartsGoWithTheLastName(t *testing.T) {
 	id := b.putSmall(1, "one")
 	b.must(b.copyOf("one", "two"))
 	b.must(b.copyOf("two", "three"))
-	b.must(b.copyOf("two", "two"))    // in its own place
-	b.must(b.copyOf("one", "three"))  // in place of another of its names
-	b.must(b.moveOf("three", "four")) // one name for another
-	b.must(b.moveOf("one", "two"))    // in place of another, again
+	b.must(b.copyOf("two", "two"))    // a copy onto itself
+	b.must(b.copyOf("one", "three"))  // overwrites another copy
+	b.must(b.moveOf("three", "four")) // a move to a new key
+	b.must(b.moveOf("one", "two"))    // a move that overwrites another copy
 	b.must(b.moveOf("two", "two"))
 	remove(b, "two")
-	remove(b, "one") // there is none
+	remove(b, "one") // the key no longer exists
 	if b.garbage()[id] {
 		t.Fatal("garbage while one name is left")
 	}
@@ -126,15 +126,15 @@ func TestCopyIsOfWhatWasRead(t *testing.T) {
 	b := newStockedBench(t)
 	b.putSmall(1, "one")
 	stale := b.copyOf("one", "two")
-	b.must(b.copyOf("one", "one")) // other headers
+	b.must(b.copyOf("one", "one")) // changes the source's headers
 	b.want(stale, txn.ErrObjectChanged)
 	fresh := b.moveOf("one", "two")
 	first := b.must(fresh)
-	second := b.must(fresh) // proposed twice, though the source is gone
+	second := b.must(fresh) // a duplicate succeeds although the source is gone
 	if string(first.Payload) != string(second.Payload) {
 		t.Error("a repeat has another answer")
 	}
-	b.want(stale, txn.ErrObjectChanged) // a refusal is as final
+	b.want(stale, txn.ErrObjectChanged) // a duplicate of a refused command is refused too
 	if _, err := findObject(b.DB, "b", "one"); !errors.Is(err, txn.ErrObjectNotFound) {
 		t.Errorf("source of the move: %v", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// allDataKeys goes through the rows in steps, and does something between them.
+// allDataKeys lists all data keys in pages of limit rows, and calls between after each page.
 func (b *bench) allDataKeys(limit int, between func()) (keys []objects.HeldKey, rows int) {
 	b.t.Helper()
 	for after := []byte{txn.RowUpload}; after != nil; between() {
@@ -34,7 +34,7 @@ func stockDataKeys(t *testing.T) *bench {
 	return b
 }
 
-// reseal gives keys the seals of a generation.
+// reseal returns a command that simulates re-encrypting keys. generation identifies the key-encryption key.
 func reseal(generation byte, keys []objects.HeldKey) *objects.ResealKeys {
 	x := &objects.ResealKeys{}
 	for _, k := range keys {
@@ -60,15 +60,15 @@ func TestDataKeysAreFoundAndResealed(t *testing.T) {
 			return keys
 		}
 		first := reseal(2, want(0, 0, 1)[:6])
-		b.must(first) // and then whoever does it is killed
+		b.must(first) // the rotation is interrupted after this command
 		b.must(reseal(3, want(6, 2, 1)))
 		want(8, 3, 0)
-		b.must(first) // comes once more, late
+		b.must(first) // a delayed duplicate
 		want(8, 3, 0)
 	}
 }
 
-// An upload that becomes an object while its key is looked for is met all the same.
+// The data key of an upload is found even if the upload is completed during the scan.
 func TestDataKeysOfUploadsThatEndMeanwhile(t *testing.T) {
 	b := stockDataKeys(t)
 	ref := objects.UploadRef{Bucket: "b", Key: "upload4", ID: testUpload(14)}

@@ -11,6 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// deleteUser is the command that deletes a user, together with its quota and its permissions to use targets.
 type deleteUser struct {
 	Request layout.RequestID
 	ID      string
@@ -29,7 +30,7 @@ func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
 			return txn.Refuse(txn.ErrUserNotFound), err
 		}
 		if u.ID == access.RootUser && u.HasTail() {
-			return txn.Refuse(txn.ErrUserInUse), nil // root would still exist, with its revoked sessions valid again
+			return txn.Refuse(txn.ErrUserInUse), nil // root exists even without its row, so deleting the row would make its revoked sessions valid again
 		}
 		used, err := m.userInUse(x.ID)
 		if err != nil || used {
@@ -42,8 +43,8 @@ func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// userInUse reports whether a key or a bucket is of the user. Users are deleted
-// too rarely to keep an index for it.
+// userInUse reports whether the user owns an access key or a bucket. It scans all of them, because users are
+// deleted too rarely to justify an index.
 func (m *Machine) userInUse(id string) (used bool, err error) {
 	err = errors.Join(
 		txn.Each(m.Batch, txn.RowAccess, (*access.AccessKey).Code, func(k access.AccessKey) { used = used || k.User == id }),
@@ -52,7 +53,7 @@ func (m *Machine) userInUse(id string) (used bool, err error) {
 	return used, err
 }
 
-// DeleteUser ends a user who has neither keys nor buckets.
+// DeleteUser deletes a user. It returns ErrUserInUse if the user still has access keys or buckets.
 func (r *Catalog) DeleteUser(ctx context.Context, id string) error {
 	return r.db.Do(ctx, &deleteUser{Request: layout.NewRequestID(), ID: id})
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// What a digest costs: rows per second of one core at full speed.
+// BenchmarkDigest measures how many rows per second one core can add to a digest.
 func BenchmarkDigest(b *testing.B) {
 	const parts = 100_000
 	s := newStockedBench(b)

@@ -1,20 +1,21 @@
-// Package catalog is the registry's state machine: its rows, the commands that change them, and the
-// queries that read them. This package has the table of commands, their dispatch, and the commands
-// that span the packages below it:
+// Package catalog is the state machine of the registry, the metadata store that Raft replicates. It defines the
+// rows, the commands that change them, and the queries that read them. This package contains the table of
+// commands, their dispatch, and the commands that involve several of its subpackages:
 //
 //	verify       row checks, audits and backups
 //	maintenance  healing, re-encoding, building the index, reference checks
-//	transfer     migration, replicas, bucket restore
-//	feeds        consumers of changes
+//	transfer     migration, replica buckets, point-in-time restore
+//	feeds        consumers of change feeds
 //	objects      buckets, uploads, versions, locks, quotas, garbage
 //	access       users, keys, policies, groups, providers, targets
-//	topology     nodes, drives, groups, slots, events
-//	txn          the batch, row keys, results, errors, versions, the cache
+//	topology     nodes, drives, placement groups, slots, events
+//	txn          reading and writing rows, keys, results, errors, cluster versions, the query cache
 //
-// A package imports only those listed under it. Each noun has one file with its rows, commands and
-// queries. The tests of all layers are here, because they need the whole machine.
+// A subpackage imports only those that are listed below it. Each type of record, such as a bucket or an upload,
+// has one file with its rows, commands and queries. The tests of all subpackages are in this package, because they
+// need the whole state machine.
 //
-// A Machine applies commands to Pebble. A Catalog is the API that callers use; it runs on a Replica,
-// which is Raft in package metadata and a mutex in package metadatatest. Package metadata has
-// aliases for the names that are part of its API.
+// A Machine applies commands to Pebble. A Catalog is the API that callers use. It runs on a Replica, which package
+// metadata implements with Raft, and package metadatatest with a mutex. Package metadata has aliases for the names
+// that are part of its API.
 package catalog

@@ -28,7 +28,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite golden files")
 
-// samples has one command of every kind, with every field set.
+// samples returns one command of every kind, with every field set.
 func samples() []txn.Command {
 	ref := objects.UploadRef{Bucket: "photos", Key: "2024/\x00/ü.jpg", ID: testUpload(1)}
 	start, groups := testTopology(1)
@@ -170,8 +170,8 @@ func samples() []txn.Command {
 	}...)
 }
 
-// The encoding of a command is what the logs of running clusters are made of.
-// If this test fails, the change needs a new command version.
+// The logs of running clusters contain encoded commands, so the encoding must not change. If this test fails, the
+// change needs a new command version.
 func TestCommandEncodingIsStable(t *testing.T) {
 	for _, cmd := range samples() {
 		t.Run(fmt.Sprintf("%T", cmd)[len("*catalog."):], func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestCommandEncodingIsStable(t *testing.T) {
 	}
 }
 
-// The same for rows: they outlive the binary that wrote them.
+// The encoding of rows must not change either, because later binaries read them.
 func TestRowEncodingIsStable(t *testing.T) {
 	b := newStockedBench(t)
 	first, second := b.open(1, "a\x00b"), b.open(2, "c")
@@ -253,7 +253,7 @@ func TestRowEncodingIsStable(t *testing.T) {
 	}
 }
 
-// Encoding only reads: the race detector sees if it does not.
+// Encoding must not write to the value. If it does, the race detector fails this test.
 func TestOneValueIsEncodedByMany(t *testing.T) {
 	var values []func(*codec.Coder)
 	for _, cmd := range samples() {
@@ -360,7 +360,7 @@ func FuzzPack(f *testing.F) {
 	})
 }
 
-// FuzzRows covers what is read back from Pebble.
+// FuzzRows fuzzes the decoders of the rows that are read from Pebble.
 func FuzzRows(f *testing.F) {
 	f.Add(uint8(0), []byte{})
 	decoders := []func() func(*codec.Coder){

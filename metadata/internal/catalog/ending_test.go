@@ -10,8 +10,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// A group that new parts go to no more ends a day later, when nothing can get into it any
-// more: attempts from before may be committed until then, and later ones never.
+// After a scheme change, the old placement groups receive no new parts. They can be ended a day later
+// (txn.AttemptLifetime), when no part can be added to them any more. Until then, an upload that began before the
+// change may still be committed. An upload that began after it never can.
 func TestOldGroupsEnd(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -27,7 +28,7 @@ func TestOldGroupsEnd(t *testing.T) {
 	b.must(&topology.SetClass{Request: testRequest(71), Class: layout.Class{Name: layout.StandardClass, Scheme: pair}})
 	b.now += 10
 	b.apply()
-	b.want(commitOf(ref, testPart(2, 5<<20, b.attempt(2))), txn.ErrSlotsMoved) // nobody who knows the class places a part there
+	b.want(commitOf(ref, testPart(2, 5<<20, b.attempt(2))), txn.ErrSlotsMoved) // this upload began after the change
 	b.must(commitOf(ref, underWay))
 
 	all := &maintenance.EndGroups{Class: layout.StandardClass, Version: 1}
@@ -44,7 +45,7 @@ func TestOldGroupsEnd(t *testing.T) {
 	b.now += txn.AttemptLifetime
 	b.apply()
 	b.want(end(73, func(x *maintenance.EndGroups) { x.Version = 0 }), txn.ErrClassChanged)
-	b.want(end(74, func(x *maintenance.EndGroups) { x.Groups = []layout.GroupID{layout.GroupID(before)} }), txn.ErrInvalid) // parts go there
+	b.want(end(74, func(x *maintenance.EndGroups) { x.Groups = []layout.GroupID{layout.GroupID(before)} }), txn.ErrInvalid) // this group receives the new parts
 	may := map[layout.GroupID]bool{0: true, layout.GroupID(before): true}
 	if err := maintenance.KeepNamed(b.DB, b.Groups, may); err != nil || len(may) != 1 {
 		t.Errorf("of group 0, which has a part, and an empty one are left %v, %v", may, err)
@@ -54,7 +55,7 @@ func TestOldGroupsEnd(t *testing.T) {
 		b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(g, -1, 9)}})
 	}
 	b.must(end(75, func(*maintenance.EndGroups) {}))
-	b.want(end(76, func(*maintenance.EndGroups) {}), txn.ErrInvalid) // again
+	b.want(end(76, func(*maintenance.EndGroups) {}), txn.ErrInvalid) // the groups have already ended
 	b.want(&topology.SetClass{Request: testRequest(77), Class: layout.Class{Name: layout.StandardClass, Scheme: layout.Scheme{Data: 4, Parity: 2}, Version: 1}}, txn.ErrInvalid)
 	for _, g := range b.reborn().Groups[:before] {
 		if !g.Ended || len(g.Slots)+len(g.Moves) > 0 {
@@ -66,8 +67,8 @@ func TestOldGroupsEnd(t *testing.T) {
 	}
 }
 
-// Once a class is closed its old groups need not wait for a day: whatever is under way to
-// them is refused, before and after they end, so that it is stored anew.
+// Once a storage class is closed, its old groups can be ended without waiting for a day. Uploads to them that are
+// still in progress are refused, both before and after the groups end, and must be stored again in the new groups.
 func TestOldGroupsOfAClosedClassEndAtOnce(t *testing.T) {
 	b := newStockedBench(t)
 	b.Meta.Format = txn.FormatOf(txn.Version4)
@@ -77,7 +78,7 @@ func TestOldGroupsOfAClosedClassEndAtOnce(t *testing.T) {
 	b.must(&topology.AddGroups{Request: testRequest(70), Groups: []layout.Group{{
 		ID: before, Epoch: 1, Slots: b.Groups[0].Slots[:2], Purpose: layout.Purpose{Class: layout.StandardClass, Scheme: pair},
 	}}})
-	b.want(&maintenance.EndGroups{Request: testRequest(71), Class: layout.StandardClass, Version: 0, Groups: []layout.GroupID{before}}, txn.ErrInvalid) // it is only being made
+	b.want(&maintenance.EndGroups{Request: testRequest(71), Class: layout.StandardClass, Version: 0, Groups: []layout.GroupID{before}}, txn.ErrInvalid) // this group is new, not old
 	b.want(&maintenance.CloseClass{Request: testRequest(72), Class: layout.StandardClass, Version: 0}, txn.ErrClassChanged)
 	b.now += 10
 	b.apply()
@@ -98,8 +99,8 @@ func TestOldGroupsOfAClosedClassEndAtOnce(t *testing.T) {
 	b.want(commitOf(ref, testPart(2, 5<<20, b.attempt(2))), txn.ErrSlotsMoved)
 }
 
-// What was refused because its group was old stays refused once the group is current again:
-// the client has heard so, and may have sent other bytes since.
+// A part that was refused because its group was old stays refused when the group is in use again. The client has
+// been told that the upload failed, and may have uploaded other data since.
 func TestARefusedAttemptDoesNotComeBackWithItsGroup(t *testing.T) {
 	b := newStockedBench(t)
 	b.Meta.Format = txn.FormatOf(txn.Version4)

@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/objects"
 )
 
-// The feed of a deleted bucket must drain, whatever a new bucket with its name is like.
+// The remaining change feed entries of a deleted bucket must be deliverable, whatever the state of a new bucket
+// with the same name.
 func TestEntryHeadersAfterTheBucketWasCreatedAgain(t *testing.T) {
 	t.Parallel()
 	entry := objects.FeedEntry{Type: objects.ChangePut, Bucket: "m", Key: "k", VersionID: objects.NewVersionID(objects.FirstSeq, [16]byte{})}

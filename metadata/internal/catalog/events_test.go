@@ -14,8 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The ring keeps the last events in their order, however many there were, and
-// each only once.
+// The registry keeps only the most recent events. They stay in order, and each is stored once.
 func TestEventsAreARing(t *testing.T) {
 	b := newStockedBench(t)
 	const total = topology.MaxEvents + 137
@@ -26,7 +25,7 @@ func TestEventsAreARing(t *testing.T) {
 			x.Events = append(x.Events, topology.Event{Kind: topology.EventHealClear, Reason: fmt.Sprint(n), Sequence: 7, Time: 1 << 50})
 		}
 		b.must(x)
-		b.must(x) // a repeat
+		b.must(x) // a duplicate
 		if n < 5 {
 			b.checkEvents(n, n)
 		}
@@ -46,7 +45,7 @@ func TestEventsAreARing(t *testing.T) {
 	}
 }
 
-// checkEvents wants the last ones of so many, the newest with the highest number.
+// checkEvents checks that the last kept of total events are stored, and that the newest has the highest number.
 func (b *bench) checkEvents(total, kept int) {
 	b.t.Helper()
 	for _, limit := range []int{-1, 0, 1, 10, topology.MaxEvents, 1 << 40} {
@@ -73,8 +72,7 @@ func TestEventsNeedAKind(t *testing.T) {
 	}
 }
 
-// A decision about healing changes what it names and nothing else, and every
-// change is an event.
+// A change of the repair policy affects only the fields that it sets, and each change records an event.
 func TestRepairPolicy(t *testing.T) {
 	b := newStockedBench(t)
 	for n, step := range []struct {
@@ -115,7 +113,7 @@ func TestRepairPolicy(t *testing.T) {
 	b.want(&topology.ChangeRepair{Request: testRequest(93), Change: topology.RepairChange{Verb: topology.RepairAtOnce, Limit: topology.MaxRepairAtOnce + 1}}, txn.ErrInvalid)
 }
 
-// A policy without the later bounds is written as it was before there were any.
+// A repair policy that does not use the limits that were added later keeps its original encoding.
 func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 	for _, row := range []struct {
 		bytes  string
@@ -140,7 +138,7 @@ func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
 	}
 }
 
-// A node moves its share of the total, and never more than its own bound.
+// Each node gets an equal share of the cluster's total repair bandwidth, but never more than the limit per node.
 func TestTotalIsShared(t *testing.T) {
 	for _, tc := range []struct {
 		policy topology.RepairPolicy
@@ -166,7 +164,8 @@ func TestTotalIsShared(t *testing.T) {
 	}
 }
 
-// What all nodes make at once is no more than the bound, unless they are more.
+// The cluster-wide limit on concurrent repairs is divided among the nodes. The shares total at most the limit,
+// except that each node gets at least one.
 func TestAtOnceIsShared(t *testing.T) {
 	for bound := range uint64(40) {
 		p := topology.RepairPolicy{AtOnce: bound}
@@ -179,12 +178,12 @@ func TestAtOnceIsShared(t *testing.T) {
 	}
 }
 
-// A limit that is a mistake is refused before it is proposed, and says what would do.
+// An implausible limit is refused before it is proposed, and the error says which values are valid.
 func TestLimitsThatMakeNoSense(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		change topology.RepairChange
-		says   string // "": it makes sense
+		says   string // part of the expected error; "" if the limit is valid
 	}{
 		{topology.RepairChange{Verb: topology.RepairPause}, ""},
 		{topology.RepairChange{Verb: topology.RepairThrottle}, ""},
@@ -206,7 +205,7 @@ func TestLimitsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// What is decided about a store is an event by itself.
+// A change of a drive's state automatically records an event.
 func TestDutyIsAnEvent(t *testing.T) {
 	b := newStockedBench(t)
 	var id layout.StoreID

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// benchReplica applies what a Catalog proposes to a bench, in a cluster of a given version.
+// benchReplica applies the commands that a Catalog proposes to a bench (a state machine without Raft), at a given
+// cluster version.
 type benchReplica struct {
 	Replica
 	bench   *bench
@@ -27,7 +28,7 @@ func (r benchReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, error
 	return nil, r.bench.apply(cmd)[0].Err()
 }
 
-// Every command that causes an event carries the time from version 7 on, and not before.
+// Every command that causes an event carries the wall clock from cluster version 7 on, and not before.
 func TestEventsStoreWallClockTime(t *testing.T) {
 	b := newStockedBench(t)
 	var store layout.StoreID

@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// A lifecycle rule selects an object by the tags that its scan saw. If they change before
-// the delete is applied, the object stays.
+// A lifecycle rule selects an object by the tags that its scan read. If the tags change before the delete is
+// applied, the object must not be deleted.
 func TestRetaggedObjectDoesNotExpire(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: objects.Optional{Tags: objects.Tags{"keep": "no"}}}})

@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// subscribe sets the consumers of one kind. The rules of each are its name.
+// subscribe sets a bucket's consumers of one kind. Each consumer gets its target's name as its rules.
 func (w *twice) subscribe(bucket string, kind objects.ConsumerKind, targets ...string) {
 	w.t.Helper()
 	var document []byte
@@ -51,7 +51,7 @@ func (w *twice) backlog(target string) []objects.FeedEntry {
 	return entries
 }
 
-// progress returns an Advance of c to a change number.
+// progress returns an Advance that moves the cursor of c to a change number.
 func progress(c feeds.ConsumerStatus, to uint64) feeds.Advance {
 	return feeds.Advance{ID: c.ConsumerID, Epoch: c.Epoch, From: c.Cursor, To: to}
 }
@@ -131,7 +131,7 @@ func TestInvalidSubscriptionsChangeNothing(t *testing.T) {
 	w.ok(old.Subscribe(t.Context(), "b", objects.ConsumerNotification, nil, nil))
 }
 
-// Receivers deduplicate by change number, so a bucket name must never repeat one.
+// Receivers deduplicate by change number, so a number must never be reused under the same bucket name.
 func TestChangeNumbersRiseWhileTheClockFalls(t *testing.T) {
 	t.Parallel()
 	w := newTwice(t)
@@ -253,7 +253,7 @@ func TestOverflowIsBoundedAndCounted(t *testing.T) {
 func TestAFullFeedRefusesWrites(t *testing.T) {
 	t.Parallel()
 	w, ctx := newTwice(t, objects.Bucket{Name: "other"}), t.Context()
-	w.ok(w.SetFeedFull(ctx, "b", true)) // without a feed, nothing would reopen the bucket
+	w.ok(w.SetFeedFull(ctx, "b", true)) // has no effect without a feed, because nothing would clear the flag again
 	o, upload := w.put("b", "k", 1), w.upload("b", "parts", objects.Lock{})
 	w.subscribe("b", objects.ConsumerNotification, "hook")
 	w.ok(w.SetFeedFull(ctx, "b", true))
@@ -340,7 +340,7 @@ func TestARegistryRestorePausesConsumers(t *testing.T) {
 	w.equal(w.consumer("site").Paused, true)
 }
 
-// Migrated objects have no entries, so replication must scan for them.
+// Migrated objects have no feed entries, so replication must scan for them.
 func TestAFinishedMigrationStartsAScan(t *testing.T) {
 	t.Parallel()
 	w := newTwice(t)
@@ -394,7 +394,7 @@ func TestListenersSeeOnlyCommittedChanges(t *testing.T) {
 	w.equal([]any{<-one.C, len(w.FeedSignal())}, []any{w.backlog("hook")[0], 1})
 }
 
-// newFeedBench has a row of each kind that feeds have.
+// newFeedBench returns a bench with one row of each kind that feeds use.
 func newFeedBench(t *testing.T) *bench {
 	t.Helper()
 	b, ctx := newStockedBench(t), txn.WithOrigin(t.Context(), txn.Origin{Cause: txn.CauseForm, User: "usr-1", Address: "192.0.2.1", RequestID: "request", UserAgent: strings.Repeat("ü", 100)})

@@ -15,24 +15,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// coordinator is a node that makes attempts. It believes in the incarnation it
-// was given and in the registry time it saw last.
+// A coordinator simulates a node that uploads parts. It uses the incarnation number that it received at its last
+// start and the registry time that it last saw, both of which may be outdated.
 type coordinator struct {
 	node        layout.NodeID
 	incarnation layout.Incarnation
 	now         layout.RegistryTime
-	tries       []*try // of this incarnation
+	tries       []*try // the attempts since its last start
 }
 
-// try is an attempt at a part whose commit may be proposed at any time, any
-// number of times.
+// A try is one attempt to store a part. Its commit may be proposed at any time, and any number of times.
 type try struct {
 	ref    objects.UploadRef
 	part   objects.Part
 	judged bool                         // its chunks were deleted
 	sent   bool                         // its commit has been proposed
-	append *objects.AppendObjectCommand // nil: it is a part of an upload
-	widen  *maintenance.WidenPart       // not nil: it is to take the place of a narrower one
+	append *objects.AppendObjectCommand // nil unless the part is an append
+	widen  *maintenance.WidenPart       // nil unless the attempt re-encodes an existing part
 }
 
 func (x *try) command() txn.Command {
@@ -45,10 +44,10 @@ func (x *try) command() txn.Command {
 	return commitOf(x.ref, x.part)
 }
 
-// No chunk that a record names, now or at any time to come, can be judged
-// collectable: whatever the order in which attempts begin, commits arrive late,
-// twice or after their coordinator has started anew, parts are replaced, uploads
-// end, registry time passes, snapshots are taken over and chunks are judged.
+// The garbage collector must never delete a chunk that a part record references, now or later (safety rules 3 and
+// 4). The test runs these events in random order: uploads begin; commits arrive late, twice, or after their node
+// has restarted; parts are replaced; uploads end; registry time passes; snapshots are installed; and chunks are
+// checked for collection.
 func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -67,7 +66,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				t.Fatal(err)
 			}
 			if slices.ContainsFunc(c.tries, func(x *try) bool { return !x.sent }) {
-				crashes++ // its chunks are there, and their commit, if it comes, comes late
+				crashes++ // the node crashed after writing chunks, and their commit may still arrive
 			}
 			c.now, c.tries = b.Meta.Time, nil
 		}
@@ -107,7 +106,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				if x.widen != nil && got == nil {
 					widened++
 				}
-				if errors.Is(got, txn.ErrPartChanged) && !x.judged { // whoever hears that deletes the chunks at once
+				if errors.Is(got, txn.ErrPartChanged) && !x.judged { // a node that gets this error deletes the chunks immediately
 					x.judged = true
 					judged++
 				}
@@ -144,7 +143,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 					}
 				}
 			case n < 17:
-				c.now = b.Meta.Time // the others have not heard of it
+				c.now = b.Meta.Time // only this node learns the current time
 			case n < 18 && r.IntN(20) == 0:
 				b = b.reborn()
 			case len(tries) > 0:
@@ -179,7 +178,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				if free[x] {
 					t.Fatalf("%s waits in the garbage queue, and can be collected", x.part.Layout.Attempt)
 				}
-				free[x] = true // later, by the queue
+				free[x] = true // the garbage queue will free it
 			}
 		}
 		for _, x := range tries {
@@ -201,8 +200,8 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 	}
 }
 
-// widening is an attempt to widen a part there is, be it of an open upload, of
-// an object or garbage; nil if none is narrow.
+// reencoding returns an attempt to re-encode a part that has a weaker scheme than its group. The part may belong
+// to an open upload, to an object or to garbage. It returns nil if there is no such part.
 func (b *bench) widening(r *rand.Rand, attempt layout.AttemptID) *try {
 	b.t.Helper()
 	parts, err := maintenance.AllParts(b.DB, nil, 1000)
@@ -218,8 +217,8 @@ func (b *bench) widening(r *rand.Rand, attempt layout.AttemptID) *try {
 	return &try{ref: objects.UploadRef{ID: now.Upload}, part: wide, widen: wider(now.Upload, now.Part, attempt)}
 }
 
-// collect works a piece of the garbage queue off, and returns the attempts whose
-// chunks were deleted for that.
+// collect frees some of the garbage queue, and returns the attempts whose chunks a garbage collector would have
+// deleted.
 func (b *bench) collect(r *rand.Rand) (attempts []layout.AttemptID) {
 	b.t.Helper()
 	entries := b.queue()
@@ -235,7 +234,7 @@ func (b *bench) collect(r *rand.Rand) (attempts []layout.AttemptID) {
 	return attempts
 }
 
-// partOf is the attempt of an entry for one part, else none.
+// partOf returns the attempt of a garbage entry for a single part, and the zero value for other entries.
 func partOf(g objects.Garbage) (a layout.AttemptID) {
 	if g.Part != nil {
 		a = g.Part.Layout.Attempt
@@ -243,7 +242,7 @@ func partOf(g objects.Garbage) (a layout.AttemptID) {
 	return a
 }
 
-// sample picks some of all, perhaps one of them twice.
+// sample picks n random elements of all, possibly with repeats.
 func sample(r *rand.Rand, all []*try, n int) (some []*try) {
 	for range n {
 		some = append(some, all[r.IntN(len(all))])
@@ -251,7 +250,7 @@ func sample(r *rand.Rand, all []*try, n int) (some []*try) {
 	return some
 }
 
-// judge returns those whose chunks may be deleted.
+// collectable returns the attempts whose chunks may be deleted.
 func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
 	b.t.Helper()
 	attempts := make([]layout.AttemptID, len(tries))
@@ -271,7 +270,7 @@ func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
 	return free
 }
 
-// names reports whether a part row names the attempt.
+// references reports whether a part row references the attempt.
 func (b *bench) names(x *try) bool {
 	b.t.Helper()
 	var p objects.Part

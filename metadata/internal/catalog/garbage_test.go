@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// queue is the garbage queue of a bench.
+// queue returns the entries of the garbage queue.
 func (b *bench) queue() (entries []objects.Garbage) {
 	b.t.Helper()
 	err := txn.Scan(b.DB, []byte{txn.RowGarbage}, func(k, v []byte) error {
@@ -29,7 +29,7 @@ func (b *bench) queue() (entries []objects.Garbage) {
 	return entries
 }
 
-// freed is the entry with those of its parts that come after a number.
+// freed returns the report that up to limit parts of g, with numbers greater than after, have been freed.
 func (b *bench) freed(g objects.Garbage, after, limit int) objects.FreedGarbage {
 	b.t.Helper()
 	f := objects.FreedGarbage{Since: g.Since, Sequence: g.Sequence, Upload: g.Upload}
@@ -43,15 +43,15 @@ func (b *bench) freed(g objects.Garbage, after, limit int) objects.FreedGarbage 
 	return f
 }
 
-// An upload's entry stays until the last of its part rows is gone, in whatever
-// pieces and however often they are said to be free.
+// An upload's garbage entry remains until its last part row is freed, however the parts are divided among commands
+// and however often those are repeated.
 func TestGarbageIsTakenAwayInPieces(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	for i := range layout.PartNumber(5) {
 		b.must(commitOf(ref, testPart(i, 1, b.attempt(uint64(i)))))
 	}
-	b.must(commitOf(ref, testPart(0, 2, b.attempt(9)))) // in place of the first
+	b.must(commitOf(ref, testPart(0, 2, b.attempt(9)))) // replaces the first part
 	b.must(&objects.AbortUpload{Ref: ref})
 	entries := b.queue()
 	if len(entries) != 2 || entries[0].Part == nil || entries[1].Part != nil {
@@ -77,8 +77,7 @@ func TestGarbageIsTakenAwayInPieces(t *testing.T) {
 	}
 }
 
-// A Complete looks at the parts it names and writes one row about all others,
-// however many they are.
+// CompleteUpload reads only the parts that it lists, and writes a single garbage entry for all the others.
 func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
 	const parts = 300
 	written := map[int]uint32{}
@@ -97,7 +96,7 @@ func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
 			return nil
 		})
 		for key := range rows {
-			err = errors.Join(err, b.DB.Set([]byte(key), []byte("not a part"), pebble.NoSync)) // whoever reads it says so
+			err = errors.Join(err, b.DB.Set([]byte(key), []byte("not a part"), pebble.NoSync)) // reading this row would cause an error
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -134,7 +133,8 @@ func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
 	}
 }
 
-// What an object left goes with the object's own parts, if it is still there.
+// When an object is deleted, the entry for its whole upload replaces any remaining entry for the upload's unused
+// parts.
 func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -149,7 +149,7 @@ func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
 		t.Fatalf("the copy has lost what it names: %v", q)
 	}
 	b.must(&objects.DeleteObject{Request: testRequest(72), Bucket: "b", Key: "copy"})
-	b.must(late) // the sweep that knew the entry before
+	b.must(late) // a garbage collector that read the replaced entry
 	if q := b.queue(); len(q) != 1 || q[0].Extent() != objects.GarbageWhole || b.rows(txn.RowRest) != 0 || b.rows(txn.RowPart) != 3 {
 		t.Fatalf("queue = %v, with %d part rows", q, b.rows(txn.RowPart))
 	}
@@ -159,7 +159,7 @@ func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
 	}
 }
 
-// Logs of earlier binaries lead to the rows they led to then.
+// A CompleteUpload from the log of an older release must produce the same rows as it did in that release.
 func TestCompleteByRowIsWhatItWas(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -176,7 +176,7 @@ func TestCompleteByRowIsWhatItWas(t *testing.T) {
 	}
 }
 
-// Sets of part numbers are what a map is.
+// A PartSet behaves like a map of part numbers.
 func TestPartSetIsASet(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -207,7 +207,7 @@ func TestPartSetIsASet(t *testing.T) {
 	}
 }
 
-// What makes no sense changes nothing, not even what else the command names.
+// A FreeGarbage with an invalid entry changes nothing, not even for its valid entries.
 func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -224,7 +224,7 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 			t.Errorf("%s: %d entries left", name, n)
 		}
 	}
-	// What an object names is kept by what says what it does not.
+	// A part that an object uses cannot be freed through the entry for the upload's unused parts.
 	kept := b.open(3, "i")
 	for n := range layout.PartNumber(2) {
 		b.must(commitOf(kept, testPart(n, 1, b.attempt(10+uint64(n)))))
@@ -240,7 +240,7 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(rest, -1, 9)}})
 	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "i"})
 	b.must(&objects.FreeGarbage{Freed: []objects.FreedGarbage{b.freed(b.queue()[2], -1, 9)}})
-	// An open upload is nobody's garbage, whatever the queue says.
+	// The parts of an open upload cannot be freed, even if the queue has an entry for it.
 	enc, err := codec.Encode((&objects.Garbage{Upload: ref.ID}).Code)
 	if err != nil || b.DB.Set(objects.GarbageKey(5, 999), enc, pebble.NoSync) != nil {
 		t.Fatal(err)
@@ -251,14 +251,15 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 	}
 }
 
-// The second check finds what the first cannot have queued.
+// Before chunks are deleted, a reference check reads the records again. It must detect garbage entries that should
+// never have been queued.
 func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 	b := newVariedBench(t) // upload 1 is an object, 2 is open, 3 was aborted, 10 replaced 9
 	live := testPart(0, txn.MinPartSize, b.attempt(0))
 	entries := []objects.Garbage{
 		{Upload: testUpload(1)}, {Upload: testUpload(2)}, {Upload: testUpload(3)}, {Upload: testUpload(9)}, {Upload: testUpload(10)},
 		{Upload: testUpload(1), Part: &live},
-		{Upload: testUpload(2), Kept: objects.PartSet{}.With(1)}, // an upload that is open
+		{Upload: testUpload(2), Kept: objects.PartSet{}.With(1)}, // an open upload
 	}
 	var rest objects.Garbage
 	for _, g := range b.queue() {
@@ -269,7 +270,8 @@ func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 			rest = g
 		}
 	}
-	// What upload 1 left to its object, less, more, as much of something else.
+	// Try the correct set of the parts that the object of upload 1 uses, then a subset, a superset, and a
+	// different set of the same size.
 	for _, kept := range []objects.PartSet{rest.Kept, objects.PartSet{}.With(0), slices.Clone(rest.Kept).With(5), objects.PartSet{}.With(0).With(5)} {
 		g := rest
 		g.Kept = kept
@@ -285,8 +287,8 @@ func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 	}
 }
 
-// However commands and the taking away of garbage mingle, with repeats of both:
-// every upload and object keeps its parts, and in the end nothing else is left.
+// Commands and garbage collection are interleaved at random, with duplicates of both. Every upload and object must
+// keep its parts, and no other parts may remain at the end.
 func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -324,7 +326,7 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 		m.noteFreed(entries, b.queue())
 	}
 	m.compare(t, b, r)
-	parts := map[layout.UploadID]int{} // copies have theirs in common
+	parts := map[layout.UploadID]int{} // keyed by upload, because copies share their parts
 	for _, u := range m.uploads {
 		parts[u.ref.ID] = len(u.parts)
 	}
@@ -352,8 +354,8 @@ func (m *model) noteFreed(before, after []objects.Garbage) {
 	}
 }
 
-// isLateCommit reports whether a command commits a part of an upload that has
-// ended: its row, which alone could tell a repeat, may be gone by now.
+// isLateCommit reports whether cmd commits a part of an upload that has ended. The part's row may have been freed
+// by now, and without it the state machine cannot recognize a duplicate.
 func (m *model) isLateCommit(cmd txn.Command) bool {
 	c, ok := cmd.(*objects.CommitPart)
 	if !ok {
@@ -363,8 +365,8 @@ func (m *model) isLateCommit(cmd txn.Command) bool {
 	return ended
 }
 
-// isLateWidening reports whether a command stores a part anew that nothing names: its
-// row may be gone by now.
+// isLateReencode reports whether cmd re-encodes a part that nothing references any more. The part's row may have
+// been freed by now.
 func (m *model) isLateWidening(cmd txn.Command) bool {
 	var x maintenance.WidenedPart
 	switch cmd := cmd.(type) {

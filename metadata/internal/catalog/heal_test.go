@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// recorded has chunks recorded and returns of which the records say so.
+// recorded applies a RecordDurable command for the chunks, and reports for each whether its part record now lists
+// it as durable.
 func (b *bench) recorded(chunks ...maintenance.DurableChunk) (recorded []bool) {
 	b.t.Helper()
 	payload := b.must(&maintenance.RecordDurable{Chunks: chunks}).Payload
@@ -34,8 +35,8 @@ func (b *bench) durable(ref objects.UploadRef, n layout.PartNumber) uint32 {
 	return p.Layout.Durable
 }
 
-// A record gains a chunk only if it is still the record that was healed, and
-// everything else about it stays.
+// A healed chunk is added to a part record only if the record still describes the same attempt. Nothing else in
+// the record changes.
 func TestRecordGainsTheChunkThatWasHealed(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -63,7 +64,7 @@ func TestRecordGainsTheChunkThatWasHealed(t *testing.T) {
 			t.Fatalf("recorded %v: %06b", got, b.durable(ref, 0))
 		}
 	}
-	b.must(commitOf(ref, p)) // a repeat that comes late takes nothing back
+	b.must(commitOf(ref, p)) // a delayed duplicate does not remove the healed chunk
 	if b.durable(ref, 0) != 0b111111 {
 		t.Error("a repeated commit took a healed chunk off the record")
 	}
@@ -94,8 +95,8 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 	}
 }
 
-// Healing while everything else goes on changes no answer of the state machine,
-// and nothing but which chunks are durable.
+// Recording healed chunks between other commands must not change their results. It may only change which chunks
+// are durable.
 func TestHealingMinglesWithEverythingElse(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")

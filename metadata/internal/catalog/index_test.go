@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// putRange puts the objects with numbers from up to, but not including, to.
+// putRange stores the objects numbered from up to, but not including, to.
 func (b *bench) putRange(from, to uint64, headers objects.Headers) {
 	b.t.Helper()
 	for from < to {
@@ -68,8 +68,8 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 
 	step := &maintenance.BuildIndex{From: b.IndexState.Cursor}
 	b.apply(
-		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k00999"}, // the cursor's own row
-		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k01000"}, // the next one
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k00999"}, // the row at the index cursor
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k01000"}, // the row after it
 		step, step,
 	)
 	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
@@ -81,7 +81,8 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 2199})
 }
 
-// Versions move between rows o and v, and so across the cursor in both directions.
+// A version that becomes current or noncurrent moves to a row of another kind. While the index is being built, it
+// can therefore cross the cursor in either direction.
 func TestVersionsCrossTheIndexCursor(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -135,7 +136,8 @@ func TestIndexCursorHoldsTheLongestKey(t *testing.T) {
 	}
 }
 
-// The order of a part's chunks is random, so it must not multiply the counters.
+// The order of a part's chunks is random. Parts that differ only in that order must share a counter, or there
+// would be too many counters.
 func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -155,8 +157,8 @@ func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	}
 }
 
-// A counter that falls below zero stops nothing, is the same wherever batches end, is not
-// believed, and is repaired by a reindex.
+// A negative counter must not stop the state machine, and must have the same value wherever the Pebble batches
+// end. Queries must not trust it, and a reindex must repair it.
 func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -205,7 +207,7 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 3})
 }
 
-// A backup has the cursor, so the restored registry continues the build.
+// A backup includes the index cursor, so the restored registry continues to build the index.
 func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	b := newStockedBench(t)
 	b.putRange(0, 600, nil)
@@ -232,8 +234,8 @@ func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	restored.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 1200})
 }
 
-// BenchmarkIndexedPut is the state machine's part of a small PUT to a random new key, with the
-// rows on disk and packs of 8. Run it with -benchtime 200000x.
+// BenchmarkIndexedPut measures applying a small PUT to a random new key, with the rows on disk and 8 commands in
+// each log entry. Run it with -benchtime 200000x.
 func BenchmarkIndexedPut(b *testing.B) {
 	for _, name := range []string{"random IDs without index", "without index", "with index"} {
 		b.Run(name, func(b *testing.B) {
@@ -262,8 +264,8 @@ func BenchmarkIndexedPut(b *testing.B) {
 					p.Layout.Scheme, p.Layout.Group = layout.Scheme{Data: 1, Parity: 2}, layout.GroupID(r.IntN(32))
 					p.Layout.Slots, p.Layout.Durable = []uint8{first, (first + 1) % 6, (first + 2) % 6}, 7
 					id := testUpload(r.Uint64())
-					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the second, as in NewUploadID
-					if strings.HasPrefix(name, "random") {             // as releases up to version 6 made them
+					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the time in seconds, as in NewUploadID
+					if strings.HasPrefix(name, "random") {             // releases up to cluster version 6 made fully random IDs
 						binary.BigEndian.PutUint64(id[:], r.Uint64())
 					}
 					pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})

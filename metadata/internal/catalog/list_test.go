@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// countingRows counts the keys that iterators come past.
+// countingRows counts the keys that its iterators visit.
 type countingRows struct {
 	pebble.Reader
 	keys *int
@@ -27,8 +27,8 @@ func (r countingRows) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error) {
 	return r.Reader.NewIter(&counted)
 }
 
-// plantTrees puts an object and an upload tree/leaf into the bucket, for each
-// tree and leaf. The uploads are no more than their rows in the listing.
+// plantTrees writes an object and an upload with the key tree/leaf, for each tree and leaf. For the uploads, it
+// writes only the listing rows.
 func (b *bench) plantTrees(trees, leaves int) {
 	b.t.Helper()
 	for i := range trees {
@@ -50,8 +50,8 @@ func (b *bench) plantTrees(trees, leaves int) {
 	}
 }
 
-// A listing with a delimiter steps over what is below a common prefix, wherever
-// it begins, and so does not come past most of a hundred thousand keys.
+// A listing with a delimiter seeks past the keys below each common prefix, wherever the listing starts. It
+// therefore visits only a few of 100,000 keys.
 func TestListingSkipsSubTrees(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -85,7 +85,7 @@ func TestListingSkipsSubTrees(t *testing.T) {
 	}
 }
 
-// A page of parts comes past no others, wherever it begins.
+// Listing a page of parts visits no parts outside the page, wherever the page starts.
 func TestListingPartsStartsAtTheMarker(t *testing.T) {
 	const limit = 1000
 	b := newStockedBench(t)
@@ -109,8 +109,8 @@ func TestListingPartsStartsAtTheMarker(t *testing.T) {
 	}
 }
 
-// A page of a thousand common prefixes, and one of a thousand keys, in a bucket
-// of a million objects.
+// BenchmarkListObjectsOfAMillion lists a page of 1,000 common prefixes, and a page of 1,000 keys, in a bucket with
+// a million objects.
 func BenchmarkListObjectsOfAMillion(b *testing.B) {
 	s := newStockedBench(b)
 	s.plantTrees(2000, 500)
@@ -159,7 +159,7 @@ func TestListBuckets(t *testing.T) {
 	}
 }
 
-// One page of 200 of a user who has 10,000 buckets.
+// BenchmarkListBuckets lists one page of 200 buckets for a user that has 10,000.
 func BenchmarkListBuckets(b *testing.B) {
 	s := newStockedBench(b)
 	for i := range 10_000 {

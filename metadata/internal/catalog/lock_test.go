@@ -20,7 +20,7 @@ const (
 	oneYear = 365 * oneDay
 )
 
-// lockBucket has the name and the owner that the commands of samples use.
+// lockBucket has the name and the owner that the commands returned by samples use.
 var lockBucket = objects.Bucket{Name: "photos", Owner: "usr-1", ObjectLock: true}
 
 func (w *twice) retain(mode txn.LockMode, d time.Duration) objects.Lock {
@@ -185,7 +185,7 @@ func TestTrustedClockEndsComplianceAtItsDate(t *testing.T) {
 		w.equal(v != nil, early > 0)
 	}
 	w.clock = o.Lock.Until
-	w.is(w.tryDestroy(other, true), txn.ErrObjectLocked) // the trust ends with its command
+	w.is(w.tryDestroy(other, true), txn.ErrObjectLocked) // ClockTrusted applies only to the command that carries it
 }
 
 func TestRetentionUntilTheYear9999(t *testing.T) {
@@ -205,7 +205,7 @@ func TestChangesOfRetention(t *testing.T) {
 		period   time.Duration
 		bypass   bool
 		want     error
-		kept     time.Duration // the period afterwards
+		kept     time.Duration // the retention period after the change
 	}{
 		{txn.Compliance, txn.Compliance, 2 * oneDay, false, nil, 2 * oneDay},
 		{txn.Compliance, txn.Compliance, oneDay, false, nil, held}, // the same second
@@ -253,8 +253,8 @@ func TestLegalHoldCannotBeBypassed(t *testing.T) {
 	w.ok(w.tryDestroy(o, true))
 }
 
-// The period of an upload's lock starts when it is requested, so a clock that has moved by the
-// time of Complete does not shorten it.
+// The retention period of an upload's lock starts when the upload is created. A wall clock that jumps before the
+// upload is completed therefore cannot shorten it.
 func TestUploadKeepsItsLock(t *testing.T) {
 	w := newTwice(t, lockBucket)
 	complete := w.upload("photos", "k", w.retain(txn.Compliance, 2*oneDay))
@@ -267,8 +267,8 @@ func TestUploadKeepsItsLock(t *testing.T) {
 	w.ok(w.tryDestroy(o, false))
 }
 
-// againstLock returns commands that try to remove or alter o, or to weaken its lock.
-// None creates an object or upload with the upload ID of o: clients cannot choose that.
+// againstLock returns commands that try to remove or alter o, or to weaken its lock. None of them creates an
+// object or upload with the upload ID of o, because clients cannot choose upload IDs.
 func (w *twice) againstLock(o objects.Object) []txn.Command {
 	from, err := objects.AsSeen(o)
 	w.ok(err)
@@ -330,7 +330,7 @@ func (w *twice) againstLock(o objects.Object) []txn.Command {
 
 const compliancePeriod = 30 * oneDay
 
-// complianceLocked returns a version under compliance retention, which is the null version or not.
+// complianceLocked returns a version under compliance retention. If null is true, it is the null version.
 func complianceLocked(t *testing.T, null bool) (*twice, objects.Object) {
 	w := newTwice(t, objects.Bucket{Name: lockBucket.Name, Owner: lockBucket.Owner})
 	w.b.must(&access.CreateUser{Request: layout.NewRequestID(), User: access.User{ID: lockBucket.Owner}})
@@ -344,8 +344,8 @@ func complianceLocked(t *testing.T, null bool) (*twice, objects.Object) {
 	return w, w.version("photos", "k", "")
 }
 
-// survives applies a command and its duplicate, checks that o is intact and locked no less than
-// before, and returns it as it is now.
+// survives applies a command and its duplicate, and checks that o is intact and that its lock is no weaker than
+// before. It returns the current state of o.
 func (w *twice) survives(o objects.Object, cmd txn.Command) objects.Object {
 	w.t.Helper()
 	w.b.apply(txn.Clocked(cmd, w.clock), txn.Clocked(cmd, w.clock))
@@ -361,8 +361,8 @@ func (w *twice) survives(o objects.Object, cmd txn.Command) objects.Object {
 	return o
 }
 
-// Each command is tried with a wrong clock. Then, a millisecond before the period is really over and
-// with the clock five years ahead, all of againstLock try to finish the job.
+// Each command is first applied with a wrong clock. Then all commands from againstLock try to delete the version,
+// one millisecond before its retention really ends and with the wall clock five years ahead.
 func TestNoCommandEndsAComplianceLock(t *testing.T) {
 	w, o := complianceLocked(t, false)
 	all := append(w.againstLock(o), samples()...)

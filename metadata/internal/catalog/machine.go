@@ -13,28 +13,31 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Machine is the whole state machine. See txn.Machine for its rules.
+// Machine is the complete state machine. It consists of layers that embed each other: objects.Machine,
+// access.Machine, topology.Machine and txn.Machine. See txn.Machine for the rules that all layers follow.
 type Machine struct {
 	*objects.Machine
-	changed   bool // by a command, since the last TakeChanges
-	digestDue bool // the entry just applied asks for a digest of the rows after it
+	changed   bool // a command was applied since the last TakeChanges
+	digestDue bool // a TakeDigest was applied since the last DigestDue
 }
 
-// OpenMachine reads what db holds.
+// OpenMachine returns a Machine that continues from the last log entry applied to db.
 func OpenMachine(db *pebble.DB) (*Machine, error) {
 	below, err := objects.OpenMachine(db)
 	return &Machine{Machine: below, changed: true}, err
 }
 
-// TakeChanges reports what has happened since the last call: whether commands were applied,
-// whether the membership changed, and which new chunks are displaced.
+// TakeChanges reports what has happened since the last call: whether commands were applied, whether the membership
+// changed, and which chunks of new parts need healing because their slot was reassigned to another drive during
+// the upload.
 func (m *Machine) TakeChanges() (rows, members bool, displaced []objects.Displaced) {
 	rows, members, displaced = m.changed, m.MembersChanged, m.Displaced
 	m.changed, m.MembersChanged, m.Displaced = false, false, nil
 	return rows, members, displaced
 }
 
-// ApplyPack decides the commands of one log entry in order.
+// ApplyPack applies the commands of one log entry in order, and returns their results. It first advances registry
+// time, the state machine's clock, and deletes expired rows.
 func (m *Machine) ApplyPack(data []byte) ([]txn.Result, error) {
 	p, err := txn.DecodePack(data)
 	if err != nil {
@@ -63,7 +66,7 @@ type commandOf[M any] interface {
 	Apply(*M) (txn.Result, error)
 }
 
-// dispatch applies a command to the layer that it asks for.
+// dispatch applies a command to the layer that its Apply method takes as its parameter.
 func (m *Machine) dispatch(cmd txn.Command) (txn.Result, error) {
 	switch x := cmd.(type) {
 	case *txn.ClockedCommand:
@@ -80,6 +83,8 @@ func (m *Machine) dispatch(cmd txn.Command) (txn.Result, error) {
 	return txn.Result{}, fmt.Errorf("%T has no Apply method", cmd)
 }
 
+// applyClocked applies a command that carries the proposer's wall clock and request context. It refuses the
+// command if a bucket that the request used was deleted and created again (see txn.PinBuckets).
 func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 	if replaced, err := txn.AnyReplaced(m.Batch, x.Buckets); replaced || err != nil {
 		return txn.Refuse(txn.ErrBucketReplaced), err
@@ -95,7 +100,8 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 	return m.dispatch(x.Command)
 }
 
-// TakeDigest marks a point of the log. It changes nothing.
+// TakeDigest is a command that changes no row. It makes every node compute a digest of its rows at the same log
+// index, so that the copies can be compared.
 type TakeDigest struct{}
 
 func (*TakeDigest) CommandKind() txn.Kind { return txn.KindTakeDigest }
@@ -106,7 +112,7 @@ func (*TakeDigest) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// DigestDue reports, once, that an applied entry has asked for a digest of the rows.
+// DigestDue reports whether a TakeDigest was applied since the last call.
 func (m *Machine) DigestDue() (due bool) {
 	due, m.digestDue = m.digestDue, false
 	return due

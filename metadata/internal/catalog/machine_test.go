@@ -26,18 +26,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// bench is a state machine without Raft around it.
+// A bench is the test fixture of this package: a state machine on its own database, without Raft. Tests apply
+// commands to it directly.
 type bench struct {
 	t testing.TB
 	*Machine
-	fs    vfs.FS // of the rows
+	fs    vfs.FS // holds the database
 	index uint64
 	now   layout.RegistryTime
 
-	requests uint64 // given by copyOf
+	requests uint64 // counts the request IDs that copyOf has assigned
 }
 
-// pebbleErrors fails a test for what Pebble cannot do.
+// pebbleErrors is a Pebble logger that fails the test when Pebble reports an error.
 type pebbleErrors struct{ testing.TB }
 
 func (pebbleErrors) Infof(string, ...any) {}
@@ -47,7 +48,7 @@ func memDB(t testing.TB, fs vfs.FS) *pebble.DB {
 	opts := snapshot.Options(fs)
 	opts.Logger = pebbleErrors{t}
 	if _, measured := t.(*testing.B); !measured {
-		opts.CacheSize, opts.MemTableSize = 1<<20, 1<<20 // many small ones; and some flushes
+		opts.CacheSize, opts.MemTableSize = 1<<20, 1<<20 // small, because tests open many databases and should cause some flushes
 	}
 	db, err := pebble.Open("", opts)
 	if err != nil {
@@ -62,7 +63,7 @@ func newBench(t testing.TB) *bench {
 	return openBench(t, vfs.NewMem())
 }
 
-// openBench is a machine over the rows in fs.
+// openBench returns a bench on the database in fs.
 func openBench(t testing.TB, fs vfs.FS) *bench {
 	t.Helper()
 	m, err := OpenMachine(memDB(t, fs))
@@ -72,7 +73,8 @@ func openBench(t testing.TB, fs vfs.FS) *bench {
 	return &bench{t: t, Machine: m, fs: fs, index: m.Meta.Index, now: m.Meta.Time}
 }
 
-// newStockedBench has node 1 with six stores, groups of 4+2, and bucket "b".
+// newStockedBench returns a bench that has node 1 with six drives, placement groups with the scheme 4+2, and the
+// bucket "b".
 func newStockedBench(t testing.TB) *bench {
 	t.Helper()
 	b := newBench(t)
@@ -83,7 +85,7 @@ func newStockedBench(t testing.TB) *bench {
 	return b
 }
 
-// apply has commands decided in one pack.
+// apply applies the commands as one log entry.
 func (b *bench) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
 	p := txn.Pack{Time: b.now}
@@ -159,7 +161,7 @@ func testUpload(n uint64) (id layout.UploadID) {
 
 func testNodeID(n byte) (id layout.NodeID) { id[0] = n; return id }
 
-// testTopology is a node with six stores and two groups of them.
+// testTopology returns the commands that register a node with six drives, and create two placement groups on them.
 func testTopology(node byte) (*topology.StartNodeCommand, *topology.CreateGroups) {
 	s := &topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}}
 	var ids []layout.StoreID
@@ -186,7 +188,7 @@ func testPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objects
 	return p
 }
 
-// narrowPart is a part that was written while two stores of its group were down.
+// narrowPart returns a part with a reduced scheme, as if it was written while two drives of its group were down.
 func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objects.Part {
 	p := testPart(n, size, attempt)
 	if size > 0 {
@@ -195,7 +197,7 @@ func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objec
 	return p
 }
 
-// wider is the command that gives a part the cluster's scheme.
+// reencodeOf returns the command that re-encodes a part with the cluster's full scheme.
 func wider(id layout.UploadID, p objects.Part, attempt layout.AttemptID) *maintenance.WidenPart {
 	return &maintenance.WidenPart{WidenedPart: maintenance.WidenedPart{PartRef: objects.PartRef{Upload: id, Number: p.Number, Attempt: p.Layout.Attempt}, Layout: testPart(p.Number, p.Layout.Size, attempt).Layout}}
 }
@@ -221,7 +223,7 @@ func TestSupersededAttemptIsNotReinstated(t *testing.T) {
 	first, second := commitOf(ref, testPart(1, 100, b.attempt(1))), commitOf(ref, testPart(1, 200, b.attempt(2)))
 	b.must(first)
 	b.must(second)
-	b.must(first) // again: its outcome was lost on the way
+	b.must(first) // a duplicate, as after a lost response
 	var p objects.Part
 	if _, err := txn.GetRow(b.DB, objects.PartKey(ref.ID, 1), p.Code); err != nil || p.Size != 200 {
 		t.Errorf("part after the repeat has %d bytes, %v; want the later attempt's 200", p.Size, err)
@@ -230,7 +232,7 @@ func TestSupersededAttemptIsNotReinstated(t *testing.T) {
 		t.Errorf("%d garbage rows, want the superseded part alone", n)
 	}
 	b.must(&objects.AbortUpload{Ref: ref})
-	b.must(second) // committed before the abort, so it was committed
+	b.must(second) // a duplicate succeeds, because the original was committed before the abort
 	b.want(commitOf(ref, testPart(2, 100, b.attempt(3))), txn.ErrUploadNotFound)
 }
 
@@ -323,7 +325,7 @@ func TestCompleteMakesTheObject(t *testing.T) {
 	if b.rows(txn.RowPart) != 3 || b.rows(txn.RowRest) != 1 || b.rows(txn.RowUpload)+b.rows(txn.RowListing) != 0 || b.rows(txn.RowGarbage) != 1 {
 		t.Errorf("rows: %d parts, %d uploads, %d garbage", b.rows(txn.RowPart), b.rows(txn.RowUpload), b.rows(txn.RowGarbage))
 	}
-	// The same wish, later and even after the object is gone, has the same answer.
+	// The same request gets the same result later, even after the object is deleted.
 	b.must(&objects.DeleteObject{Request: testRequest(50), Bucket: "b", Key: "k"})
 	complete.Modified = time.Unix(99, 0)
 	if err := codec.Decode(b.must(&objects.CompleteUploadCommand{Request: layout.NewRequestID(), CompleteUpload: complete}).Payload, again.Code); err != nil || fmt.Sprint(again) != fmt.Sprint(want) {
@@ -334,8 +336,7 @@ func TestCompleteMakesTheObject(t *testing.T) {
 	b.must(&objects.AbortUpload{Ref: ref})
 }
 
-// A command that was refused, and of which a copy was held up on its way, is
-// not done after all when the copy arrives and could be.
+// A delayed duplicate of a refused command is refused too, even if the command could succeed by then.
 func TestARefusalIsFinal(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -353,7 +354,7 @@ func TestARefusalIsFinal(t *testing.T) {
 	if n := b.rows(txn.RowUpload); n != 1 {
 		t.Errorf("%d open uploads, want the one there was", n)
 	}
-	complete.Request = testRequest(22) // the client tries again
+	complete.Request = testRequest(22) // a retry by the client is a new command
 	b.must(complete)
 }
 
@@ -366,7 +367,7 @@ func TestRequestsAreDecidedOnce(t *testing.T) {
 	drop := &deleteBucket{Request: testRequest(12), Name: "c"}
 	b.must(drop)
 	b.must(drop)
-	b.must(create) // still the answer of then
+	b.must(create) // a duplicate gets the original result
 	b.want(&deleteBucket{Request: testRequest(13), Name: "c"}, txn.ErrBucketNotFound)
 
 	start := &topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(20), Node: testNodeID(7)}}
@@ -432,7 +433,7 @@ func TestCommitPartIsSmall(t *testing.T) {
 	}
 }
 
-// stateHash is the digest of an Audit, without the check.
+// stateHash returns the digest of the rows that an audit computes, without the audit's consistency check.
 func stateHash(r pebble.Reader) ([32]byte, error) {
 	h := verify.NewRowHash()
 	err := txn.Scan(r, nil, h.Add)
@@ -441,7 +442,8 @@ func stateHash(r pebble.Reader) ([32]byte, error) {
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The compiler cannot check this: Apply takes the machine of the command's own layer.
+// Every command must have an Apply method that dispatch can call. The compiler cannot check this, because the
+// parameter type of Apply differs between commands.
 func TestEveryCommandCanBeApplied(t *testing.T) {
 	for kind, k := range kinds {
 		if k.empty == nil {

@@ -18,8 +18,8 @@ type migrationModel struct {
 	rng        *rand.Rand
 	versioning objects.VersioningState
 	keys       [4][]*importedVersion // newest first
-	imported   []*importedVersion    // including those that are gone
-	want       objects.Migration     // only its counters
+	imported   []*importedVersion    // including those that were deleted or replaced
+	want       objects.Migration     // only its counters are used
 }
 
 type importedVersion struct {
@@ -28,12 +28,13 @@ type importedVersion struct {
 	size         int64
 	marker       bool
 	stub, failed bool
-	seen         objects.Object // by the worker, right after indexing
+	seen         objects.Object // the version as the migration worker read it right after indexing
 }
 
 func migrationModelKey(i int) string { return fmt.Sprint("k\x00", i) }
 
-// Clients, the worker and the operator act in random order. The worker's view is always the oldest possible.
+// Clients, the migration worker and the operator act in random order. The worker always uses the most outdated
+// view of a version that it could have.
 func TestMigrationAgainstAModel(t *testing.T) {
 	rng := testrand.New(t)
 	for round := range 12 {
@@ -82,7 +83,7 @@ func (m *migrationModel) importAll() {
 	}
 }
 
-// end takes a stub off the counters.
+// end moves a stub from the counter Left to the counter outcome.
 func (m *migrationModel) end(v *importedVersion, outcome *objects.Amount) {
 	if v.failed {
 		m.want.Failed--

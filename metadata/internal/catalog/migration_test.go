@@ -42,14 +42,15 @@ func migrationSamples() []txn.Command {
 	}
 }
 
-// migrating is a twice with a migration of the bucket "m".
+// migrating is a twice (a Catalog that applies each command twice) with a running migration into the bucket "m".
 type migrating struct {
 	*twice
 	job      objects.Migration
 	lastStep uint64 // if not 0, index commands fail from this step on
 }
 
-// migratingReplica lets the duplicate of a command without a request ID be refused, if it changes nothing.
+// migratingReplica is like twiceReplica, but allows the duplicate of a command without a request ID to be refused,
+// provided that it changes nothing.
 type migratingReplica struct {
 	twiceReplica
 	w *migrating
@@ -58,7 +59,7 @@ type migratingReplica struct {
 func (r *migratingReplica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	w := r.w
 	switch x := cmd.(type) {
-	case *transfer.CancelMigration: // a duplicate is one more step
+	case *transfer.CancelMigration: // a duplicate performs one more step
 		defer w.consistent()
 		return nil, w.b.apply(txn.Clocked(cmd, w.clock))[0].Err()
 	case *transfer.IndexStubs:
@@ -95,7 +96,7 @@ var (
 	lockedSource    = objects.MigrationRequest{Versioning: objects.VersioningEnabled, ObjectLock: true, DefaultRetention: objects.DefaultRetention{Mode: txn.Compliance, Days: 1}}
 )
 
-// listedAtSource is an entry that is so many hours old.
+// listedAtSource returns an entry of the source's listing that is the given number of hours old.
 func listedAtSource(key string, id objects.VersionID, size int64, hours int) objects.SourceVersion {
 	return objects.SourceVersion{Key: key, VersionID: id, Size: size, ETag: fmt.Sprint("etag", size), Modified: testClock.Add(-time.Duration(hours) * time.Hour)}
 }
@@ -178,12 +179,13 @@ func TestBucketIsClosedUntilTheIndexIsComplete(t *testing.T) {
 
 func TestImportedVersionsKeepTheirIDsAndOrder(t *testing.T) {
 	w, ctx := newMigrating(t, versionedSource), t.Context()
-	// The second is from another Partstore, and the third contains the number that the fourth gets.
+	// The second ID comes from another Partstore cluster. The third contains the change number that the fourth
+	// version will get.
 	ids := []objects.VersionID{"3/L4kq.+ x", objects.NewVersionID(1<<60, testRequest(1)), objects.NewVersionID(objects.FirstSeq-4, testRequest(1)), objects.NullVersion, objects.NewVersionID(1, testRequest(1)), "last"}
 	for i, id := range ids {
 		v := listedAtSource("k", id, 1, i+1)
 		v.DeleteMarker = i == 0 || i == 4
-		w.index(i == len(ids)-1, v, v) // each in a page of its own, and repeated
+		w.index(i == len(ids)-1, v, v) // each version has its own page, and appears twice in it
 	}
 	w.equal([]int64{w.job.Total.Versions, w.job.Markers}, []int64{4, 2})
 	w.history("m", "k", ids...)
@@ -301,7 +303,7 @@ func TestStubsAreDescribedBeforeTheyChange(t *testing.T) {
 	w.equal(w.version("m", "k", "locked"), stub)
 	w.is(w.fill(stub), txn.ErrStubGone)
 
-	// Neither gets the bucket's default retention.
+	// Neither version gets the bucket's default retention.
 	_, err = w.DescribeStub(ctx, w.version("m", "k", "expired"), transfer.Description{Lock: objects.Lock{Retention: txn.Retention{Mode: txn.Compliance, Until: testClock.Add(-time.Hour)}}})
 	w.ok(err)
 	w.ok(w.fill(w.version("m", "k", "free")))
@@ -391,7 +393,7 @@ func TestFinishMakesReplicationScan(t *testing.T) {
 	w.ok(w.Subscribe(ctx, "m", objects.ConsumerReplication, []byte{feeds.SubscriptionForm}, []objects.Subscription{{Target: "second"}}))
 	rows, err := feeds.ReadConsumers(w.b.DB, objects.FeedsPrefix(txn.RowConsumer, "m"))
 	w.ok(err)
-	rows[0].Scan = objects.Scan{} // as after the first scan, of the empty bucket
+	rows[0].Scan = objects.Scan{} // the state after a first scan, of the still empty bucket
 	w.b.Begin()
 	w.ok(errors.Join(feeds.PutConsumer(w.b.Machine.Machine, &rows[0]), w.b.Commit(w.b.Meta.Index, w.b.Meta.Term)))
 	w.index(true, listedAtSource("a", "", 1, 1))
@@ -401,7 +403,7 @@ func TestFinishMakesReplicationScan(t *testing.T) {
 	w.ok(err)
 	after, err := w.BucketConsumers("m")
 	w.ok(err)
-	w.equal(after[0].Scan, objects.Scan{Running: true, CatchUp: true, Began: w.clock}) // Since is 0, like Changed of an import
+	w.equal(after[0].Scan, objects.Scan{Running: true, CatchUp: true, Began: w.clock}) // Since is 0, because imported versions have Changed 0
 }
 
 func TestRowCheckFindsLostStubRows(t *testing.T) {

@@ -22,7 +22,7 @@ func catchUpSamples() []txn.Command {
 	}
 }
 
-// newTracked returns a migration at Version8 whose bucket is open.
+// newTracked returns a migration at cluster version 8 that has finished indexing, so clients can use its bucket.
 func newTracked(t *testing.T, q objects.MigrationRequest, page ...objects.SourceVersion) *migrating {
 	w := newMigrating(t, q)
 	w.b.must(&RaiseVersion{To: txn.Version8})
@@ -176,7 +176,8 @@ func TestComparisonOfAnIndexFromVersion7(t *testing.T) {
 	w.equal(w.imports(), []string{"c null", "d null"})
 }
 
-// A former leader may still be correcting the index when the bucket is open.
+// A former leader may still propose corrections to the migration's index after the bucket has opened to clients.
+// They must be refused.
 func TestALateCorrectionOfTheIndexIsRefused(t *testing.T) {
 	s := listedAtSource("a", "", 1, 1)
 	w := newTracked(t, objects.MigrationRequest{}, s)

@@ -54,7 +54,7 @@ func TestAMigrationOfVersion7IsReopened(t *testing.T) {
 	w.ok(w.fill(w.version("m", "tail", "")))
 	w.conclude(transfer.ConcludeFinished)
 
-	// What a catch-up has added may be deleted like the rest.
+	// A client may delete a version that a catch-up has added, like any other version.
 	w.ok(w.DeleteObject(ctx, "m", "tail"))
 	w.reopen()
 	w.wantVerdict(old("tail"), transfer.VerdictUnknown)

@@ -14,14 +14,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// accessModel is users, keys, settings and domains as maps.
+// accessModel models users, keys, settings and domains with maps. It is part of the reference model in
+// model_test.go.
 type accessModel struct {
-	owners   map[string]string // of buckets
+	owners   map[string]string // the owner of each bucket
 	users    map[string]access.User
 	keys     map[string]access.AccessKey
 	settings map[[2]string]string
-	domains  map[string]string        // the bucket of each
-	quotas   map[string]objects.Quota // of users
+	domains  map[string]string        // the bucket of each domain
+	quotas   map[string]objects.Quota // the quota of each user
 }
 
 func newAccessModel() accessModel {
@@ -188,7 +189,7 @@ func (a *accessModel) compare(t *testing.T, b *bench) {
 
 func (g *generator) user() string { return []string{"me", "usr-1", "usr-2"}[g.IntN(3)] }
 
-// access makes a command about who may do what.
+// access returns a random command on users, keys, settings or domains.
 func (g *generator) access(id uint64) txn.Command {
 	request := testRequest(id)
 	key := access.AccessKey{

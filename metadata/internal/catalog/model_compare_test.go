@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// mustReach lists rare cases that a long run of the model test must include.
+// mustReach lists rare cases that a long run of the model test (see model_test.go) must include.
 var mustReach = []string{
 	"a clock is corrected", "a noncurrent null version is replaced", "a noncurrent version is copied",
 	"a lone marker expires", "a retention is extended", "default retention applies",
@@ -28,8 +28,8 @@ var mustReach = []string{
 	"the index is complete", "the index ends at a row g", "the index ends at a row p",
 }
 
-// follow applies a command to the model and compares the state machine's result. answers has the
-// results of earlier commands.
+// follow applies a command to the model, and compares the model's result with got, the result of the state
+// machine. answers holds the results of earlier commands, for checking duplicates.
 func (m *model) follow(cmd txn.Command, got txn.Result, answers map[txn.Command]txn.Result) error {
 	want := m.apply(cmd)
 	if !errors.Is(got.Err(), want) {
@@ -39,7 +39,7 @@ func (m *model) follow(cmd txn.Command, got txn.Result, answers map[txn.Command]
 	switch {
 	case !duplicate:
 		answers[cmd] = got
-	case got.Code != first.Code, cmd.CommandKind() == txn.KindRecordDurable, cmd.CommandKind() == txn.KindBuildIndex: // not every command remembers its result
+	case got.Code != first.Code, cmd.CommandKind() == txn.KindRecordDurable, cmd.CommandKind() == txn.KindBuildIndex: // not every command stores its result
 	case !bytes.Equal(got.Payload, first.Payload):
 		return fmt.Errorf("a duplicate returned %x instead of %x", got.Payload, first.Payload)
 	case errors.Is(want, txn.ErrQuotaExceeded):
@@ -84,7 +84,7 @@ func (m *model) sameOutcomes(results []objects.DeleteResult) error {
 	return nil
 }
 
-// sameID learns the ID of a version when it first appears, and compares it afterwards.
+// sameID records the ID of a version when it first appears, and afterwards checks that the ID is unchanged.
 func (m *model) sameID(id objects.VersionID, want modelRow) error {
 	if m.idOf(want) == "" && id != objects.NullVersion && id.Valid() {
 		m.ids[want.serial] = id
@@ -243,7 +243,7 @@ func (m *model) compareUsage(t *testing.T, b *bench) {
 	}
 }
 
-// compareReferences checks the reference counts. A payload with one reference has no row.
+// compareReferences checks the reference counts of uploads. An upload with a single reference must have no row.
 func (m *model) compareReferences(t *testing.T, b *bench) {
 	t.Helper()
 	want, got := map[layout.UploadID]uint64{}, map[layout.UploadID]uint64{}

@@ -20,15 +20,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// feedModel extends the model with feeds. It derives the expected entries from how each command
-// has changed the model, so a change that the state machine forgets to report is noticed.
+// feedModel adds change feeds to the reference model in model_test.go. It derives the expected entries from how
+// each command has changed the model, so it detects a change that the state machine fails to report.
 type feedModel struct {
 	*model
 	rand     *rand.Rand
 	feeds    map[objects.FeedRef]*modelFeed
 	current  map[string]*modelFeed // by bucket
-	lastSeq  map[string]uint64     // by bucket name, across all its feeds
-	expected []*modelChange        // of the pack
+	lastSeq  map[string]uint64     // by bucket name, across all feeds that the name has had
+	expected []*modelChange        // the changes of the current log entry
 	listener *objects.Listener
 
 	requests uint64
@@ -40,12 +40,12 @@ type modelChange struct {
 	change      objects.ChangeType
 	bucket, key string
 	row         modelRow
-	request     string // of the origin
+	request     string // the request ID in the command's Origin
 	stored      bool   // the bucket has a feed
 	got         objects.FeedEntry
 }
 
-// modelFeed never forgets an entry. Positions are numbers of entries.
+// modelFeed keeps every entry, even after trimming. Its positions count entries.
 type modelFeed struct {
 	ref       objects.FeedRef
 	entries   []*modelChange
@@ -58,14 +58,14 @@ type modelConsumer struct {
 	kind     objects.ConsumerKind
 	rules    string
 	cursor   int
-	revision int // rises with every change
+	revision int // increases with every change
 	advanced *feeds.AdvanceCommand
 	lost     uint64
 	catchUp  bool
 	retries  map[string]objects.Retry
 }
 
-// modelAdvance is what an advance was made from.
+// modelAdvance records the state from which an AdvanceCommand was generated.
 type modelAdvance struct {
 	consumer     *modelConsumer
 	revision, to int
@@ -85,7 +85,7 @@ func (f *feedModel) listen(b *bench) {
 	f.listener = c.Listen("")
 }
 
-// envelope gives a command its time as the request ID.
+// envelope wraps a command with a clock and an Origin. It uses the time as the origin's request ID.
 func (f *feedModel) envelope(cmd txn.Command, now time.Time) txn.Command {
 	return txn.Envelope(txn.WithOrigin(context.Background(), txn.Origin{RequestID: now.String()}), cmd, now)
 }
@@ -95,7 +95,7 @@ func (f *feedModel) request() layout.RequestID {
 	return testRequest(1<<61 + f.requests)
 }
 
-// mix inserts feed commands, and repeats of earlier ones, into a pack.
+// mix inserts feed commands, and duplicates of earlier ones, into a batch of commands.
 func (f *feedModel) mix(t *testing.T, b *bench, g *generator, commands []txn.Command) []txn.Command {
 	t.Helper()
 	if f.version < txn.Version7 {
@@ -161,7 +161,7 @@ func (f *feedModel) newAdvance(row feeds.ConsumerRow, g *generator) txn.Command 
 	return x
 }
 
-// follow is model.follow for all commands.
+// follow is like model.follow, but also handles feed commands.
 func (f *feedModel) follow(cmd txn.Command, got txn.Result, answers map[txn.Command]txn.Result) error {
 	var want error
 	switch x := cmd.(type) {
@@ -363,7 +363,7 @@ func (f *feedModel) expect(change objects.ChangeType, bucket, key string, row mo
 	f.expected = append(f.expected, e)
 }
 
-// compare checks what the listener got from the last pack, and then all rows of all feeds.
+// compare checks the entries that the listener received for the last batch, and then all rows of all feeds.
 func (f *feedModel) compare(t *testing.T, b *bench) {
 	t.Helper()
 	b.Publish(new(txn.Generations))

@@ -13,18 +13,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// versionGenerator is the part of the generator that needs Version7.
+// versionGenerator is the part of the model test's command generator (see model_test.go) that needs cluster
+// version 7: versions, locks, quotas and restores.
 type versionGenerator struct {
-	// What each bucket may become in this run. Versioning and object lock cannot be turned off, so
-	// without a limit every bucket would soon have both.
+	// allowed says which features each bucket may enable in this run. Versioning and object lock cannot be turned
+	// off, so without a limit every bucket would soon have both.
 	ambition map[string]modelAmbition
-	keys     []string      // a few, so that they get many versions
-	offset   time.Duration // by which all clocks are wrong
+	keys     []string      // only a few, so that each gets many versions
+	offset   time.Duration // the error that all nodes' clocks have in common
 
-	// As they were before this pack.
+	// The state before the current batch of commands.
 	versions []objects.Object
 	charged  map[modelAccount]objects.Quota
-	spans    map[string][2]time.Time // horizon and stamp
+	spans    map[string][2]time.Time // the horizon and the last stamp of each bucket
 	steps    []*transfer.StepRestore
 }
 
@@ -46,14 +47,14 @@ func newVersionGenerator(r *rand.Rand) *versionGenerator {
 	return g
 }
 
-// clock returns the time on one of the nodes. They differ by more than the time between packs.
+// clock returns the wall clock of a random node. The clocks differ by more than the time between two batches.
 func (g *generator) clock() time.Time {
 	skew := time.Duration(g.Int64N(int64(10 * time.Millisecond)))
 	return time.Unix(1800000000, 0).UTC().Add(time.Duration(g.now)*time.Millisecond + g.offset + skew)
 }
 
-// lookAtVersions reads some versions for the next commands, and the next step of each restore. It
-// may also make the clocks jump.
+// sampleVersions reads some versions for the next commands to use, and plans the next step of each restore. It may
+// also make the clocks jump.
 func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 	t.Helper()
 	if g.IntN(40) == 0 {
@@ -87,7 +88,8 @@ func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 	}
 }
 
-// lookAtRestore plans a step as a leader does, and may shorten it so that a restore takes several.
+// sampleRestore plans a step of a restore as a leader does. It may shorten the step, so that the restore takes
+// several steps.
 func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
 	t.Helper()
 	at, err := b.reader().BucketRestore(t.Context(), bucket)
@@ -98,7 +100,7 @@ func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // an old leader and a new one
+	for range 2 { // both an old and a new leader propose the step
 		g.steps = append(g.steps, plan.Step(at))
 		if len(plan.Changes) > 0 {
 			plan.Changes = plan.Changes[:1+g.IntN(len(plan.Changes))]
@@ -115,7 +117,7 @@ func modelSeen(o objects.Object) objects.SeenObject {
 	return v
 }
 
-// versioned makes a command that concerns versions, locks, quotas or restores.
+// versioned returns a random command on versions, locks, quotas or restores.
 func (g *generator) versioned() txn.Command {
 	g.next++
 	id := g.next + 100
@@ -193,7 +195,7 @@ func (g *generator) quota(a modelAccount) (q objects.Quota) {
 	return q
 }
 
-// retention is short enough to end during the run, and may be over already.
+// retention returns a retention that is short enough to end during the run, or that has already ended.
 func (g *generator) retention() txn.Retention {
 	period := []time.Duration{0, 10 * time.Millisecond, 40 * time.Millisecond, 2 * time.Second}[g.IntN(4)]
 	return txn.Retention{Mode: []txn.LockMode{txn.Governance, txn.Compliance}[g.IntN(2)], Until: g.clock().Add(period).Truncate(time.Millisecond)}

@@ -11,11 +11,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// growthModel is what groups are for, and where new parts go.
+// growthModel models the scheme and fault tolerance of each placement group, and which groups receive new parts.
+// It is part of the reference model in model_test.go.
 type growthModel struct {
 	purposes map[layout.GroupID]layout.Purpose
 	class    layout.Class
-	splits   []layout.Group // by ID, with nothing but Halves
+	splits   []layout.Group // indexed by group ID; only Halves is set
 }
 
 func newGrowthModel(b *bench) growthModel {
@@ -26,7 +27,7 @@ func newGrowthModel(b *bench) growthModel {
 	return g
 }
 
-// resolved is a layout with the group that has the part now.
+// resolved returns l with the group that holds the part now, following any splits.
 func (s *slotsModel) resolved(l layout.Layout) layout.Layout {
 	l.Group = layout.Resolve(s.splits, l)
 	return l
@@ -64,7 +65,7 @@ func (s *slotsModel) split(x *topology.SplitGroups) error {
 	return nil
 }
 
-// hasEmpty reports whether nobody has a slot of the group.
+// hasEmpty reports whether the group has a slot without a drive.
 func (s *slotsModel) hasEmpty(id layout.GroupID) bool {
 	for at, holder := range s.holder {
 		if at.group == id && holder.IsZero() {
@@ -74,7 +75,7 @@ func (s *slotsModel) hasEmpty(id layout.GroupID) bool {
 	return false
 }
 
-// quorum is how many chunks a part must have.
+// quorum returns how many durable chunks a part must have.
 func (s *slotsModel) quorum(l layout.Layout) int {
 	l = s.resolved(l)
 	if filled := s.purposes[l.Group].Filled; s.hasEmpty(l.Group) || filled > 0 && l.Attempt.Began() <= filled {
@@ -83,7 +84,7 @@ func (s *slotsModel) quorum(l layout.Layout) int {
 	return l.Scheme.WriteQuorum()
 }
 
-// level is what a group survives. All stores are in one zone.
+// level returns the fault tolerance of a group. All drives are in one zone.
 func (s *slotsModel) level(id layout.GroupID) layout.Level {
 	var holders []layout.StoreID
 	for at, holder := range s.holder {
@@ -131,7 +132,7 @@ func (s *slotsModel) add(groups []layout.Group) error {
 	return nil
 }
 
-// filled notes that a slot of a group that nobody had has a store.
+// filled records that an empty slot of a group has been assigned a drive.
 func (s *slotsModel) filled(id layout.GroupID) {
 	if !s.hasEmpty(id) {
 		p := s.purposes[id]
@@ -171,7 +172,7 @@ func (s *slotsModel) changeGroups(changes []topology.GroupChange) error {
 	return nil
 }
 
-// compareGrowth also makes sure that every part has a quorum by its group.
+// compareGrowth compares the groups with the model, and checks that every part has the write quorum of its group.
 func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 	t.Helper()
 	purposes := map[layout.GroupID]layout.Purpose{}
@@ -195,7 +196,7 @@ func (s *slotsModel) compareGrowth(t *testing.T, b *bench, fresh *Machine) {
 	}
 }
 
-// growth makes a command about groups as a whole.
+// growth returns a random command that adds or changes whole groups.
 func (g *generator) growth(id uint64) txn.Command {
 	request := testRequest(id)
 	late := uint32(max(0, g.IntN(6)-4))

@@ -17,8 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// identityModel is the access rows of Version7 as maps. Each step calls the Catalog and returns
-// what it got and what the model expects.
+// identityModel models the users, keys, policies, groups and providers of cluster version 7 with maps. Each step
+// calls the Catalog, and returns the actual and the expected result.
 type identityModel struct {
 	*rand.Rand
 	c *Catalog
@@ -234,7 +234,8 @@ func byName[V any](rows map[string]V) (all []V) {
 	return all
 }
 
-// compare reads everything, which also fills the caches for the next step to invalidate.
+// compare reads everything and compares it with the model. This also fills the caches, which the next step must
+// invalidate.
 func (m *identityModel) compare(t *testing.T) {
 	ctx := t.Context()
 	equals := func(want any, absent error) func(any, error) {
@@ -280,7 +281,7 @@ func (m *identityModel) compare(t *testing.T) {
 	}
 }
 
-// Earlier commands arrive again at random. They must get their first result and change nothing.
+// Duplicates of earlier commands arrive at random. They must get their original result and change nothing.
 func TestAccessRowsFollowTheModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")

@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// recount is the index as formats.md describes it. It shares no code with Derive, whose bugs the
-// audit cannot find.
+// recount is an independent implementation of the index, following docs/design/formats.md. It shares no code with
+// objects.Derive. The audit uses Derive, so it cannot find bugs in that function.
 type recount struct {
 	rows     map[string]string
 	counters map[string][4]int64
@@ -129,8 +129,8 @@ func (b *bench) checkIndex() {
 	}
 }
 
-// indexDisturber adds index commands to the packs of the model test, which must not change any
-// other result. It makes steps short, so that the cursor stops at every kind of row.
+// indexDisturber adds commands that build the index to the batches of the model test. They must not change the
+// result of any other command. It makes the steps short, so that the index cursor stops at every kind of row.
 type indexDisturber struct {
 	*rand.Rand
 	stepRows int
@@ -141,14 +141,14 @@ func newIndexDisturber(r *rand.Rand) *indexDisturber {
 	return &indexDisturber{Rand: r, stepRows: 20 + r.IntN(100)}
 }
 
-// shorten makes the machines take short steps.
+// shorten reduces the number of rows that the benches index in one step.
 func (d *indexDisturber) shorten(benches ...*bench) {
 	for _, b := range benches {
 		b.IndexStepRows = d.stepRows
 	}
 }
 
-// mix inserts steps, duplicates and now and then a reindex.
+// mix inserts index steps, their duplicates, and an occasional reindex.
 func (d *indexDisturber) mix(b *bench, commands []txn.Command) []txn.Command {
 	if b.Meta.Version() < txn.Version7 {
 		return commands

@@ -30,7 +30,7 @@ func (b *modelBucket) state() modelState {
 	return s
 }
 
-// record adds the present state to those that a restore may return to.
+// record saves the current state as one that a point-in-time restore may return to.
 func (b *modelBucket) record() {
 	if b.versioning != 0 {
 		b.past = append(b.past, b.state())
@@ -42,7 +42,7 @@ type modelRestore struct {
 	transfer.RestoreRequest
 	id     layout.RequestID
 	cursor string
-	want   map[string]*modelUpload // the bucket at the end; nil if the time is before the horizon
+	want   map[string]*modelUpload // the expected objects after the restore; nil if the time is too early to restore exactly
 }
 
 func (m *model) beginRestore(x *transfer.BeginRestore) error {
@@ -107,8 +107,8 @@ func (m *model) stepRestore(x *transfer.StepRestore) error {
 	return nil
 }
 
-// RestoreKey decides without the leader's plan, except where two versions have the same payload and
-// tags: they may still differ in fields that the model does not have.
+// restoreKey restores one key. It decides independently of the leader's plan, unless two versions have the same
+// data and tags. It then follows the plan, because the versions may still differ in fields that the model lacks.
 func (m *model) restoreKey(b *modelBucket, key string, planned bool) {
 	versions, to := b.keys[key], b.restore.To
 	var then modelVersion

@@ -15,15 +15,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// slotsModel is who holds which slots, the duties of stores, what operators want of
-// healing, and the events of all that, as maps and a list without an end.
+// slotsModel models which drive holds each slot, the drive states, the repair policy, and the events that their
+// changes record. It is part of the reference model in model_test.go. Unlike the registry, it never drops old
+// events.
 type slotsModel struct {
-	now    layout.RegistryTime // of the command
+	now    layout.RegistryTime // the registry time of the current command
 	knows  txn.Version
 	stores map[layout.StoreID]layout.NodeID
 	holder map[modelSlot]layout.StoreID
-	moves  map[modelSlot]layout.Move      // the last of each
-	past   map[modelSlot][]layout.StoreID // who held an unsettled slot before its former holder
+	moves  map[modelSlot]layout.Move      // the last move of each slot
+	past   map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
 	epoch  map[layout.GroupID]uint32
 	duties map[layout.StoreID]topology.Duty
 	until  map[layout.NodeID]time.Time // the end of each member's maintenance
@@ -37,7 +38,7 @@ type modelSlot struct {
 	slot  uint8
 }
 
-// newSlotsModel has what the rows of a bench say, which has moved nothing yet.
+// newSlotsModel returns a model of the current state of a bench. No slot of the bench may have moved yet.
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
@@ -59,7 +60,7 @@ func newSlotsModel(b *bench) *slotsModel {
 	return s
 }
 
-// forget takes the chunks off a layout whose slots moved when the attempt had begun.
+// forget marks a chunk of l as not durable if its slot was reassigned after the upload began.
 func (s *slotsModel) forget(l layout.Layout) layout.Layout {
 	group := s.resolved(l).Group
 	if len(l.Slots) > 0 && s.purposes[l.Group].Scheme != s.class.Scheme && l.Attempt.Began() > s.class.Since {
@@ -180,8 +181,9 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 	return nil
 }
 
-// remember keeps the former holder of a slot that gets another one, and all before it,
-// but for those that are dead, and one that is something else now. From Version9 on, the first stays.
+// remember updates the past drives of a slot that is being reassigned to the drive now. It adds the previous
+// Move.Former, and removes dead drives and now itself. From cluster version 9 on, the first drive is never
+// removed.
 func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 	if former := s.moves[at].Former; !former.IsZero() && former != s.holder[at] {
 		s.past[at] = append(s.past[at], former)
@@ -257,8 +259,8 @@ func (s *slotsModel) change(c topology.RepairChange) {
 	}
 }
 
-// RecordDurable has the record of a part name a chunk, if the record is the one that
-// was meant and the slot is the same store's since.
+// recordDurable marks a chunk as durable in its part record, if the record still describes the same attempt and
+// the slot has not been reassigned since.
 func (m *model) recordDurable(d maintenance.DurableChunk) {
 	u := m.every[d.Upload]
 	if u == nil {
@@ -276,7 +278,7 @@ func (m *model) recordDurable(d maintenance.DurableChunk) {
 
 func (s *slotsModel) compare(t *testing.T, b *bench) {
 	t.Helper()
-	fresh, err := OpenMachine(b.DB) // what the rows say, not what is kept besides
+	fresh, err := OpenMachine(b.DB) // compare the stored rows, not the machine's in-memory copy
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +307,7 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	events, _, err := topology.LastEvents(b.DB, topology.MaxEvents)
 	for i, e := range events {
 		if e.Kind == topology.EventRepairChanged || e.Kind == topology.EventBucketClock || e.Kind == transfer.EventBucketRestore || e.Kind == feeds.EventFeedOverflow {
-			events[i].Reason, events[i].At = "", time.Time{} // words
+			events[i].Reason, events[i].At = "", time.Time{} // the model does not predict these fields
 		}
 	}
 	if want := s.events[max(0, len(s.events)-topology.MaxEvents):]; err != nil || !slices.Equal(events, want) {
@@ -313,10 +315,10 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	}
 }
 
-// slotChange makes a command about slots and what is decided about stores.
+// slotChange returns a random command on slots, drive states or the repair policy.
 func (g *generator) slotChange(id uint64) txn.Command {
 	request := testRequest(id)
-	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last is none
+	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist
 	group := g.groups[g.IntN(len(g.groups))]
 	slot := uint8(g.IntN(group.Scheme.Total()))
 	late := uint32(max(0, g.IntN(6)-4))
@@ -324,7 +326,7 @@ func (g *generator) slotChange(id uint64) txn.Command {
 	case 0:
 		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.duties[store].Version}
 		if g.IntN(2) == 0 {
-			d.State = topology.DutyIn // else there is soon nowhere to go
+			d.State = topology.DutyIn // otherwise there would soon be no drive that can accept a slot
 		}
 		return &topology.SetDuty{Request: request, Duty: d}
 	case 1, 2, 3:

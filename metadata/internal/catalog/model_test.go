@@ -25,11 +25,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// model is the registry as maps, without a thought for speed. It never forgets.
+// model is a reference implementation of the registry, with plain maps and no regard for speed. Unlike the
+// registry, it never expires stored results. The tests apply random commands to both, and compare the results.
 type model struct {
 	buckets  map[string]*modelBucket
 	uploads  map[layout.UploadID]*modelUpload
-	ended    map[layout.UploadID]string // wish of the command that made the object, or ""
+	ended    map[layout.UploadID]string // identifies the request that created the object; "" if aborted
 	seen     map[layout.AttemptID]bool
 	answered map[layout.RequestID]error
 	refused  map[string]error
@@ -37,15 +38,15 @@ type model struct {
 	access   accessModel
 	slots    *slotsModel
 
-	digests map[[16]byte]modelRow // what commands call a version
+	digests map[[16]byte]modelRow // the version that each digest in a command refers to
 	every   map[layout.UploadID]*modelUpload
-	freed   map[layout.UploadID]bool // were garbage, and are nothing now
+	freed   map[layout.UploadID]bool // uploads whose garbage has been freed
 	etags   map[string]modelPayload
 
-	version txn.Version               // of the cluster
-	now     time.Time                 // of the command; zero if it has no clock
-	stamped []*modelBucket            // by the command
-	serial  int                       // of the last version
+	version txn.Version               // the cluster version
+	now     time.Time                 // the wall clock of the current command; zero if it has none
+	stamped []*modelBucket            // the buckets in which the current command has taken its timestamp
+	serial  int                       // the serial number of the last version
 	ids     map[int]objects.VersionID // by serial number
 	reached map[string]int            // how often each rare case occurred
 
@@ -59,13 +60,13 @@ type modelUpload struct {
 	order int
 	parts map[layout.PartNumber]objects.Part
 	size  int64
-	rest  map[layout.PartNumber]objects.Part // what Complete did not name
+	rest  map[layout.PartNumber]objects.Part // the parts that CompleteUpload did not list
 
-	tag       string       // of an open upload
-	lock      objects.Lock // likewise
-	uncounted bool         // it has a part from before Version7
-	tracked   bool         // it was opened at Version8
-	made      *modelRow    // by Complete
+	tag       string       // the tag of an open upload
+	lock      objects.Lock // the lock of an open upload
+	uncounted bool         // it has a part from before cluster version 7
+	tracked   bool         // it was opened at cluster version 8 or later
+	made      *modelRow    // the version that CompleteUpload created
 }
 
 func newModel(b *bench) *model {
@@ -86,7 +87,7 @@ func (m *model) once(id layout.RequestID, decide func() error) error {
 	return m.answered[id]
 }
 
-// firmly is once for commands whose success is remembered elsewhere.
+// keepRefusal is like once, but stores only a refusal. It models txn.Machine.Firmly.
 func (m *model) firmly(id string, decide func() error) error {
 	if err := m.refused[id]; err != nil {
 		return err
@@ -206,8 +207,8 @@ func (m *model) commitPart(x *objects.CommitPart) error {
 	})
 }
 
-// place is a part without the chunks whose slots moved meanwhile; too few left are
-// an error.
+// place returns p without the chunks whose slots were reassigned during the upload. It returns an error if too few
+// chunks remain.
 func (m *model) place(p objects.Part) (objects.Part, error) {
 	if p.Layout = m.slots.forget(p.Layout); len(p.Layout.Slots) > 0 && p.Layout.DurableCount() < m.slots.quorum(p.Layout) {
 		return p, txn.ErrSlotsMoved
@@ -283,7 +284,7 @@ func (m *model) create(bucket, key string, v modelRow) {
 	m.made = &v
 }
 
-// find returns the position of a version that is as it was seen, or -1.
+// find returns the position of the version that matches v, or -1.
 func (m *model) find(v objects.SeenObject) int {
 	b := m.buckets[v.Bucket]
 	if b == nil {
@@ -314,7 +315,7 @@ func (u *modelUpload) nextPart() (next layout.PartNumber) {
 	return next
 }
 
-// mayGrow reports whether the payload of an ordinary object can take another part.
+// mayGrow reports whether a part can be added to the upload of an object that is not appendable.
 func (m *model) mayGrow(u *modelUpload) bool {
 	references := 0
 	for _, b := range m.buckets {
@@ -475,8 +476,8 @@ func (m *model) put(x *objects.PutObjectCommand) error {
 	return err
 }
 
-// modelPayload is what an ETag stands for. An appendable object has another with every
-// append that makes it longer.
+// modelPayload is the data that an ETag identifies. It includes the size, because each append that adds bytes
+// gives the object a new ETag.
 type modelPayload struct {
 	*modelUpload
 	size int64
@@ -497,28 +498,28 @@ func (m *model) judge(i objects.Condition, bucket, key string) error {
 	return txn.ErrPrecondition
 }
 
-// generator makes commands that often touch what earlier ones touched.
+// generator makes random commands, which often act on what earlier commands have created.
 type generator struct {
 	*rand.Rand
 	next uint64
 	refs []objects.UploadRef
 	past []txn.Command
-	seen []objects.SeenObject    // objects as they were before this pack
-	ends []objects.AppendObject  // and where the appendable ones end
-	rows []maintenance.OwnedPart // some part rows as they were then
+	seen []objects.SeenObject    // the objects before the current batch
+	ends []objects.AppendObject  // the ends of the appendable objects at that time
+	rows []maintenance.OwnedPart // some part rows at that time
 
-	version txn.Version // makes what this one has; 0: Version1
-	etags   []string    // of objects as they were before this pack
+	version txn.Version // the cluster version whose features may be used; 0 means Version1
+	etags   []string    // the ETags of the objects before the current batch
 
 	now    layout.RegistryTime
-	groups []layout.Group // as they were then; nil: slots do not move
+	groups []layout.Group // the groups before the current batch; if nil, no slots are moved
 	duties map[layout.StoreID]topology.Duty
-	class  uint64 // version of the class
+	class  uint64 // the version of the storage class
 
-	*versionGenerator // nil: no versioning, locks or quotas. Needs Version7.
+	*versionGenerator // if nil, no versioning, locks or quotas are used; needs Version7
 }
 
-// look reads what copies may be made of, and tells the model.
+// sample reads the objects that the next commands may use, and registers their digests with the model.
 func (g *generator) look(t *testing.T, b *bench, m *model) {
 	g.seen, g.ends, g.etags = g.seen[:0], g.ends[:0], append(g.etags[:0], "nobody's")
 	err := txn.Scan(b.DB, []byte{txn.RowObject}, func(_, value []byte) error {
@@ -570,9 +571,9 @@ func (g *generator) part() objects.Part {
 		shape = narrowPart
 	}
 	p := shape(layout.PartNumber(g.IntN(4)), size, g.attempt(g.next))
-	if at := g.IntN(max(1, len(g.groups))); p.Size > 0 && at > 1 && g.groups[at].Scheme.Data > 1 { // a half
+	if at := g.IntN(max(1, len(g.groups))); p.Size > 0 && at > 1 && g.groups[at].Scheme.Data > 1 { // a group that resulted from a split
 		p.Layout.Group = layout.GroupID(at)
-	} else if p.Size > 0 && at > 1 { // of one that was added
+	} else if p.Size > 0 && at > 1 { // a group that AddGroups created
 		p.Layout.Group, p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.GroupID(at), layout.Scheme{Data: 1, Parity: 1}, []uint8{0, 1}, 3
 		if g.groups[at].HasEmpty() {
 			p.Layout.Durable = 1
@@ -581,7 +582,7 @@ func (g *generator) part() objects.Part {
 	return p
 }
 
-// attempt began a moment ago, or now.
+// attempt returns the ID of an attempt that began now or a moment ago.
 func (g *generator) attempt(sequence uint64) layout.AttemptID {
 	return layout.NewAttemptID(1, g.now-min(g.now, layout.RegistryTime(g.IntN(3))), sequence)
 }
@@ -589,7 +590,7 @@ func (g *generator) attempt(sequence uint64) layout.AttemptID {
 func (g *generator) command() txn.Command {
 	if len(g.past) > 0 && g.IntN(4) == 0 {
 		if g.versionGenerator != nil && g.IntN(10) == 0 {
-			return g.past[g.IntN(len(g.past))] // delayed for long, perhaps across the upgrade
+			return g.past[g.IntN(len(g.past))] // a long-delayed duplicate, perhaps from before the upgrade
 		}
 		return g.past[len(g.past)-1-g.IntN(min(len(g.past), 60))]
 	}
@@ -605,7 +606,7 @@ func (g *generator) command() txn.Command {
 
 const modelTag, modelPublic = "tag", " public"
 
-// modelMark is what the model remembers of the optional fields: the tag and the ACL.
+// modelMark returns the optional fields that the model tracks, the tag and the ACL, as a string.
 func modelMark(o objects.Optional) string {
 	if o.PublicRead {
 		return o.Tags[modelTag] + modelPublic
@@ -613,7 +614,7 @@ func modelMark(o objects.Optional) string {
 	return o.Tags[modelTag]
 }
 
-// renew gives a command what came with Version2.
+// addOptional adds fields to a command that were introduced with cluster version 2.
 func (g *generator) renew(cmd txn.Command) {
 	g.next++
 	optional := objects.Optional{Tags: objects.Tags{modelTag: fmt.Sprint(g.next)}, PublicRead: g.version >= txn.Version7 && g.next%3 == 0}
@@ -651,7 +652,7 @@ func (g *generator) fresh() txn.Command {
 		if g.IntN(20) == 0 {
 			p.Number++
 		}
-		x := wider(p.Upload, p.Part, g.attempt(1<<40+id)) // no other command's
+		x := wider(p.Upload, p.Part, g.attempt(1<<40+id)) // an attempt ID that no other command uses
 		if g.version >= txn.Version3 && g.IntN(2) == 0 {
 			return &maintenance.ReencodePart{WidenedPart: x.WidenedPart}
 		}
@@ -692,8 +693,8 @@ func (g *generator) fresh() txn.Command {
 	}
 }
 
-// appendix continues an appendable object, or begins one where there may be
-// another.
+// randomAppend returns a request that extends an appendable object, or that creates one under a key that may
+// already be in use.
 func (g *generator) appendix(id uint64) (a objects.AppendObject) {
 	a = objects.AppendObject{Bucket: g.bucket(), Key: g.key(), Create: true, ID: testUpload(id)}
 	if len(g.ends) > 0 && g.IntN(4) > 0 {
@@ -710,9 +711,8 @@ func (g *generator) appendix(id uint64) (a objects.AppendObject) {
 
 var modelCommands = flag.Int("model.commands", 20_000, "number of commands in TestStateMachineFollowsTheModel")
 
-// The state machine answers as the model does, shows what the model has, and is
-// the same after a snapshot and a restore, and however the log is cut into
-// batches: to the last byte of its rows.
+// The state machine must return the same results as the model and hold the same data. Its rows must be identical,
+// byte for byte, after a snapshot is restored, and however the log entries are grouped into Pebble batches.
 func TestStateMachineFollowsTheModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -732,8 +732,8 @@ func TestStateMachineFollowsTheModel(t *testing.T) {
 	}
 }
 
-// followTheModel is one registry's life, in small packs or in large ones. It starts at Version6
-// and is upgraded on the way. It returns how many commands there were.
+// followTheModel runs one registry from its creation, with small or large batches of commands. The registry starts
+// at cluster version 6 and is upgraded during the run. It returns the number of commands.
 func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done int) {
 	one, two, g := newSpareBench(t), newSpareBench(t), &generator{Rand: r, version: txn.Version6}
 	one.must(&RaiseVersion{To: g.version})
@@ -741,7 +741,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	m := newModel(one)
 	m.version, m.reached = g.version, reached
 	largest, upgrade := []int{5, 20, 60}[r.IntN(3)], r.IntN(150)
-	var pending [][]byte // what two has yet to apply, in other batches than one
+	var pending [][]byte // log entries that the bench two has yet to apply, in different Pebble batches than the bench one
 	answers, index := map[txn.Command]txn.Result{}, newIndexDisturber(r)
 	feeds := newFeedModel(m, r)
 	feeds.listen(one)
@@ -749,7 +749,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		index.shorten(one, two)
 		g.look(t, one, m)
 		g.groups, g.duties, g.class = slices.Clone(one.Groups), maps.Clone(one.Duties), one.Class(layout.StandardClass).Version
-		g.now = layout.RegistryTime(step + 3) // no attempt begins at 0, which marks a class as closed
+		g.now = layout.RegistryTime(step + 3) // no attempt may begin at time 0, which marks a class as closed
 		m.slots.now = g.now
 		var commands []txn.Command
 		if g.versionGenerator != nil {
@@ -761,7 +761,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 		commands = feeds.mix(t, one, g, index.mix(one, commands))
 		p, clocks := txn.Pack{Time: g.now}, make([]time.Time, len(commands))
 		for i, cmd := range commands {
-			if g.versionGenerator != nil && r.IntN(50) > 0 { // the others come from a node that has not seen the upgrade yet
+			if g.versionGenerator != nil && r.IntN(50) > 0 { // commands without a clock come from a node that has not seen the upgrade yet
 				clocks[i] = g.clock()
 				cmd = feeds.envelope(cmd, clocks[i])
 			}
@@ -810,7 +810,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	return done
 }
 
-// reborn is the machine that another node makes of the same rows.
+// fromSnapshot returns a new bench with a copy of the rows of b, like a node that has installed a snapshot.
 func (b *bench) reborn() *bench {
 	b.t.Helper()
 	other := vfs.NewMem()
@@ -831,7 +831,7 @@ func (b *bench) reborn() *bench {
 	return next
 }
 
-// compare looks at everything a reader can see.
+// compare checks everything that queries can return against the model.
 func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 	t.Helper()
 	m.access.compare(t, b)
@@ -865,9 +865,9 @@ func (m *model) compare(t *testing.T, b *bench, r *rand.Rand) {
 	}
 }
 
-// compareGarbage makes sure that the uploads that ended and that no object names
-// are garbage, once each, until it is freed, and no others; and of those that an
-// object names, what it does not name.
+// compareGarbage checks the garbage queue. Each ended upload that no object references must have exactly one entry
+// until it is freed. For an upload that an object references, only the parts that the object does not use may be
+// queued.
 func (m *model) compareGarbage(t *testing.T, b *bench) {
 	t.Helper()
 	want, got := map[layout.UploadID]int{}, map[layout.UploadID]int{}
@@ -947,8 +947,8 @@ func (m *model) comparePages(t *testing.T, b *bench, u *modelUpload, limit int) 
 	}
 }
 
-// naive is what a listing should show: keys, with "/" and the prefix for
-// groups, in order.
+// naive returns the expected lines of a listing, in order: "key " and the key for an object, and "group " and the
+// prefix for a common prefix.
 func naive(keys []string, q objects.ListQuery) (lines []string) {
 	for _, key := range keys {
 		if !strings.HasPrefix(key, q.Prefix) {

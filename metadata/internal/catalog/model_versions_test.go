@@ -14,8 +14,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// modelBucket keeps each key as a list of versions. It has no counters and no index: usage is
-// always recounted. The lists are never changed in place, so a shallow copy is a snapshot.
+// modelBucket is a bucket in the reference model of model_test.go. It keeps each key as a list of versions. It has
+// no counters and no index, and always recounts its usage. The lists are never changed in place, so a shallow copy
+// is a snapshot.
 type modelBucket struct {
 	versioning objects.VersioningState
 	objectLock bool
@@ -27,7 +28,7 @@ type modelBucket struct {
 	base           int // versions up to this serial number count as older than any time
 
 	restore *modelRestore // nil unless a restore is running
-	past    []modelState  // since the base
+	past    []modelState  // the states since base, for checking point-in-time restores
 }
 
 // modelVersion is a version or a delete marker.
@@ -36,9 +37,10 @@ type modelVersion struct {
 	superseded time.Time // zero while it is current
 }
 
-// modelRow is what a client sees of a version. Commands that carry a digest compare it.
+// modelRow is what a client sees of a version. Where a command identifies a version by its digest, the model
+// compares these.
 type modelRow struct {
-	serial     int          // in order of creation. The model learns the ID from the state machine.
+	serial     int          // numbers the versions in order of creation; the real ID is learned from the state machine
 	payload    *modelUpload // nil for a delete marker
 	size       int64
 	null       bool
@@ -58,7 +60,7 @@ func (m *model) current(bucket, key string) *modelVersion {
 	return nil
 }
 
-// payloads yields the payload of every version, once for each reference.
+// payloads yields the upload of every version. A shared upload is yielded once for each version.
 func (m *model) payloads() iter.Seq[*modelUpload] {
 	return func(yield func(*modelUpload) bool) {
 		for _, b := range m.buckets {
@@ -73,7 +75,7 @@ func (m *model) payloads() iter.Seq[*modelUpload] {
 	}
 }
 
-// writable returns why no object in a bucket can be written, or nil.
+// writable returns an error if no object in the bucket can be written.
 func (m *model) writable(bucket string) error {
 	switch b := m.buckets[bucket]; {
 	case b == nil:
@@ -84,7 +86,7 @@ func (m *model) writable(bucket string) error {
 	return nil
 }
 
-// idOf returns "" if no result or listing has shown the ID yet.
+// idOf returns the ID of a version, or "" if no result or listing has shown it yet.
 func (m *model) idOf(v modelRow) objects.VersionID {
 	if v.null {
 		return objects.NullVersion
@@ -97,7 +99,7 @@ func (m *model) indexOf(b *modelBucket, key string, id objects.VersionID) int {
 	return slices.IndexFunc(b.keys[key], func(v modelVersion) bool { return id == "" || m.idOf(v.modelRow) == id })
 }
 
-// clock is the time of the command, or the bucket's stamp if the command has none.
+// clock returns the wall clock of the command, or the bucket's last timestamp if the command has none.
 func (m *model) clock(b *modelBucket) time.Time {
 	if m.now.IsZero() {
 		return b.stamp
@@ -105,7 +107,8 @@ func (m *model) clock(b *modelBucket) time.Time {
 	return m.now.Truncate(time.Millisecond)
 }
 
-// tick gives a change in a versioned bucket its stamp. A command takes one stamp, and so does a restore.
+// tick sets the timestamp for a change in a versioned bucket. All changes of one command share a timestamp, and so
+// do all changes of one restore.
 func (m *model) tick(b *modelBucket) {
 	if b.restore != nil || slices.Contains(m.stamped, b) {
 		return
@@ -152,7 +155,8 @@ func (m *model) push(bucket, key string, v modelRow) modelRow {
 	return v
 }
 
-// forget raises the horizon past the time for which a version that is being destroyed was current.
+// forget raises the horizon, the earliest time that can be restored exactly, past the period in which a deleted
+// version was current.
 func (b *modelBucket) forget(versions []modelVersion, at int) {
 	end := versions[at].superseded
 	if at == 0 || end.After(b.stamp) {
@@ -316,8 +320,8 @@ func (m *model) changeVersion(x *objects.ChangeVersion) error {
 	return nil
 }
 
-// retains reports whether retention still protects a version. Compliance needs both clocks to pass it,
-// and so does governance before version 8.
+// retains reports whether a retention still protects a version. A compliance retention ends only when both the
+// wall clock and registry time have passed its end. Before cluster version 8, so does a governance retention.
 func (m *model) retains(b *modelBucket, l objects.Lock, bypass bool) bool {
 	if l.Mode == 0 || l.Mode == txn.Governance && bypass {
 		return false
@@ -391,7 +395,7 @@ func (m *model) usage() map[string]objects.Usage {
 	return all
 }
 
-// modelAccount names a bucket or a user.
+// modelAccount identifies a bucket or a user.
 type modelAccount struct{ bucket, user string }
 
 // charged returns what counts against the quota of each bucket and owner.

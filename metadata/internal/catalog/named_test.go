@@ -11,9 +11,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// The index gives the answers of the scan, for real entries and for every kind of wrong one.
+// The reference check before garbage collection must give the same results with the index as with a scan, for
+// valid garbage entries and for every kind of wrong entry.
 func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
-	b := newVariedBench(t) // upload 1 is an object that keeps parts 0 and 3, 2 is open, 10 is an object
+	b := newVariedBench(t) // upload 1 is an object that uses parts 0 and 3, upload 2 is open, and upload 10 is an object
 	b.Begin()
 	for _, g := range []objects.Garbage{
 		{Upload: testUpload(1)}, {Upload: testUpload(2)}, {Upload: testUpload(10)}, {Upload: testUpload(99)},

@@ -52,6 +52,6 @@ func TestNodeMaintenance(t *testing.T) {
 	want(-365 * 24 * time.Hour) // the proposer's clock was a year ahead
 
 	b.must(set(one, 0))
-	b.must(first) // a late duplicate
+	b.must(first) // a delayed duplicate
 	want(0, two)
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// stack is a bench that writes encrypted versions into bucket "b".
+// stack is a bench (a state machine without Raft) that writes several encrypted versions of each key into the
+// bucket "b".
 type stack struct {
 	*bench
 	written uint64
@@ -35,7 +36,7 @@ func (s *stack) configure(change objects.BucketChange) {
 	s.must(txn.Clocked(&objects.ConfigureBucket{Request: s.request(), BucketChange: change}, time.Unix(1_800_000_000, 0)))
 }
 
-// write adds a version whose data key has the given generation.
+// write adds a version. generation identifies the key-encryption key of its data key.
 func (s *stack) write(key string, generation byte) (o objects.Object) {
 	s.t.Helper()
 	s.written++
@@ -65,10 +66,11 @@ func (s *stack) find(key string, id objects.VersionID) *objects.VersionRow {
 	return v
 }
 
-// stackKeys are prefixes of each other, and sort differently with and without escaping if that is wrong.
+// stackKeys are prefixes of each other and contain zero bytes, so they would sort in the wrong order if the
+// escaping of keys were wrong.
 var stackKeys = []string{"a", "a\x00", "a\x00\x01", "a\x01", "b"}
 
-// newStack has a null version and three more of each key, and a delete marker on top of key "b".
+// newStack writes a null version and three more versions of each key, and then a delete marker for the key "b".
 func newStack(t *testing.T) *stack {
 	s := &stack{bench: newStockedBench(t)}
 	s.must(&RaiseVersion{To: txn.Version7})
@@ -108,8 +110,8 @@ func TestDataKeysOfAllVersionsAreFoundOnce(t *testing.T) {
 	}
 }
 
-// Versions are promoted and demoted between the pages of a rotation, and between reading a page
-// and resealing it.
+// A key rotation must not miss a version that becomes current or noncurrent between two pages of the scan, or
+// between reading a page and re-encrypting its keys.
 func TestResealingMissesNoVersionThatMoves(t *testing.T) {
 	rnd := testrand.New(t)
 	for range 40 {
@@ -180,7 +182,7 @@ func TestRestoreSkipsChangeNumbersAndHoldsLockBuckets(t *testing.T) {
 	}
 }
 
-// A restore below Version7 must leave rows that the earlier releases read.
+// A restore below cluster version 7 must leave rows that the earlier releases can read.
 func TestRestoreOfAnUnversionedRegistryAddsNothing(t *testing.T) {
 	b := newVariedBench(t)
 	usage := func() (all [][]byte) {
@@ -202,7 +204,7 @@ func TestVerifyFindsVersionsThatContradict(t *testing.T) {
 		return errors.Join(err, s.DB.Set(key, value, pebble.NoSync))
 	}
 	drop := func(key []byte) change { return func(s *stack) error { return s.DB.Delete(key, pebble.NoSync) } }
-	// write stores a changed copy of a version under the key that follows from the change.
+	// write stores a modified copy of a version, under the row key that matches the modified fields.
 	write := func(key string, id objects.VersionID, edit func(*objects.VersionRow)) change {
 		return func(s *stack) error {
 			v := s.find(key, id)

@@ -17,14 +17,14 @@ func crc32Of(text string) objects.Checksum {
 	return objects.Checksum{Algorithm: checksum.CRC32, Sum: h.Sum(nil)}
 }
 
-// The object of an upload has what the upload was given, and the checksum that it wants
-// of the parts' own.
+// A completed object gets the optional fields of its upload. Its checksum is computed from the checksums of the
+// parts, with the algorithm that the upload selected.
 func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
 	tests := []struct {
 		name  string
-		want  objects.Checksum // of the upload
+		want  objects.Checksum // the upload's checksum algorithm
 		parts []objects.Checksum
-		sum   string // of the object; "" for none
+		sum   string // the object's checksum; "" for none
 	}{
 		{"full object", objects.Checksum{Algorithm: checksum.CRC32}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, "+esgrQ=="},
 		{"composite", objects.Checksum{Algorithm: checksum.CRC32, Composite: true}, []objects.Checksum{crc32Of("hello"), crc32Of("world")}, "wpn7tg=="},
@@ -65,8 +65,8 @@ func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
 	}
 }
 
-// A copy has the tags and the owner it is given, and what belongs to the payload; a
-// longer payload has no checksum any more.
+// A copy gets the tags and the owner from its command, and the checksum and data key from its source. An append
+// removes the checksum.
 func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 	b := newStockedBench(t)
 	has := objects.Optional{Checksum: crc32Of("hello"), Tags: objects.Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true}
@@ -106,7 +106,7 @@ func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
 	}
 }
 
-// Earlier releases cannot decode a SHA-512 checksum, so no command may carry one before Version7.
+// Earlier releases cannot decode a SHA-512 checksum, so no command may carry one before cluster version 7.
 func TestSHA512NeedsVersion7(t *testing.T) {
 	for algorithm, want := range map[checksum.Algorithm]txn.Version{checksum.SHA256: txn.Version2, checksum.SHA512: txn.Version7} {
 		sum := objects.Checksum{Algorithm: algorithm, Sum: algorithm.New().Sum(nil)}
@@ -125,7 +125,8 @@ func TestSHA512NeedsVersion7(t *testing.T) {
 	}
 }
 
-// The second byte of flags needs Version7, has one form, and leaves 0x20 and 0x40 unused.
+// The second byte of flags needs cluster version 7, and each value has only one encoding. The decoder refuses
+// flags that are unknown, or whose field is missing.
 func TestSecondByteOfFlags(t *testing.T) {
 	for encoded, want := range map[string]*objects.Optional{
 		"\x80\x01":             {PublicRead: true},
@@ -152,9 +153,9 @@ func TestSecondByteOfFlags(t *testing.T) {
 	}
 }
 
-// Each value has one form: a flag that says nothing here is refused.
+// Each value must have only one encoding, so the decoder refuses a flag that has no meaning in the command.
 func TestNoFlagIsForNothing(t *testing.T) {
-	owner := objects.Optional{Owner: "o"} // coded as the flags, a length and a letter
+	owner := objects.Optional{Owner: "o"} // encoded as three bytes: the flags, a length and a letter
 	for _, cmd := range []txn.Command{&objects.CreateUpload{Upload: objects.Upload{Optional: owner}}, &objects.CreateHiddenUpload{Upload: objects.Upload{Optional: owner}}} {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {

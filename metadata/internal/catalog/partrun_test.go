@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// newGappedObject completes "b/k" from every second of 41 parts. The last is empty.
+// newGappedObject uploads 41 parts and completes the object "b/k" from every second one. The last part is empty.
 func newGappedObject(t *testing.T) (*bench, *Catalog, objects.Object, []objects.Part) {
 	b := newStockedBench(t)
 	complete := objects.CompleteUpload{UploadRef: b.open(1, "k")}

@@ -22,7 +22,7 @@ func TestListPastShowsWhatARestoreLeaves(t *testing.T) {
 	for _, key := range []string{"changed", "emptied/x", "lost", "new/x"} {
 		x.put(key)
 	}
-	for i := range 4100 { // more than one snapshot checks
+	for i := range 4100 { // more keys than the listing reads from one snapshot
 		x.put(fmt.Sprint("many/", i))
 	}
 	x.want(x.c.DeleteObject(ctx, "b", "deleted"), nil)

@@ -12,13 +12,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// successorSample is how many rows MissingRow looks for.
+// missingRowSample is the maximum number of rows that MissingRow checks.
 const successorSample = 1000
 
-// MissingRow returns the key of a row that must have survived from before to after but has not, or
-// nil. after has later entries, up to registry time then. Results and ended uploads stay for
-// AttemptLifetime, their names are random, and nothing but time takes them away: if the latest of
-// them are there, so is all that came before.
+// MissingRow detects diverged metadata: two copies of the registry that come from different logs. The copy after
+// has applied more log entries than the copy before, and its registry time (the state machine's clock) is then.
+// MissingRow returns the key of a row of before that after should still have but lacks, or nil.
+//
+// It checks the newest rows in the expiry queue, such as the stored results of commands. Their keys are random,
+// and they are deleted only when they expire after txn.AttemptLifetime. If after has these rows, it has applied
+// the commands that wrote them, and so all earlier commands too.
 func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing []byte, err error) {
 	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{txn.RowExpiry}, UpperBound: []byte{txn.RowExpiry + 1}})
 	if err != nil {
@@ -27,7 +30,7 @@ func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing 
 	for ok, n := it.Last(), 0; ok && n < successorSample; ok, n = it.Prev(), n+1 {
 		key := it.Key()
 		if len(key) < 10 || layout.RegistryTime(binary.BigEndian.Uint64(key[1:])) <= then {
-			break // it may be gone by now, as those before it
+			break // this row and all older ones may have expired in after
 		}
 		if there, err := txn.GetRow(after, key, nil); err != nil {
 			return nil, errors.Join(err, it.Close())
@@ -39,20 +42,21 @@ func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing 
 	return missing, it.Close()
 }
 
-// incarnationGap is how far a restore moves the incarnations on. Those given
-// after the backup was made are not in it, and the chunks of their attempts are
-// still on the drives: an attempt of the restored registry must not have the ID
-// of one of them. Another restore of the same backup gives the same incarnations;
-// there it is the sequence numbers of the attempts that differ.
+// incarnationGap is how far a restore advances the incarnation counter. A node takes a new incarnation number at
+// each start, and uses it in the attempt IDs that name its chunks.
+//
+// The backup lacks the incarnations that were assigned after it was made, but their chunks are still on the
+// drives. The gap keeps the restored registry from reusing the IDs of those chunks. Two restores of the same
+// backup do assign the same incarnations. Their attempt IDs then differ in the sequence number.
 const incarnationGap = 1 << 20
 
-// firstTerm is the term of the rows a history begins with. Its first leader has
-// no earlier one.
+// firstTerm is the Raft term that is recorded in a restored registry. No leader can have a lower term.
 const firstTerm = 1
 
-// BeginHistory changes the rows that are of the old history alone: who the
-// servers are, what was wished of them, and how far incarnations and versions went. It also
-// pauses the consumers of all feeds.
+// BeginHistory prepares restored or recovered rows for use with a new Raft log. It replaces the Raft configuration
+// with servers and deletes the desired roles of the nodes. It advances the incarnation counter and the buckets'
+// change numbers past any values that the lost log may have used. It also pauses the consumers of all change
+// feeds, and blocks deleting versions in buckets with object lock (see objects.Machine.SkipLostVersions).
 func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {

@@ -14,11 +14,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Provisioned is an item with its provisioning record. The record outlives the item, so that a
-// restart does not create a deleted item again.
+// Provisioning creates buckets, users, keys and other items from a document that nodes apply when they start. For
+// each item, a provisioning record stores the highest revision of the document that was applied to it.
+//
+// Provisioned is an item together with its record. The record remains when the item is deleted, so that a restart
+// does not create the item again.
 type Provisioned struct {
-	Revision uint64                // the highest that was applied to the item; 0 without a record
-	Item     objects.ProvisionItem // nil if it does not exist
+	Revision uint64                // the highest revision that was applied to the item; 0 if it has no record
+	Item     objects.ProvisionItem // nil if the item does not exist
 }
 
 func (p Provisioned) digest() ([16]byte, error) {
@@ -63,11 +66,12 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 	return p, errors.Join(err, err2)
 }
 
-// provision writes an item and its record, if both are still as the caller saw them. The
-// revision of a record never falls. Revision 0, since Version8, leaves the record alone.
+// provision is the command that writes an item and its record, if neither has changed since the caller read them.
+// The revision in a record never decreases. With revision 0, which needs cluster version 8, the record is not
+// written.
 type provision struct {
 	Request  layout.RequestID
-	Was      [16]byte // digest of the item and its record
+	Was      [16]byte // the digest of the item and its record as the caller read them
 	Revision uint64
 	Item     objects.ProvisionItem
 }
@@ -159,7 +163,7 @@ func (m *Machine) putBucketSettings(old, b *objects.BucketSettings) (txn.Result,
 	return txn.Result{}, err
 }
 
-// provisionVersioning gives an existing bucket the settings that are stored in its own row.
+// provisionVersioning sets the versioning state, object lock settings and quota of an existing bucket.
 func (m *Machine) provisionVersioning(want *objects.Bucket) (txn.Result, error) {
 	b, r, err := m.OpenBucket(want.Name)
 	if access.Refused(r, err) {
@@ -185,9 +189,9 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (m
 	})
 }
 
-// Provision creates or replaces an item, and raises its record to the revision, in one step. It
-// returns ErrAccessChanged if the item or its record no longer equals was. With revision 0, which
-// needs Version8, it is only a conditional write: provisioning treats it like any manual change.
+// Provision atomically creates or replaces an item and raises its record to the given revision. It returns
+// ErrAccessChanged if the item or its record no longer equals was. With revision 0, which needs cluster version 8,
+// it only writes the item, and later provisioning treats that like any manual change.
 func (r *Catalog) Provision(ctx context.Context, was Provisioned, revision uint64, it objects.ProvisionItem) error {
 	digest, err := was.digest()
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
-// Callers with stale reads and mixed revisions write a bucket, a key and a policy, which are also
-// deleted at random. Earlier commands arrive again, and must get their first result.
+// Callers with stale reads and different revisions provision a bucket, a key and a policy, which are also deleted
+// at random. Duplicates of earlier commands arrive, and must get their original result.
 func TestProvisioningFollowsTheModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -124,7 +124,8 @@ func TestProvisioningTargetsAndDocuments(t *testing.T) {
 	want(state[rules.ProvisionID()], &objects.BucketDocument{Bucket: rules.Bucket, Owner: rules.Owner, Setting: rules.Setting}, nil, 2, 0)
 }
 
-// A record would make nodes skip the item in a provisioning document with revision 1.
+// A write with revision 0 must not create a provisioning record. Such a record would make nodes skip the item in a
+// provisioning document with revision 1.
 func TestRevisionZeroIsOnlyAConditionalWrite(t *testing.T) {
 	c, r := newCatalog(t, txn.Version8)
 	it := &access.NamedPolicy{Name: "p", Document: []byte{1}, Created: time.Unix(1700000000, 0).UTC()}

@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// findObject is Catalog.Object on given rows.
+// findObject is like Catalog.Object, but reads the given rows.
 func findObject(rows pebble.Reader, bucket, key string) (objects.Object, error) {
 	o, err := objects.ReadVersion(rows, bucket, key, "")
 	if err == nil && o.DeleteMarker {
@@ -28,8 +28,9 @@ func findObject(rows pebble.Reader, bucket, key string) (objects.Object, error) 
 	return o, err
 }
 
-// twice is a Catalog on a bench at Version7. It applies each command twice, and fails the test if
-// the duplicate has another result or changes a row, or if a refusal changes one.
+// twice is a Catalog on a bench (a state machine without Raft) at cluster version 7. It applies each command
+// twice. It fails the test if the duplicate has a different result or changes a row, or if a refused command
+// changes a row.
 type twice struct {
 	*Catalog
 	b     *bench
@@ -40,7 +41,7 @@ type twice struct {
 
 var testClock = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// newTwice has the unversioned bucket "b", and the given ones.
+// newTwice returns a twice with the unversioned bucket "b" and the given buckets.
 func newTwice(t *testing.T, buckets ...objects.Bucket) *twice {
 	t.Helper()
 	w := &twice{b: newStockedBench(t), t: t, clock: testClock, ids: 1000}
@@ -94,7 +95,7 @@ func (r *twiceReplica) Propose(_ context.Context, cmd txn.Command) ([]byte, erro
 	return first.Payload, first.Err()
 }
 
-// rows returns all rows but the position and those that expire.
+// rows returns all rows, except for the log position and the rows that expire.
 func (w *twice) rows() map[string]string {
 	all := map[string]string{}
 	w.ok(txn.Scan(w.b.DB, nil, func(k, v []byte) error {
@@ -149,7 +150,7 @@ func (w *twice) put(bucket, key string, size int64) objects.Object {
 	return o
 }
 
-// upload opens an upload with one part, and returns its Complete.
+// upload opens an upload with one part, and returns the request that would complete it.
 func (w *twice) upload(bucket, key string, lock objects.Lock) objects.CompleteUpload {
 	w.t.Helper()
 	part := w.part(5)
@@ -251,7 +252,7 @@ func TestSuspendedBucketKeepsOneNullVersion(t *testing.T) {
 	w.setVersioning("b", objects.VersioningSuspended)
 	second := w.put("b", "k", 300) // replaces a noncurrent null version
 	w.history("b", "k", objects.NullVersion, kept.VersionID)
-	w.equal(w.hide("b", "k"), objects.NullVersion) // replaces a current one
+	w.equal(w.hide("b", "k"), objects.NullVersion) // replaces a current null version
 	w.equal(w.hide("b", "k"), objects.NullVersion)
 	w.equal(w.counters("b").Usage, objects.Usage{NoncurrentObjects: 1, NoncurrentBytes: 20, DeleteMarkers: 1})
 	w.equal(w.b.garbage(), map[layout.UploadID]bool{first.ID: true, second.ID: true})
@@ -304,7 +305,7 @@ func TestStampsFollowTheLog(t *testing.T) {
 	w.equal(w.put("v", "k", 1).Modified, stamp)
 	w.clock = stamp.Add(-objects.MaxClockStep)
 	w.equal(w.put("v", "k", 1).Modified, stamp)
-	w.b.must(&objects.DeleteObject{Request: testRequest(99), Bucket: "v", Key: "k"}) // has no clock
+	w.b.must(&objects.DeleteObject{Request: testRequest(99), Bucket: "v", Key: "k"}) // this command carries no wall clock
 	w.equal(w.version("v", "k", "").Modified, stamp)
 	w.setVersioning("v", objects.VersioningSuspended)
 	w.setVersioning("v", objects.VersioningEnabled)
@@ -413,7 +414,8 @@ func TestCopiesAndMovesOfVersions(t *testing.T) {
 	w.equal(w.counters("b"), objects.UsageRow{Usage: objects.Usage{Objects: 1, Bytes: 1}})
 }
 
-// An append would change the parts of every version that shares them.
+// An object that shares its parts must not be appendable, because an append would change every version that uses
+// those parts.
 func TestSharedPartsAreNeverAppendable(t *testing.T) {
 	w, ctx := newTwice(t, objects.Bucket{Name: "plain"}), t.Context()
 	log, err := w.AppendObject(ctx, objects.AppendObject{Bucket: "b", Key: "log", Create: true, ID: testUpload(1), Part: w.part(3)})

@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// quotaBench has buckets "b" and "c" of the user "me", and "d" of root.
+// quotaBench is a bench (a state machine without Raft) with the buckets "b" and "c", owned by the user "me", and
+// the bucket "d", owned by root.
 type quotaBench struct {
 	*bench
 	t       *testing.T
@@ -48,8 +49,7 @@ func (b *quotaBench) limitUser(id string, q objects.Quota) {
 	noErrors(b.t, b.catalog.SetUserQuota(b.t.Context(), id, q))
 }
 
-// write applies a command, and checks that CheckQuota foretold its result and that a refusal
-// changes no usage.
+// write applies a command. It checks that CheckQuota predicted the result, and that a refusal changes no usage.
 func (b *quotaBench) write(w objects.PlannedWrite, cmd txn.Command, want error) {
 	b.t.Helper()
 	if err := b.catalog.CheckQuota(b.t.Context(), w); !errors.Is(err, want) {
@@ -150,7 +150,7 @@ func TestOpenUploadsCountTowardAQuota(t *testing.T) {
 
 	b.part(ref, 2, 1, nil)
 	b.limitUser("me", objects.Quota{Bytes: 1000, Objects: 1})
-	b.want(refusal, txn.ErrQuotaExceeded) // its chunks are deleted by now
+	b.want(refusal, txn.ErrQuotaExceeded) // the duplicate stays refused, because its chunks may have been deleted
 	b.limitUser("me", objects.Quota{Bytes: 1, Objects: 1})
 	b.complete(ref, 1, nil)
 	b.wantUsed("b", 70, 1)
@@ -212,7 +212,7 @@ func TestNoncurrentVersionsCountTowardAQuota(t *testing.T) {
 	versioning(objects.VersioningEnabled)
 	b.put("b", "k", 60, txn.ErrQuotaExceeded)
 	b.put("b", "k", 40, nil)
-	b.want(b.moveOf("k", "moved"), txn.ErrQuotaExceeded) // the source would stay
+	b.want(b.moveOf("k", "moved"), txn.ErrQuotaExceeded) // the source would remain as a noncurrent version
 	b.remove("b", "k")
 	b.wantUsed("b", 100, 2)
 	versioning(objects.VersioningSuspended)

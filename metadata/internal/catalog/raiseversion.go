@@ -9,11 +9,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// RaiseVersion raises the version of the cluster, if the membership is still that of
-// which every member has pledged.
+// RaiseVersion is the command that raises the cluster version, which determines the data formats that nodes may
+// write. The leader proposes it after every member has recorded To as its minimum version. The command is refused
+// if the membership has changed since then, because a new member may not support To.
 type RaiseVersion struct {
 	To      txn.Version
-	Members uint64 // version of the membership
+	Members uint64 // the version of the membership that the leader checked
 }
 
 func (*RaiseVersion) CommandKind() txn.Kind { return txn.KindRaiseVersion }
@@ -36,7 +37,7 @@ func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 	before := m.Meta.Version()
 	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(x.To))
 	if before < txn.Version7 && x.To >= txn.Version7 {
-		return txn.Result{}, maintenance.StepIndex(m.Machine) // which completes the index of a new or small cluster
+		return txn.Result{}, maintenance.StepIndex(m.Machine) // for a new or small cluster, this one step builds the whole index
 	}
 	return txn.Result{}, nil
 }

@@ -21,7 +21,7 @@ type quietLogger struct{ pebble.Logger }
 
 func (quietLogger) Infof(string, ...any) {}
 
-// recomputeBackup does with a backup what a restore does.
+// recomputeBackup loads a backup and recomputes its derived rows, as a restore does.
 func recomputeBackup(backup []byte) error {
 	db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem(), Logger: quietLogger{pebble.DefaultLogger}})
 	if err != nil {
@@ -60,7 +60,8 @@ func loseRow(prefix ...byte) func(*bench) {
 	}
 }
 
-// newCountedBench adds a quota, an event, a counted open upload and a noncurrent null version to newAuditBench.
+// newCountedBench returns the bench of newAuditBench with a quota, an event, an open upload that counts toward the
+// quota, and a noncurrent null version.
 func newCountedBench(t *testing.T) *bench {
 	b, _ := newAuditBench(t)
 	b.must(&RaiseVersion{To: txn.Known})

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
-// recountAll applies each correction twice, and returns how many there were.
+// recountAll finds wrong reference counts and applies each correction twice. It returns the number of corrections.
 func (b *bench) recountAll() int {
 	b.t.Helper()
 	wrong, err := verify.FindMiscounts(b.t.Context(), b.DB)
@@ -25,7 +25,7 @@ func (b *bench) recountAll() int {
 	return len(wrong)
 }
 
-// queuedUploads counts the garbage entries that give up all parts of an upload.
+// queuedUploads counts the garbage entries that cover all parts of an upload.
 func (b *bench) queuedUploads() (n int) {
 	noErrors(b.t, txn.Each(b.DB, txn.RowGarbage, (*objects.Garbage).Code, func(g objects.Garbage) {
 		if g.Extent() == objects.GarbageWhole {
@@ -42,7 +42,7 @@ func (b *bench) deleteKeys(keys []string) {
 	}
 }
 
-// newSharedBench has the objects "degraded", "x" and "y", which share upload 90.
+// newSharedBench returns a bench with the objects "degraded", "x" and "y", which share upload 90.
 func newSharedBench(t *testing.T) *bench {
 	b, _ := newAuditBench(t)
 	b.must(b.copyOf("degraded", "x"))
@@ -54,7 +54,7 @@ func TestRecountCorrectsCountsAndTheGarbageQueue(t *testing.T) {
 	keys := []string{"degraded", "x", "y"}
 	for name, tc := range map[string]struct {
 		count   []byte
-		deleted int // objects, while the count is wrong
+		deleted int // how many objects are deleted while the count is wrong
 	}{
 		"too low":                   {[]byte{2}, 0},
 		"too high":                  {[]byte{9}, 0},
@@ -72,7 +72,7 @@ func TestRecountCorrectsCountsAndTheGarbageQueue(t *testing.T) {
 			if !b.audit().Unsafe || b.recountAll() != 1 {
 				t.Fatalf("the fault was not found: %+v", b.audit())
 			}
-			for deleted := tc.deleted; ; deleted++ { // the parts are queued with the last object, and only then
+			for deleted := tc.deleted; ; deleted++ { // the parts must be queued when the last object is deleted, and not before
 				if found, queued := b.audit(), b.queuedUploads()-before; found.Failed() || queued != deleted/len(keys) {
 					t.Fatalf("after %d deletes: %d entries, %+v", deleted, queued, found)
 				}

@@ -18,9 +18,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// As long as a cluster has members of an earlier release, they decide its commands as
-// this program does, to the last byte of the rows: what it cannot read, decides
-// otherwise or stores otherwise must wait for the cluster's version.
+// While a cluster has members that run an earlier release, both releases must produce the same results and
+// identical rows. Anything that the earlier release cannot read, or would apply or store differently, must wait
+// for a higher cluster version.
 func TestReleaseDecidesTheSame(t *testing.T) {
 	released.Beside(t, func(t *testing.T, old *released.Reader) {
 		r, rounds := testrand.New(t), 8
@@ -37,7 +37,7 @@ func TestReleaseDecidesTheSame(t *testing.T) {
 	})
 }
 
-// beside is a bench whose packs an earlier release decides as well.
+// pairedBench is a bench (a state machine without Raft) whose log entries are also applied by an earlier release.
 type beside struct {
 	*bench
 	old *released.Reader
@@ -83,7 +83,7 @@ func (b *beside) compareRows(when string) {
 	}
 }
 
-// otherRows lists the rows that differ.
+// otherRows lists the rows that differ between the two releases.
 func (b *beside) otherRows() string {
 	all, err := b.old.Ask("backup", nil)
 	if err != nil {
@@ -116,9 +116,8 @@ func names(commands []txn.Command) (all string) {
 	return all
 }
 
-// liveBeside is the life of a registry: what the model's generator makes, some more
-// kinds of command, garbage that is taken away, a day that passes, and backups
-// that each reads of the other.
+// compareWithRelease runs one registry on both releases. It applies the commands of the model test's generator and
+// some other kinds, frees garbage, lets a day pass, and has each release load the other's backups.
 func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	b, g := &beside{newSpareBench(t), old}, &generator{Rand: r, version: txn.Version(old.Version)}
 	if g.version > txn.Version1 {
@@ -152,8 +151,9 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	}
 }
 
-// versionsBeside adds the commands for versions, locks, quotas, restores and feeds, and the clock and
-// origin of each command. The generator derives those from the model, so the model follows along.
+// compareVersionsWithRelease adds the commands for versions, locks, quotas, restores and feeds, and the clock and
+// origin of each command. The generator derives those from the model, so the commands are applied to the model
+// too.
 func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	b := &beside{newSpareBench(t), old}
 	g := &generator{Rand: r, version: txn.Version(old.Version), versionGenerator: newVersionGenerator(r)}
@@ -194,7 +194,7 @@ func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	}
 }
 
-// rare makes a command that the model does not know.
+// rare returns a random command of a kind that the model does not implement.
 func (g *generator) rare(step uint64) txn.Command {
 	request := testRequest(1<<50 + step)
 	switch g.IntN(4) {
@@ -211,7 +211,7 @@ func (g *generator) rare(step uint64) txn.Command {
 	}
 }
 
-// exchange has each program go on with a backup of the other.
+// exchange makes each release continue from a backup that the other has written.
 func (b *beside) exchange() {
 	b.t.Helper()
 	mine := backupOf(b.t, b.bench)
@@ -228,7 +228,7 @@ func (b *beside) exchange() {
 	}
 }
 
-// An earlier release reads the commands of its version.
+// An earlier release must be able to decode every command of its cluster version.
 func TestReleaseReadsCommands(t *testing.T) { released.Beside(t, repeatCommands) }
 
 func repeatCommands(t *testing.T, old *released.Reader) {

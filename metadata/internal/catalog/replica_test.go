@@ -50,13 +50,14 @@ func newReplicaBucket(t *testing.T, lock bool) *twice {
 	return w
 }
 
-// sourceVersion is the nth version of the key "k", with change numbers ahead of the replica's own.
+// sourceVersion returns the nth version of the key "k" at the source. Its change number is higher than those of
+// the replica.
 func sourceVersion(n uint64) objects.Object {
 	seq := 1<<55 + n
 	return objects.Object{Bucket: "r", Key: "k", Size: 5, ETag: "etag-3", Seq: seq, VersionID: objects.NewVersionID(seq, testRequest(9)), Modified: testClock.Add(time.Duration(n) * time.Second)}
 }
 
-// replicaWrite returns a write that names what the replica has now.
+// replicaWrite returns a write whose precondition matches the replica's current state.
 func (w *twice) replicaWrite(op transfer.ReplicaOp, o objects.Object) transfer.ReplicaWrite {
 	write := transfer.ReplicaWrite{Op: op, Source: testSource, Version: o, Versioning: objects.VersioningEnabled}
 	if seen, err := w.ObjectVersion(w.t.Context(), o.Bucket, o.Key, o.Version()); err == nil {
@@ -117,7 +118,7 @@ func TestReplicaRefusesStaleAndConflictingWrites(t *testing.T) {
 	w.is(w.WriteReplica(ctx, lateUpdate), txn.ErrObjectChanged)
 	w.equal(w.version("r", "k", "").Tags, v.Tags)
 
-	w.is(w.replicate(transfer.ReplicaPut, v), txn.ErrReplicaDiverged) // the bytes of a version never change
+	w.is(w.replicate(transfer.ReplicaPut, v), txn.ErrReplicaDiverged) // the data of a version never changes
 	twin := sourceVersion(1)
 	twin.VersionID = objects.NewVersionID(twin.Seq, [16]byte{15: 0xee})
 	w.is(w.replicate(transfer.ReplicaPut, twin), txn.ErrReplicaDiverged)

@@ -39,13 +39,14 @@ func TestAReplicaRefusesAnotherHistory(t *testing.T) {
 	w.ok(w.report(transfer.Checkpoint{}, transfer.Checkpoint{Link: first, Number: 5}))
 	w.ok(write(transfer.ReplicaPut, first))
 
-	// A source from an earlier time, and one that has counted further since.
+	// The replica refuses a source that has lost recent checkpoints, even if that source has reached a higher
+	// checkpoint number since.
 	for _, known := range []transfer.Checkpoint{{}, {Link: first, Number: 4}, {Link: second, Number: 9}} {
 		w.is(w.report(known, transfer.Checkpoint{Link: second, Number: 10}), txn.ErrHistoryDiverged)
 	}
 	for _, op := range []transfer.ReplicaOp{transfer.ReplicaDelete, transfer.ReplicaUpdate, transfer.ReplicaRetain} {
 		w.is(write(op, second), txn.ErrHistoryDiverged)
-		w.is(write(op, layout.RequestID{}), txn.ErrHistoryDiverged) // a source of an earlier release
+		w.is(write(op, layout.RequestID{}), txn.ErrHistoryDiverged) // a source that runs an earlier release
 	}
 	w.equal(w.replicaState(), transfer.ReplicaState{Checkpoint: transfer.Checkpoint{Link: first, Number: 5}, Writes: 1, Heard: w.clock, Refused: w.clock})
 	w.is(w.report(transfer.Checkpoint{Link: first, Number: 5}, transfer.Checkpoint{Link: first, Number: 4}), txn.ErrInvalid)
@@ -71,7 +72,7 @@ func TestAHistoryIsLimitedAndOutlivesItsRule(t *testing.T) {
 	for n := range byte(transfer.MaxTargetLinks + 1) {
 		w.ok(w.SaveCheckpoint(ctx, id, transfer.Checkpoint{Link: layout.RequestID{n, 1}, Number: 7}, at))
 	}
-	w.ok(w.SaveCheckpoint(ctx, id, transfer.Checkpoint{Link: at, Number: 6}, at)) // delayed
+	w.ok(w.SaveCheckpoint(ctx, id, transfer.Checkpoint{Link: at, Number: 6}, at)) // a delayed command
 	w.ok(w.Subscribe(ctx, "s", objects.ConsumerReplication, nil, nil))
 	w.equal([]bool{remembered(0), remembered(1), remembered(2), remembered(transfer.MaxTargetLinks)}, []bool{true, false, true, true})
 	w.ok(w.DeleteBucket(ctx, "s"))

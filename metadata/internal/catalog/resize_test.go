@@ -17,7 +17,7 @@ func TestResizeStore(t *testing.T) {
 	first := &topology.ResizeStore{Store: id, From: 100, To: 200}
 	b.must(first)
 	b.must(&topology.ResizeStore{Store: id, From: 200, To: 300})
-	b.must(first) // a late duplicate
+	b.must(first) // a delayed duplicate
 	fresh, err := OpenMachine(b.DB)
 	if err != nil {
 		t.Fatal(err)

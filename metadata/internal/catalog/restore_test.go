@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// restoreBench is bucket "b" behind a Catalog whose clock the test sets.
+// restoreBench tests point-in-time restores of the bucket "b", with a Catalog whose wall clock the test controls.
 type restoreBench struct {
 	*cachingReplica
 	t      testing.TB
@@ -44,7 +44,7 @@ func (x *restoreBench) want(got, want error) {
 	}
 }
 
-// mark returns the present, and lets a second pass.
+// mark returns the current time, and then advances the clock by a second.
 func (x *restoreBench) mark() time.Time {
 	x.clock = x.clock.Add(time.Second)
 	return x.clock.Add(-time.Second)
@@ -101,7 +101,7 @@ func (x *restoreBench) begin(req transfer.RestoreRequest) transfer.BucketRestore
 	return r
 }
 
-// step also delivers the step a second time.
+// step applies the next step of a restore, and then a duplicate of it.
 func (x *restoreBench) step(r transfer.BucketRestore) transfer.BucketRestore {
 	x.t.Helper()
 	ctx := x.t.Context()
@@ -146,7 +146,8 @@ func (x *restoreBench) wantConsistent() {
 	}
 }
 
-// Every time that is not refused must give the state after the last change with a stamp up to it.
+// A restore to any time that is accepted must produce the state after the last change whose timestamp is not later
+// than that time.
 func TestRestoreGivesARecordedState(t *testing.T) {
 	rnd, ctx := testrand.New(t), t.Context()
 	keys := []string{"a", "a\x00", "a\x00\x01", "a/", "a/b", "b", "\xff"}
@@ -165,7 +166,7 @@ func TestRestoreGivesARecordedState(t *testing.T) {
 			history = append(history, snapshot{u.Stamp, x.state()})
 		}
 		for record(); len(history) < 120; record() {
-			x.clock = x.clock.Add(time.Duration(rnd.IntN(9)-3) * time.Millisecond) // as if nodes disagreed
+			x.clock = x.clock.Add(time.Duration(rnd.IntN(9)-3) * time.Millisecond) // simulates nodes whose clocks differ
 			switch key, n := keys[rnd.IntN(1+rnd.IntN(len(keys)))], rnd.IntN(100); {
 			case n < 55:
 				versions = append(versions, x.put(key))
@@ -245,7 +246,7 @@ func TestRestoreRefusals(t *testing.T) {
 	for _, changes := range [][]transfer.RestoreChange{{good, good}, {good, {Key: "l", Seq: 1}}, {{Key: "k", Seq: old.Seq, DataKey: []byte("x")}}} {
 		x.want(x.c.StepRestore(ctx, r, transfer.RestorePlan{Changes: changes}), txn.ErrInvalid)
 	}
-	x.wantConsistent() // as in a backup taken now
+	x.wantConsistent() // a backup that is taken during the restore must be consistent too
 	x.finish(r)
 	if u, _ := x.c.Usage(ctx, "b"); u.NoncurrentObjects != 2 {
 		t.Errorf("the refused steps left versions: %+v", u)
@@ -259,7 +260,7 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	x, ctx := newRestoreBench(t), t.Context()
 	x.versioning(objects.VersioningEnabled)
 	key := func(i int) string { return fmt.Sprintf("%0*d", txn.MaxKeySize, i) }
-	for i := range 130 { // more than MaxCommandSize together
+	for i := range 130 { // these keys total more than MaxCommandSize
 		x.put(key(i))
 	}
 	then, to := x.state(), x.mark()
@@ -283,7 +284,7 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	x.want(x.c.StepRestore(ctx, first, late), txn.ErrRestoreChanged)
 
 	second := x.step(x.begin(transfer.RestoreRequest{To: to}))
-	first.Cursor = second.Cursor // a delayed command of the first must not affect the second
+	first.Cursor = second.Cursor // a delayed command of the first restore must not affect the second
 	x.want(x.c.StepRestore(ctx, first, transfer.RestorePlan{}), txn.ErrRestoreChanged)
 	x.want(x.c.db.Do(ctx, &transfer.HaltRestore{At: first.Position()}), txn.ErrRestoreChanged)
 	if second = x.finish(second); aborted.Restored+second.Restored != 130 || second.Checked != 130 {
@@ -395,7 +396,7 @@ func TestRestoreRowEndsWithItsBucket(t *testing.T) {
 	}
 }
 
-// BenchmarkRestore restores a bucket of b.N keys, all of which were deleted, without Raft.
+// BenchmarkRestore restores a bucket with b.N keys, all of which were deleted, without Raft.
 func BenchmarkRestore(b *testing.B) {
 	x := newRestoreBench(b)
 	x.versioning(objects.VersioningEnabled)

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
-const tapeKeys = 20_000 // several pages
+const tapeKeys = 20_000 // enough to fill several pages of a tape, the temporary file that the row check uses
 
 func tapeKey(i int) []byte { return fmt.Appendf(nil, "%06d%s", i, strings.Repeat("x", i%100)) }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// newSpareBench is a stocked bench with two stores more than slots: 1/7 and 1/8.
+// newSpareBench is like newStockedBench, but adds two drives that hold no slot: 1/7 and 1/8.
 func newSpareBench(t testing.TB) *bench {
 	t.Helper()
 	b := newStockedBench(t)
@@ -38,7 +38,7 @@ func TestDutyIsVersioned(t *testing.T) {
 	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: store, State: topology.DutyOut, Reason: "absent"}}
 	b.now = 70
 	b.must(out)
-	b.must(out) // a repeat is not another decision
+	b.must(out) // a duplicate does not change the state again
 	b.want(&topology.SetDuty{Request: testRequest(51), Duty: topology.Duty{Store: store, State: topology.DutyIn}}, txn.ErrDutyChanged)
 	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Store: layout.StoreID{9}}}, txn.ErrInvalid)
 	want := topology.Duty{Store: store, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
@@ -54,10 +54,10 @@ func TestDutyIsVersioned(t *testing.T) {
 func TestSlotChangesHandsOnceAndSettles(t *testing.T) {
 	b := newSpareBench(t)
 	before := b.Topology(layout.ClusterID{})
-	b.want(b.move(60, 2, 9, 7), txn.ErrSlotChanged) // another epoch
-	b.want(b.move(61, 2, 1, 4), txn.ErrSlotChanged) // holds a slot already
-	b.want(b.move(62, 2, 1, 99), txn.ErrInvalid)    // no store
-	b.want(b.move(63, 9, 1, 7), txn.ErrInvalid)     // no slot
+	b.want(b.move(60, 2, 9, 7), txn.ErrSlotChanged) // wrong epoch
+	b.want(b.move(61, 2, 1, 4), txn.ErrSlotChanged) // the drive already holds a slot of the group
+	b.want(b.move(62, 2, 1, 99), txn.ErrInvalid)    // unknown drive
+	b.want(b.move(63, 9, 1, 7), txn.ErrInvalid)     // unknown slot
 	b.must(&topology.SetDuty{Request: testRequest(64), Duty: topology.Duty{Store: layout.StoreID{1, 8}, State: topology.DutyDraining}})
 	b.want(b.move(65, 2, 1, 8), txn.ErrDutyChanged)
 
@@ -88,12 +88,12 @@ func TestSlotChangesHandsOnceAndSettles(t *testing.T) {
 	}
 }
 
-// If a slot moves on before it is settled, the chunks are still sought wherever they
-// may be: with every store that held the slot and may come back. A command of an
-// earlier build remembers one of them.
+// If a slot is reassigned again before its chunks have been copied (before it is settled), the chunks may be on
+// any drive that held the slot. The registry must remember all of those drives that are not dead. The command that
+// older releases wrote remembers only one of them.
 func TestSlotThatMovesOnKeepsItsFormerHolders(t *testing.T) {
 	for name, tc := range map[string]struct {
-		former topology.DutyState // of the store the slot was moved from first
+		former topology.DutyState // the state of the slot's first drive
 		to     byte
 		want   []byte
 		one    byte
@@ -155,7 +155,8 @@ func TestAMovingSlotKeepsItsOrigin(t *testing.T) {
 	}
 }
 
-// What earlier builds know is what they get, as long as it comes to the same.
+// The move of a settled slot uses the older kind of command, which has the same effect and which older releases
+// can read. Only the move of an unsettled slot needs the newer kind.
 func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 	b := newSpareBench(t)
 	first, second := b.move(60, 2, 1, 7), b.move(61, 2, 2, 8)
@@ -173,8 +174,8 @@ func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 	}
 }
 
-// However often a slot moves on, what is remembered has a bound, and the store that
-// had all chunks is among it.
+// The list of a slot's former drives is limited, however often the slot moves. It always includes the first drive,
+// which had all the chunks.
 func TestPastHoldersHaveABound(t *testing.T) {
 	b := newSpareBench(t)
 	first := b.Groups[0].Slots[2]
@@ -192,9 +193,9 @@ func TestPastHoldersHaveABound(t *testing.T) {
 	}
 }
 
-// A store that has what the holder lacks is a former holder until the slot is
-// settled, also of a slot that never moved; but it takes the place of none that
-// serves.
+// A drive that has chunks which a slot's drive lacks can register as a former holder of the slot, even if the slot
+// never moved. It remains one until the slot is settled. It can replace an existing former holder only if that
+// drive is marked out.
 func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 	b := newSpareBench(t)
 	request := uint64(60)
@@ -202,10 +203,10 @@ func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 		request++
 		return &topology.UnsettleSlot{Request: testRequest(request), UnsettledSlot: topology.UnsettledSlot{Slot: slot, Epoch: epoch, With: layout.StoreID{1, with}}}
 	}
-	b.want(unsettle(2, 9, 7), txn.ErrSlotChanged) // another epoch
-	b.want(unsettle(2, 1, 3), txn.ErrSlotChanged) // the holder
-	b.want(unsettle(2, 1, 99), txn.ErrInvalid)    // no store
-	b.want(unsettle(9, 1, 7), txn.ErrInvalid)     // no slot
+	b.want(unsettle(2, 9, 7), txn.ErrSlotChanged) // wrong epoch
+	b.want(unsettle(2, 1, 3), txn.ErrSlotChanged) // the drive that holds the slot
+	b.want(unsettle(2, 1, 99), txn.ErrInvalid)    // unknown drive
+	b.want(unsettle(9, 1, 7), txn.ErrInvalid)     // unknown slot
 	b.must(unsettle(2, 1, 7))
 	if g := b.Groups[0]; g.Epoch != 1 || g.Slots[2] != (layout.StoreID{1, 3}) || g.Move(2) != (layout.Move{Former: layout.StoreID{1, 7}}) {
 		t.Fatalf("group %+v", g)
@@ -229,8 +230,8 @@ func TestSlotIsUnsettledByAStoreThatHasItsChunks(t *testing.T) {
 	}
 }
 
-// A PUT that was placed before a slot changed hands is committed without the
-// chunk that went to the old store, or not at all.
+// If a slot is reassigned during a PUT, the part is committed without the chunk that went to the old drive. It is
+// refused if too few chunks remain.
 func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	b := newSpareBench(t)
 	ref := b.open(1, "k")
@@ -242,7 +243,7 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	}
 	first, second := testPart(1, txn.MinPartSize, early), testPart(2, txn.MinPartSize, early)
 	b.must(commitOf(ref, first))
-	b.must(b.move(60, 2, 1, 7)) // in the same instant
+	b.must(b.move(60, 2, 1, 7)) // at the same registry time
 	if b.durable(ref, 1) != 0b111111 {
 		t.Error("a record that was there lost a chunk")
 	}
@@ -268,8 +269,8 @@ func TestCommitForgetsChunksOfSlotsThatMoved(t *testing.T) {
 	}
 }
 
-// Heal by an epoch at which the slot was another store's is not recorded; a
-// change of other slots does not matter.
+// A healed chunk is not recorded if its slot was reassigned after the epoch at which it was healed. Reassigning
+// other slots of the group has no effect.
 func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 	b := newSpareBench(t)
 	ref := b.open(1, "k")
@@ -289,8 +290,8 @@ func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 	}
 }
 
-// Whatever moves while everything else goes on, no commit makes a record name a
-// chunk that was placed before its slot moved, and the rows agree with each other.
+// Slot moves are interleaved with other commands at random. No commit may record a chunk that was placed before
+// its slot moved, and the rows must stay consistent.
 func TestMovesMingleWithEverythingElse(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")

@@ -14,7 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// newSplitBench has groups 0 and 1 and two spare stores. A split makes groups 2 and 3 of group 0.
+// newSplitBench returns a bench with the placement groups 0 and 1 and two spare drives. A split divides group 0
+// into two halves, the groups 2 and 3.
 func newSplitBench(t *testing.T) *bench {
 	t.Helper()
 	b := newSpareBench(t)
@@ -26,7 +27,7 @@ func (b *bench) split(request uint64) *topology.SplitGroups {
 	return &topology.SplitGroups{Request: testRequest(request), Class: layout.StandardClass, Version: b.Class(layout.StandardClass).Version, First: layout.GroupID(len(b.Groups))}
 }
 
-// partIn returns a new part that is recorded in group 0, and that the first split gives to a half.
+// partIn returns a new part that is recorded in group 0, and that the first split assigns to the given half.
 func (b *bench) partIn(half layout.GroupID, number layout.PartNumber) objects.Part {
 	for sequence := uint64(number) << 16; ; sequence++ {
 		p := testPart(number, 5<<20, b.attempt(sequence))
@@ -48,7 +49,7 @@ func TestASplitCopiesSlotsAndMoves(t *testing.T) {
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, b.partIn(3, 1)))
 	b.must(b.move(60, 0, 1, 7))
-	b.must(b.move(61, 0, 2, 8)) // so there is a past holder
+	b.must(b.move(61, 0, 2, 8)) // a second move, so the slot has two former drives
 	before := b.Topology(layout.ClusterID{}).Groups
 	split := b.split(62)
 	if enc, err := EncodeCommand(split); err != nil || enc.Needs != txn.Version7 {
@@ -73,7 +74,8 @@ func TestASplitCopiesSlotsAndMoves(t *testing.T) {
 	b.mustVerify()
 }
 
-// A scan that began before a split has not told the halves apart, so it settles neither.
+// A scan that began before a split did not distinguish the two halves, so it must not mark a slot's move as
+// finished in either of them.
 func TestCommandsAboutASplitGroupAreRefused(t *testing.T) {
 	b := newSplitBench(t)
 	b.must(b.move(60, 0, 1, 7))
@@ -91,8 +93,8 @@ func TestCommandsAboutASplitGroupAreRefused(t *testing.T) {
 	}
 }
 
-// A node places parts, then misses a split and a move in one half. Only that half's parts lose
-// the chunk, and only its new holder may record it again.
+// A node places parts, and then misses a split and the move of a slot in one half. Only the parts in that half
+// lose their chunk in the slot, and only the slot's new drive may record the chunk again.
 func TestAStaleNodeCommitsAcrossASplitAndAMove(t *testing.T) {
 	b := newSplitBench(t)
 	ref := b.open(1, "k")
@@ -124,7 +126,8 @@ func TestAStaleNodeCommitsAcrossASplitAndAMove(t *testing.T) {
 	b.want(commitOf(ref, refused), txn.ErrSlotsMoved)
 }
 
-// After a scheme change, a half ends only when no part resolves to it, whatever ID is recorded.
+// After a scheme change, a half can be ended only when no part belongs to it. That includes parts whose records
+// still have the ID of the group that was split.
 func TestHalvesEndWhenTheyAreEmpty(t *testing.T) {
 	b := newSplitBench(t)
 	ref := b.open(1, "k")
@@ -164,14 +167,14 @@ func TestSplitsStopAtTheGroupLimit(t *testing.T) {
 	}
 }
 
-// A row that would make readers loop, or lead to no group, is not accepted.
+// The decoder refuses the row of a split group if it would make readers loop or refer to a missing group.
 func TestTheRowOfASplitGroup(t *testing.T) {
 	const purpose = "\x08STANDARD\x04\x02\x02\x00"
 	for row, want := range map[string]error{
 		purpose + "\x01\x04": nil,
-		purpose + "\x00\x04": codec.ErrMalformed, // not ended
-		purpose + "\x01\x01": codec.ErrMalformed, // its own half
-		purpose + "\x01\x05": codec.ErrMalformed, // no second half
+		purpose + "\x00\x04": codec.ErrMalformed, // the group is split but not ended
+		purpose + "\x01\x01": codec.ErrMalformed, // the group is its own half
+		purpose + "\x01\x05": codec.ErrMalformed, // the second half does not exist
 	} {
 		g := layout.Group{ID: 1}
 		if err := codec.Decode([]byte(row), topology.CodePurposeRow(&g, 6)); !errors.Is(err, want) || err == nil && g.Halves != 4 {

@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// A bucket that ends takes its settings and domains along, so that the next
-// owner of the name does not find them.
+// Deleting a bucket also deletes its settings and domains, so that the next bucket with that name does not inherit
+// them.
 func TestSettingsEndWithTheirBucket(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&feeds.ChangeSetting{Request: testRequest(10), Bucket: "b", Setting: objects.SettingPolicy, Document: []byte("x")})
@@ -39,8 +39,7 @@ func TestDomainsOfOneBucketAreBounded(t *testing.T) {
 	}
 }
 
-// A sealed part is longer in its chunks than its payload, by as much as sealing
-// adds and no other size.
+// The stored size of an encrypted part must exceed the size of its data by exactly the overhead of encryption.
 func TestSealedParts(t *testing.T) {
 	b := newStockedBench(t)
 	for n, tc := range []struct {

@@ -28,9 +28,9 @@ import (
 
 var auditObjects = flag.Int("audit-objects", 200_000, "objects in BenchmarkVerifyBackup and BenchmarkAudit")
 
-// syntheticRows visits, in key order, the rows of a registry with n objects of one part, each with its
-// rows d and x. With versioned, each key also has a noncurrent version that shares its upload. It
-// needs no memory for them, and is much faster than commands.
+// syntheticRows visits, in key order, the rows of a registry with n objects. Each object has one part, a
+// txn.RowDone and a txn.RowExpiry. If versioned is true, each key also has a noncurrent version that shares its
+// upload. The rows are generated one at a time, which needs no memory and is much faster than applying commands.
 func syntheticRows(t testing.TB, n int, versioned bool, visit func(key, value []byte) error) (err error) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -89,7 +89,7 @@ func writeSyntheticBackup(t testing.TB, n int, versioned bool) *os.File {
 	noErrors(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	var header bytes.Buffer
-	noErrors(t, verify.WriteBackup(&header, nil, verify.BackupInfo{Index: 4})) // the commands of syntheticRows
+	noErrors(t, verify.WriteBackup(&header, nil, verify.BackupInfo{Index: 4})) // the number of commands that syntheticRows applies
 	out := bufio.NewWriter(f)
 	_, _ = out.Write(header.Bytes()[:verify.BackupHeaderSize])
 	var frame []byte
@@ -113,7 +113,7 @@ func writeSyntheticBackup(t testing.TB, n int, versioned bool) *os.File {
 	return f
 }
 
-// verifySynthetic verifies the file from its start, or as a stream, and calls sample now and then.
+// verifySynthetic verifies the file, either with seeking or as a stream, and calls sample periodically.
 func verifySynthetic(t testing.TB, f *os.File, n int, stream bool, sample func()) {
 	var r io.Reader = io.NewSectionReader(f, 0, 1<<50)
 	if stream {
@@ -135,7 +135,7 @@ func memoryMetric(name string) int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// Not parallel: it measures the heap of the process.
+// This test does not run in parallel, because it measures the heap of the process.
 func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -168,8 +168,8 @@ func TestVerifyKeepsNothingForAnObject(t *testing.T) {
 	}
 }
 
-// measure reports CPU time per million objects, and the most memory that Go had from the system
-// whenever run called sample.
+// measure calls run, and reports the CPU time per million objects. It also reports the peak memory that the Go
+// runtime held, measured each time run calls sample.
 func measure(b *testing.B, run func(sample func())) {
 	debug.FreeOSMemory()
 	peak, before := int64(0), cpuTime()
@@ -195,7 +195,8 @@ func BenchmarkVerifyBackup(b *testing.B) {
 	}
 }
 
-// BenchmarkAudit is the digest and the check of rows on disk. Pebble's cache is not in peak-MiB.
+// BenchmarkAudit measures the digest and the consistency check of rows on disk. The metric peak-MiB excludes
+// Pebble's cache.
 func BenchmarkAudit(b *testing.B) {
 	opts := snapshot.Options(vfs.Default)
 	opts.Logger = pebbleErrors{b}

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A new value in a command of an old kind says what it needs, in both directions.
+// wideBucket is an existing kind of command with a new field that needs a future cluster version. Both encoding
+// and decoding must report that version.
 type wideBucket struct{ objects.CreateBucket }
 
 func (x *wideBucket) Code(c *codec.Coder) {
@@ -35,7 +36,8 @@ func TestANewValueNeedsItsVersion(t *testing.T) {
 	}
 }
 
-// A document of a later form waits for its version; others are as old as settings are.
+// A bucket setting in a newer format needs the cluster version that added the format. Other documents need only
+// version 1.
 func TestALaterFormNeedsItsVersion(t *testing.T) {
 	for document, want := range map[string]txn.Version{"": txn.Version1, "{}": txn.Version1, string(rune(objects.LaterForm)) + "{}": txn.Version2, string(rune(objects.PolicyForm)) + "{}": txn.Version7} {
 		cmd := &feeds.ChangeSetting{Bucket: "b", Setting: objects.SettingPolicy, Document: []byte(document)}
@@ -47,8 +49,8 @@ func TestALaterFormNeedsItsVersion(t *testing.T) {
 	}
 }
 
-// Rows, and an entry, of a later version than this program knows take the copy out of
-// service, and are no damage.
+// Rows or a log entry from a newer cluster version than this binary supports take the copy out of service. They
+// must not be reported as damage.
 func TestANewerRegistryWaitsForItsProgram(t *testing.T) {
 	b := newBench(t)
 	b.must(&RaiseVersion{To: txn.Known})
@@ -81,7 +83,7 @@ func mustEncode(t *testing.T, cmd txn.Command) []byte {
 	return enc.Command
 }
 
-// Rows are written as the released programs can read them, whatever Pebble has newest.
+// Pebble must write the on-disk format that released binaries can read, even if the library supports a newer one.
 func TestPebbleWritesTheFormatOfTheVersion(t *testing.T) {
 	if got := memDB(t, vfs.NewMem()).FormatMajorVersion(); got != 24 {
 		t.Errorf("rows are of Pebble's format %d; programs of version 1 read 24", got)

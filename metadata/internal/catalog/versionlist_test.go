@@ -20,7 +20,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// listBench has the versioned bucket "b", and the neighbours that a listing must not show.
+// listBench is a bench (a state machine without Raft) with the versioned bucket "b". It also has buckets whose
+// rows are adjacent to those of "b", and must not appear in its listings.
 type listBench struct {
 	*bench
 	catalog *Catalog
@@ -28,7 +29,7 @@ type listBench struct {
 	queued  []txn.Command
 }
 
-// listReplica is as much of a Replica as listings and deletes need.
+// listReplica implements the parts of Replica that listings and deletes need.
 type listReplica struct {
 	Replica
 	*bench
@@ -128,7 +129,7 @@ type listedModel struct {
 	null bool
 }
 
-// randomHistory writes through all states of versioning, and returns the versions in listing order.
+// randomHistory makes random writes in each versioning state, and returns the versions in listing order.
 func (l *listBench) randomHistory(r *rand.Rand) (all []listedModel) {
 	keys := []string{"a", "a\x00", "a\x00\x01", "a\x01", "a/", "a/b", "a/b/c", "a/c", "a0", "b\xff", "b\xff\xff/x", "c/d"}
 	for _, state := range []objects.VersioningState{objects.Unversioned, objects.VersioningEnabled, objects.VersioningSuspended, objects.VersioningEnabled}[:1+r.IntN(4)] {
@@ -183,7 +184,7 @@ func TestVersionListingEqualsTheHistory(t *testing.T) {
 						last = v.Key
 					}
 				})
-				slices.SortStableFunc(got, func(a, b string) int { return int(a[0]) - int(b[0]) }) // prefixes last
+				slices.SortStableFunc(got, func(a, b string) int { return int(a[0]) - int(b[0]) }) // sorts common prefixes last
 				if want := slices.Concat(versions, prefixes); !slices.Equal(got, want) {
 					t.Fatalf("seed %d, %+v:\n got %s\nwant %s", seed, q, got, want)
 				}
@@ -192,7 +193,8 @@ func TestVersionListingEqualsTheHistory(t *testing.T) {
 	}
 }
 
-// A client that deletes what it lists sees every version, although its markers no longer exist.
+// A client that deletes each page of a listing still sees every version, although the version at which the next
+// page continues no longer exists.
 func TestListAndDeleteSkipsNothing(t *testing.T) {
 	for seed := range uint64(60) {
 		l, r := newListBench(newBench(t), objects.Unversioned), rand.New(rand.NewPCG(seed, 1))
@@ -236,7 +238,7 @@ func TestVersionListingRefusals(t *testing.T) {
 	}
 }
 
-// histories write n versions or delete markers below "h/".
+// histories are functions that write n versions or delete markers with the key prefix "h/".
 var histories = map[string]func(l *listBench, n int){
 	"one-key": func(l *listBench, n int) {
 		for range n {
@@ -258,7 +260,8 @@ var histories = map[string]func(l *listBench, n int){
 	},
 }
 
-// The rows that a page steps over, tombstones included, do not depend on the size of the history.
+// The number of rows that a page of a listing visits, including Pebble tombstones, must not depend on how many old
+// versions the bucket has.
 func TestVersionPageReadsOnlyItsOwnRows(t *testing.T) {
 	for name, write := range histories {
 		l := newListBench(newBench(t), objects.VersioningEnabled)
@@ -289,9 +292,9 @@ func TestListingOfDeletedKeysReadsNoRows(t *testing.T) {
 
 var listedVersions = flag.Int("versions", 1000, "versions or delete markers in BenchmarkListing")
 
-// BenchmarkListing reads pages of 1,000 entries from a database on disk. The bucket has a history,
-// followed by 1,000 plain objects. "fresh" begins right after the last command, and "settled" once
-// Pebble has no compaction left to do.
+// BenchmarkListing reads pages of 1,000 entries from a database on disk. The bucket has one of the histories,
+// followed by 1,000 plain objects. The case "fresh" begins right after the last command, and "settled" begins once
+// Pebble has finished compacting.
 func BenchmarkListing(b *testing.B) {
 	for _, name := range []string{"one-key", "many-keys", "markers"} {
 		b.Run(name, func(b *testing.B) {

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// versionSamples are the commands, and the fields of older commands, that versions, locks and migrations added.
+// versionSamples returns the commands that were added for versions, locks and migrations, and older commands with
+// the fields that those features added.
 func versionSamples() []txn.Command {
 	from := objects.SeenObject{Bucket: "photos", Key: "k", Digest: [16]byte{4, 5}}
 	id := objects.NewVersionID(1<<50, testRequest(7))

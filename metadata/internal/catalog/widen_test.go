@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// row is a part as its record says.
+// row returns the stored record of a part.
 func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 	b.t.Helper()
 	if err := txn.Find(b.DB, objects.PartKey(id, n), p.Code, txn.ErrPartNotFound); err != nil {
@@ -20,8 +20,8 @@ func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 	return p
 }
 
-// A part that is widened keeps all but its layout, in every object that names it;
-// the chunks it had are garbage, once, however often the command is done.
+// Re-encoding a part changes only its layout, in every object that references it. Its old chunks are added to the
+// garbage queue once, however often the command is repeated.
 func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -31,7 +31,7 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	b.must(first)
 	b.must(commitOf(ref, sealed))
 	open := wider(ref.ID, first.Part, b.attempt(3))
-	b.must(open) // of an upload that is open
+	b.must(open) // re-encodes a part of an open upload
 	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 0}, {Number: 1}}}})
 	b.must(b.copyOf("k", "copy"))
 	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
@@ -40,7 +40,7 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 		b.must(shared)
 		b.must(open)
 	}
-	b.must(first) // a repeat that comes late takes nothing back
+	b.must(first) // a delayed duplicate undoes nothing
 	for _, want := range []struct {
 		was   objects.Part
 		wider *maintenance.WidenPart
@@ -72,8 +72,8 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	}
 }
 
-// A repeat that comes when the wide attempt has been replaced says that it was
-// recorded: its chunks are the garbage queue's, not the worker's.
+// A duplicate reports success even if the re-encoded part has since been replaced. The garbage queue is then
+// responsible for its chunks, and the node that re-encoded it must not delete them.
 func TestWideningIsDoneOnceItWasDone(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -90,8 +90,8 @@ func TestWideningIsDoneOnceItWasDone(t *testing.T) {
 	}
 }
 
-// A part that is not what it was when it was read, would not be wider, or would
-// lack a chunk, stays as it is.
+// Re-encoding is refused if the part has changed since it was read, if the new scheme would not have more chunks,
+// or if a chunk would be missing.
 func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
@@ -103,7 +103,7 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	b.now += 10
 	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(77), Node: testNodeID(1)}})
 	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []topology.Store{{ID: layout.StoreID{9}, Node: testNodeID(2)}}}})
-	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // until the slot moves
+	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // valid until the slot moves
 	b.now += 10
 	b.must(&topology.MoveSlotCommand{Request: testRequest(79), MoveSlot: topology.MoveSlot{Slot: 4, Epoch: 1, To: layout.StoreID{9}}})
 	b.now += 10
@@ -134,7 +134,8 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	want(nil, func(*maintenance.WidenPart) {})
 }
 
-// A small part may always be widened to copies, and from version 7 also to its group's scheme.
+// A small part may always be re-encoded as full copies. From cluster version 7 on, it may also be re-encoded with
+// its group's scheme.
 func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
 	for _, version := range []txn.Version{txn.Version6, txn.Version7} {
 		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == txn.Version7, {Data: 3, Parity: 2}: false} {
