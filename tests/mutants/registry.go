@@ -103,7 +103,7 @@ var registryMutants = []mutant{
 	}, {
 		name: "the rows do not say how far they are", file: "metadata/internal/catalog/txn/machine.go",
 		old:   "	m.Meta.Index, m.Meta.Term = index, term\n	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n",
-		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.index, m.Meta.term = index, term\n",
+		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.Index, m.Meta.Term = index, term\n",
 		tests: virtual,
 	}, {
 		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/fence.go",
