@@ -62,7 +62,7 @@ type observer interface {
 }
 
 // View calls read with a snapshot of the local rows, which may lag.
-func View(r Replica, look func(pebble.Reader) error) error {
+func View(r Replica, read func(pebble.Reader) error) error {
 	db, err := r.Acquire()
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func View(r Replica, look func(pebble.Reader) error) error {
 	if o, ok := db.(observer); ok {
 		rows = o.Observe(rows)
 	}
-	if err := errors.Join(look(rows), rows.Close()); err != nil {
+	if err := errors.Join(read(rows), rows.Close()); err != nil {
 		return r.ReadFailed(err)
 	}
 	return nil
@@ -94,28 +94,28 @@ func LocalRow(r Replica, key []byte, code func(*codec.Coder)) (found bool, err e
 
 // Read is a linearizable read. It calls read with a snapshot that includes every command that was acknowledged
 // before the call.
-func (r *Client) Read(ctx context.Context, look func(pebble.Reader) error) error {
+func (r *Client) Read(ctx context.Context, read func(pebble.Reader) error) error {
 	if err := r.Replica.Sync(ctx); err != nil {
 		return err
 	}
-	return r.View(ctx, look)
+	return r.View(ctx, read)
 }
 
 // View calls read with a snapshot of the local rows, which may lag. It returns ErrBucketReplaced instead if a
 // bucket that the request has pinned (see PinBuckets) was deleted and created again.
-func (r *Client) View(ctx context.Context, look func(pebble.Reader) error) error {
+func (r *Client) View(ctx context.Context, read func(pebble.Reader) error) error {
 	return View(r.Replica, func(rows pebble.Reader) error {
 		if replaced, err := AnyReplaced(rows, r.SuspectPins(ctx)); replaced || err != nil {
 			return cmp.Or(err, ErrBucketReplaced)
 		}
-		return look(rows)
+		return read(rows)
 	})
 }
 
 // Query is Read for a function that returns a value.
-func Query[T any](ctx context.Context, r *Client, look func(pebble.Reader) (T, error)) (v T, err error) {
+func Query[T any](ctx context.Context, r *Client, read func(pebble.Reader) (T, error)) (v T, err error) {
 	err = r.Read(ctx, func(rows pebble.Reader) error {
-		v, err = look(rows)
+		v, err = read(rows)
 		return err
 	})
 	return v, err
@@ -123,28 +123,28 @@ func Query[T any](ctx context.Context, r *Client, look func(pebble.Reader) (T, e
 
 // AsTheyAre calls read with a snapshot of the local rows, without contacting the leader, so the rows may lag. It
 // fails if this node's copy is out of service.
-func (r *Client) AsTheyAre(look func(pebble.Reader) error) error {
+func (r *Client) AsTheyAre(read func(pebble.Reader) error) error {
 	if err := r.Replica.InService(); err != nil {
 		return err
 	}
-	return View(r.Replica, look)
+	return View(r.Replica, read)
 }
 
 // Recent is like Read, but the snapshot may be as old as metadata.RightsAge (one second). If read returns the
 // error absent, Recent calls it again through Read, because a lagging copy cannot prove that something does not
 // exist. Recent also uses Read if the node has not synced within RightsAge, so it fails on a node that is cut off
 // from the cluster.
-func (r *Client) Recent(ctx context.Context, absent error, look func(pebble.Reader) error) error {
+func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Reader) error) error {
 	if r.Replica.Recent() {
 		if err := r.Replica.InService(); err != nil {
 			return err
 		}
 		// The local rows may lack a bucket that the request has just created.
-		if err := r.View(ctx, look); err == nil || !errors.Is(err, absent) && !errors.Is(err, ErrBucketReplaced) {
+		if err := r.View(ctx, read); err == nil || !errors.Is(err, absent) && !errors.Is(err, ErrBucketReplaced) {
 			return err
 		}
 	}
-	return r.Read(ctx, look)
+	return r.Read(ctx, read)
 }
 
 // Propose submits a command and waits until it is applied. It returns ErrBucketReplaced if a bucket that the

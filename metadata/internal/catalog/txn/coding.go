@@ -49,12 +49,12 @@ func CodeScheme(c *codec.Coder, s *layout.Scheme) {
 
 // CodeTexts encodes or decodes a map of strings, in ascending order of its keys. The map may have up to maxEntries
 // entries, whose keys and values total at most maxBytes. An empty map and nil have the same encoding.
-func CodeTexts(c *codec.Coder, v *map[string]string, most, room int) {
-	n := c.Count(len(*v), most)
+func CodeTexts(c *codec.Coder, v *map[string]string, maxEntries, maxBytes int) {
+	n := c.Count(len(*v), maxEntries)
 	pair := func(name, value *string) {
-		c.String(name, room)
-		c.String(value, max(0, room-len(*name)))
-		room -= len(*name) + len(*value)
+		c.String(name, maxBytes)
+		c.String(value, max(0, maxBytes-len(*name)))
+		maxBytes -= len(*name) + len(*value)
 	}
 	if !c.Decoding {
 		for _, name := range slices.Sorted(maps.Keys(*v)) {

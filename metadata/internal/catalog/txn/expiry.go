@@ -29,7 +29,7 @@ func (m *Machine) Expire() error {
 			return codec.ErrMalformed
 		}
 		at := layout.RegistryTime(binary.BigEndian.Uint64(key[1:]))
-		if at > m.Meta.Time || len(due) == expiriesPerPack {
+		if at > m.Meta.Time || len(due) == expiriesPerBatch {
 			m.nextExpiry = at
 			return ErrStop
 		}

@@ -27,8 +27,8 @@ type Pack struct {
 }
 
 const (
-	packVersion    = 1
-	packHeaderSize = 5
+	batchVersion    = 1
+	batchHeaderSize = 5
 )
 
 // The leader ends a batch when it reaches either of these limits. A command that is larger than MaxPackBytes gets
@@ -40,30 +40,30 @@ const (
 
 // EncodePack encodes p as the data of a log entry.
 func EncodePack(p Pack) []byte {
-	size := packHeaderSize + 2*binary.MaxVarintLen64
+	size := batchHeaderSize + 2*binary.MaxVarintLen64
 	for _, cmd := range p.Commands {
 		size += binary.MaxVarintLen32 + len(cmd)
 	}
-	b := make([]byte, packHeaderSize, size)
-	b[0] = packVersion
+	b := make([]byte, batchHeaderSize, size)
+	b[0] = batchVersion
 	b = binary.AppendUvarint(b, uint64(p.Time))
 	b = binary.AppendUvarint(b, uint64(len(p.Commands)))
 	for _, cmd := range p.Commands {
 		b = binary.AppendUvarint(b, uint64(len(cmd)))
 		b = append(b, cmd...)
 	}
-	binary.LittleEndian.PutUint32(b[1:], crc32.Checksum(b[packHeaderSize:], codec.Castagnoli))
+	binary.LittleEndian.PutUint32(b[1:], crc32.Checksum(b[batchHeaderSize:], codec.Castagnoli))
 	return b
 }
 
 // CheckPack verifies the format version and the checksum of an encoded batch, without decoding it.
 func CheckPack(b []byte) error {
 	switch {
-	case len(b) < packHeaderSize:
+	case len(b) < batchHeaderSize:
 		return fmt.Errorf("%w: pack of %d bytes", codec.ErrMalformed, len(b))
-	case b[0] != packVersion:
-		return fmt.Errorf("%w: pack version %d; this binary reads %d", codec.ErrMalformed, b[0], packVersion)
-	case crc32.Checksum(b[packHeaderSize:], codec.Castagnoli) != binary.LittleEndian.Uint32(b[1:]):
+	case b[0] != batchVersion:
+		return fmt.Errorf("%w: pack version %d; this binary reads %d", codec.ErrMalformed, b[0], batchVersion)
+	case crc32.Checksum(b[batchHeaderSize:], codec.Castagnoli) != binary.LittleEndian.Uint32(b[1:]):
 		return fmt.Errorf("%w: pack checksum", codec.ErrMalformed)
 	}
 	return nil
@@ -74,7 +74,7 @@ func DecodePack(b []byte) (Pack, error) {
 	if err := CheckPack(b); err != nil {
 		return Pack{}, err
 	}
-	c := &codec.Coder{Buf: b[packHeaderSize:], Decoding: true}
+	c := &codec.Coder{Buf: b[batchHeaderSize:], Decoding: true}
 	var p Pack
 	c.Uint((*uint64)(&p.Time))
 	n := c.Count(0, MaxPackCommands)
