@@ -213,32 +213,32 @@ var registryMutants = []mutant{
 		new:   "return m.deleteKey(x.Bucket, x.Key, x.Request)",
 		tests: model, in: catalog,
 	}, {
-		name: "a legal hold does not protect", file: "metadata/internal/catalog/objects/lock.go",
+		name: "a legal hold does not protect", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "txn.LockedError{Hold: l.Hold == HoldOn}",
 		new:   "txn.LockedError{}",
 		tests: virtual,
 	}, {
-		name: "bypass ends compliance retention", file: "metadata/internal/catalog/objects/lock.go",
+		name: "bypass ends compliance retention", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "(l.Mode == txn.Compliance || !bypass)",
 		new:   "!bypass",
 		tests: model, in: catalog,
 	}, {
-		name: "the wall clock alone ends a retention", file: "metadata/internal/catalog/objects/lock.go",
+		name: "the wall clock alone ends a retention", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "if now := b.M.Meta.Time; l.NotBefore > now {",
 		new:   "if now := b.M.Meta.Time; false && l.NotBefore > now {",
 		tests: model, in: catalog,
 	}, {
-		name: "an extension lowers NotBefore", file: "metadata/internal/catalog/objects/lock.go",
+		name: "an extension lowers NotBefore", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "max(l.NotBefore, next.NotBefore)",
 		new:   "next.NotBefore",
 		tests: model, in: catalog,
 	}, {
-		name: "stamps follow the proposer's clock", file: "metadata/internal/catalog/objects/push.go",
+		name: "stamps follow the proposer's clock", file: "metadata/internal/catalog/objects/versionwrite.go",
 		old:   "b.Stamp = txn.Later(last, now)",
 		new:   "b.Stamp = now",
 		tests: model, in: catalog,
 	}, {
-		name: "deleting an old version keeps the horizon", file: "metadata/internal/catalog/objects/push.go",
+		name: "deleting an old version keeps the horizon", file: "metadata/internal/catalog/objects/versionwrite.go",
 		old:   "b.Horizon = txn.Later(b.Horizon, txn.Earlier(v.Superseded, b.Stamp))",
 		new:   "_ = v",
 		tests: model, in: catalog,

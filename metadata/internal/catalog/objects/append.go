@@ -109,7 +109,7 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 	}
 	if !found {
 		o = Object{Bucket: x.Bucket, Key: x.Key, ID: x.ID, Headers: x.Headers, Appendable: true, Optional: x.Optional}
-		if used, err := m.used(x.ID); used || err != nil {
+		if used, err := m.uploadIDInUse(x.ID); used || err != nil {
 			return o, txn.ErrInvalid, err
 		}
 	}
@@ -133,7 +133,7 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 }
 
 // uploadIDInUse reports whether an upload ID belongs to an open upload or has part rows.
-func (m *Machine) used(id layout.UploadID) (bool, error) {
+func (m *Machine) uploadIDInUse(id layout.UploadID) (bool, error) {
 	open, err := m.Has(UploadKey(id))
 	if open || err != nil {
 		return open, err
@@ -170,6 +170,6 @@ func AppendedETag(before string, part ETag, parts int) string {
 
 // AppendObject adds a part to an object and returns the updated object.
 func (r *Catalog) AppendObject(ctx context.Context, a AppendObject) (Object, error) {
-	a.Optional = r.known(a.Optional)
+	a.Optional = r.dropUnsupported(a.Optional)
 	return ProposeObject(ctx, r.db, &AppendObjectCommand{Request: layout.NewRequestID(), AppendObject: a})
 }

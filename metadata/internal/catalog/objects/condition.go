@@ -65,7 +65,7 @@ func (i *Condition) codeEnd(c *codec.Coder, o *Optional) {
 
 // checkCondition evaluates a condition against the current object of a key. It returns a refusal if the condition
 // does not hold.
-func (m *Machine) judge(i Condition, bucket, key string) (txn.Result, error) {
+func (m *Machine) checkCondition(i Condition, bucket, key string) (txn.Result, error) {
 	if i.Kind == 0 {
 		return txn.Result{}, nil
 	}

@@ -83,7 +83,7 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	if r, err := m.judge(x.If, x.Bucket, x.Key); access.Refused(r, err) {
+	if r, err := m.checkCondition(x.If, x.Bucket, x.Key); access.Refused(r, err) {
 		return r, err
 	}
 	source, err := m.seen(x.From, x.SourceID)
@@ -112,7 +112,7 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	}
 	o := source.Object
 	o.Bucket, o.Key, o.Headers, o.Modified = x.Bucket, x.Key, x.Headers, x.Modified
-	o.Optional = x.over(o.Optional)
+	o.Optional = x.inheritFrom(o.Optional)
 	if x.Move && !sameKey {
 		return x.move(from, to, source, &o)
 	}
@@ -134,7 +134,7 @@ func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, 
 	if b.Versioning != Unversioned {
 		v.Tags, v.PublicRead = x.Tags, x.PublicRead
 	} else {
-		v.Optional = x.over(before)
+		v.Optional = x.inheritFrom(before)
 		if r := b.acceptLock(&v.Lock); r.Code != txn.CodeOK {
 			return r, nil
 		}
@@ -171,7 +171,7 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 }
 
 // inheritFrom returns the optional fields of a copy: o, with the checksum and data key of source where o has none.
-func (o Optional) over(source Optional) Optional {
+func (o Optional) inheritFrom(source Optional) Optional {
 	if o.Checksum.Algorithm == 0 {
 		o.Checksum = source.Checksum
 	}
@@ -186,7 +186,7 @@ func NamesKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowNames, id[:]
 
 // refCount returns how many object versions reference the part rows of a completed upload. The usual count is 1,
 // which is stored as no row.
-func (m *Machine) names(id layout.UploadID) (n uint64, err error) {
+func (m *Machine) refCount(id layout.UploadID) (n uint64, err error) {
 	n = 1
 	_, err = m.Get(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) })
 	return n, err
@@ -194,15 +194,15 @@ func (m *Machine) names(id layout.UploadID) (n uint64, err error) {
 
 // AddName increments the reference count of an upload, for a new object version that shares its parts.
 func (m *Machine) AddName(id layout.UploadID) error {
-	n, err := m.names(id)
+	n, err := m.refCount(id)
 	n++
 	return errors.Join(err, m.Put(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) }))
 }
 
 // dropReference decrements the reference count of an upload when one of its objects is deleted. Dropping the last
 // reference adds the parts to the garbage queue.
-func (m *Machine) dropName(id layout.UploadID) error {
-	n, err := m.names(id)
+func (m *Machine) dropReference(id layout.UploadID) error {
+	n, err := m.refCount(id)
 	if err != nil {
 		return err
 	}
@@ -227,6 +227,6 @@ func (r *Catalog) CopyObject(ctx context.Context, c CopyObject) (Object, error) 
 	}
 	return ProposeObject(ctx, r.db, &CopyObjectCommand{
 		Request: layout.NewRequestID(), From: from, SourceID: id,
-		Bucket: c.Bucket, Key: c.Key, Headers: c.Headers, Modified: c.Modified, Move: c.Move, Optional: r.known(c.Optional), If: c.If,
+		Bucket: c.Bucket, Key: c.Key, Headers: c.Headers, Modified: c.Modified, Move: c.Move, Optional: r.dropUnsupported(c.Optional), If: c.If,
 	})
 }

@@ -180,7 +180,7 @@ func (f *FreedGarbage) Code(c *codec.Coder) {
 // collector.
 func (x *FreeGarbage) Apply(m *Machine) (txn.Result, error) {
 	for i := range x.Freed {
-		if ok, err := x.Freed[i].fits(m); err != nil || !ok {
+		if ok, err := x.Freed[i].matchesQueue(m); err != nil || !ok {
 			return txn.Refuse(txn.ErrInvalid), err
 		}
 	}
@@ -195,7 +195,7 @@ func (x *FreeGarbage) Apply(m *Machine) (txn.Result, error) {
 // matchesQueue reports whether f is consistent with the garbage queue. The entry must belong to the same upload.
 // If it covers several parts, it must cover all of f.Parts, and the upload must not be open. An entry that no
 // longer exists is accepted.
-func (f *FreedGarbage) fits(m *Machine) (bool, error) {
+func (f *FreedGarbage) matchesQueue(m *Machine) (bool, error) {
 	var g Garbage
 	found, err := m.Get(GarbageKey(f.Since, f.Sequence), g.Code)
 	if !found || err != nil {

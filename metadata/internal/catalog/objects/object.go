@@ -141,11 +141,11 @@ func (x *PutObjectCommand) Apply(m *Machine) (txn.Result, error) {
 }
 
 func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
-	wish, err := txn.Digest16(x.Code)
+	digest, err := txn.Digest16(x.Code)
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if r, repeat, err := m.repeated(x.ID, wish, x, txn.ErrInvalid); repeat || err != nil {
+	if r, repeat, err := m.repeated(x.ID, digest, x, txn.ErrInvalid); repeat || err != nil {
 		return r, err
 	}
 	part := x.Part
@@ -160,7 +160,7 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	if r, err := m.judge(x.If, x.Bucket, x.Key); r.Code != txn.CodeOK || err != nil {
+	if r, err := m.checkCondition(x.If, x.Bucket, x.Key); r.Code != txn.CodeOK || err != nil {
 		return r, err
 	}
 	if !m.AttemptMayCommit(part.Layout.Attempt) {
@@ -178,7 +178,7 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 		return r, err
 	}
 	err = errors.Join(m.putNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
-	done := m.donePut(wish, &o) // after Push, so that the stored result includes the version ID
+	done := m.donePut(digest, &o) // after Push, so that the stored result includes the version ID
 	return ObjectResult(&o, err, m.PutFor(txn.AttemptLifetime, DoneKey(x.ID), done.Code))
 }
 
@@ -193,7 +193,7 @@ func (x *PutObjectCommand) object() Object {
 // repeated handles a command whose upload has already ended. If digest matches that of the command that created
 // the object, repeated returns the object again. Otherwise it refuses with the error refusal. ended is false if
 // the upload has not ended. put is the command if it is a PUT, and nil otherwise.
-func (m *Machine) repeated(id layout.UploadID, wish [16]byte, put *PutObjectCommand, refusal error) (r txn.Result, ended bool, err error) {
+func (m *Machine) repeated(id layout.UploadID, digest [16]byte, put *PutObjectCommand, refusal error) (r txn.Result, ended bool, err error) {
 	var done DoneRow
 	ended, err = m.Get(DoneKey(id), done.Code)
 	if !ended || err != nil {
@@ -202,7 +202,7 @@ func (m *Machine) repeated(id layout.UploadID, wish [16]byte, put *PutObjectComm
 	if done.put != nil && put != nil {
 		done.Object = done.put.object(put)
 	}
-	if done.Object == nil || done.wish != wish {
+	if done.Object == nil || done.digest != digest {
 		return txn.Refuse(refusal), true, nil
 	}
 	r.Payload, err = codec.Encode(done.Object.Code)
@@ -217,7 +217,7 @@ func ObjectResult(o *Object, errs ...error) (txn.Result, error) {
 
 // PutObject creates or replaces an object from one payload.
 func (r *Catalog) PutObject(ctx context.Context, p PutObject) (Object, error) {
-	p.Optional = r.known(p.Optional)
+	p.Optional = r.dropUnsupported(p.Optional)
 	return ProposeObject(ctx, r.db, &PutObjectCommand{p})
 }
 
@@ -285,11 +285,11 @@ func (p *putOutcome) Code(c *codec.Coder) {
 
 // donePut returns the DoneRow for a PUT that created o. If o has an object lock, the row stores the whole object,
 // because the lock depends on the bucket's settings and on the time, and so cannot be rebuilt from the command.
-func (m *Machine) donePut(wish [16]byte, o *Object) DoneRow {
+func (m *Machine) donePut(digest [16]byte, o *Object) DoneRow {
 	if m.Meta.Version() < txn.Version7 || o.Lock != (Lock{}) {
-		return DoneRow{wish: wish, Object: o}
+		return DoneRow{digest: digest, Object: o}
 	}
-	return DoneRow{wish: wish, put: &putOutcome{seq: o.Seq, modified: o.Modified, hasID: o.VersionID != "", changed: o.Changed}}
+	return DoneRow{digest: digest, put: &putOutcome{seq: o.Seq, modified: o.Modified, hasID: o.VersionID != "", changed: o.Changed}}
 }
 
 // object returns the object that x created.

@@ -59,7 +59,7 @@ func (x *PutPartsCommand) put(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	if r, err := m.judge(x.If, x.Bucket, x.Key); access.Refused(r, err) {
+	if r, err := m.checkCondition(x.If, x.Bucket, x.Key); access.Refused(r, err) {
 		return r, err
 	}
 	content := Content{ID: x.ID, Parts: x.Parts}

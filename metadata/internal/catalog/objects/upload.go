@@ -60,7 +60,7 @@ func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.s
 // is kept for txn.AttemptLifetime. A single PUT writes one too.
 type DoneRow struct {
 	seq    uint64   // the upload's UploadRow.seq, so that a listing can continue after it
-	wish   [16]byte // the digest of the command that created the object
+	digest [16]byte // the digest of the command that created the object
 	Object *Object  // the object; nil if the upload was aborted, or if put is set instead
 	put    *putOutcome
 }
@@ -86,13 +86,13 @@ func (d *DoneRow) Code(c *codec.Coder) {
 		if c.Decoding {
 			d.Object = &Object{}
 		}
-		c.Fixed(d.wish[:])
+		c.Fixed(d.digest[:])
 		d.Object.Code(c)
 	case donePut:
 		if c.Decoding {
 			d.put = &putOutcome{}
 		}
-		c.Fixed(d.wish[:])
+		c.Fixed(d.digest[:])
 		d.put.Code(c)
 	default:
 		c.Fail("ended upload of form %d", form)
@@ -227,7 +227,7 @@ func (m *Machine) endUpload(u *UploadRow, done DoneRow) error {
 
 // CreateUpload opens a multipart upload. The caller must put a new ID in u.
 func (r *Catalog) CreateUpload(ctx context.Context, u Upload) error {
-	u.Optional = r.known(u.Optional)
+	u.Optional = r.dropUnsupported(u.Optional)
 	return r.db.Do(ctx, &CreateUpload{Upload: u})
 }
 

@@ -57,7 +57,7 @@ func (x *CompleteUploadCommand) CommandKind() txn.Kind {
 func (x *CompleteUploadCommand) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Time(&x.Modified)
-	x.codeWish(c)
+	x.codeRequest(c)
 	var none Optional
 	if x.If.codeEnd(c, &none); none.flags(false) != 0 {
 		c.Fail("a Complete has no optional fields: they are the upload's")
@@ -67,7 +67,7 @@ func (x *CompleteUploadCommand) Code(c *codec.Coder) {
 // codeRequest encodes or decodes the fields that identify what the client asked for. They exclude the request ID,
 // the time and the condition. A client that repeats its request later therefore produces the same digest, and gets
 // the original result.
-func (x *CompleteUploadCommand) codeWish(c *codec.Coder) {
+func (x *CompleteUploadCommand) codeRequest(c *codec.Coder) {
 	x.UploadRef.Code(c)
 	codec.List(c, &x.Parts, txn.MaxParts, (*CompletePart).Code)
 	c.String(&x.ETag, txn.MaxNameSize)
@@ -92,11 +92,11 @@ func (x *CompleteUploadCommand) Apply(m *Machine) (txn.Result, error) {
 }
 
 func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
-	wish, err := txn.Digest16(x.codeWish)
+	digest, err := txn.Digest16(x.codeRequest)
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if r, ended, err := m.repeated(x.ID, wish, nil, txn.ErrUploadNotFound); ended || err != nil {
+	if r, ended, err := m.repeated(x.ID, digest, nil, txn.ErrUploadNotFound); ended || err != nil {
 		return r, err
 	}
 	b, r, err := m.writableBucket(x.Bucket)
@@ -107,7 +107,7 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 	if open, err := m.Get(UploadKey(x.ID), u.Code); err != nil || !open || u.UploadRef != x.UploadRef {
 		return txn.Refuse(txn.ErrUploadNotFound), err
 	}
-	if r, err := m.judge(x.If, x.Bucket, x.Key); r.Code != txn.CodeOK || err != nil {
+	if r, err := m.checkCondition(x.If, x.Bucket, x.Key); r.Code != txn.CodeOK || err != nil {
 		return r, err
 	}
 	chosen, err := m.chooseParts(&u, x.Parts)
@@ -121,12 +121,12 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 	if _, err := codec.Encode(o.Code); err != nil {
 		return txn.Refuse(txn.ErrInvalid), nil // the headers of the upload and of this command together exceed the limits
 	}
-	return x.commit(b, &u, &o, chosen.numbers, wish)
+	return x.commit(b, &u, &o, chosen.numbers, digest)
 }
 
 // commit ends the upload and stores the object o, which consists of the parts in named. All parts of the upload
 // are subtracted from the bucket's usage by open uploads.
-func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, wish [16]byte) (txn.Result, error) {
+func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, digest [16]byte) (txn.Result, error) {
 	m := b.M
 	count, err := m.UploadCount(x.ID)
 	if err != nil {
@@ -145,7 +145,7 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
 		b.Push(plan, o, x.Request, ChangeComplete),
 		b.Save(),
-		m.endUpload(u, DoneRow{seq: u.seq, wish: wish, Object: o}), // after Push, so that the stored result includes the version ID
+		m.endUpload(u, DoneRow{seq: u.seq, digest: digest, Object: o}), // after Push, so that the stored result includes the version ID
 	)
 }
 

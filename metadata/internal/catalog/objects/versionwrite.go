@@ -236,7 +236,7 @@ func (b *BucketState) Release(v *VersionRow) error {
 	if v.Stub != NoStub {
 		return b.M.releaseStub(&v.Object)
 	}
-	return b.M.dropName(v.ID)
+	return b.M.dropReference(v.ID)
 }
 
 // Insert writes the rows of a version and adds it to the bucket's usage.

@@ -83,7 +83,7 @@ func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
 		return m.checkHiddenUpload(x, o)
 	}
 	x.Part.Number = layout.MinPartNumber
-	if used, err := m.used(x.ID); used || err != nil || x.ID == (layout.UploadID{}) || !m.PartIsValid(&x.Part) {
+	if used, err := m.uploadIDInUse(x.ID); used || err != nil || x.ID == (layout.UploadID{}) || !m.PartIsValid(&x.Part) {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
 	if !m.AttemptMayCommit(x.Part.Layout.Attempt) {
@@ -209,7 +209,7 @@ func (x *CreateHiddenUpload) Apply(m *Machine) (txn.Result, error) {
 		if !u.Hidden() || u.ID == (layout.UploadID{}) {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		used, err := m.used(u.ID)
+		used, err := m.uploadIDInUse(u.ID)
 		ended, endedErr := m.Has(DoneKey(u.ID))
 		if err := errors.Join(err, endedErr); used || ended || err != nil {
 			return txn.Result{}, err // a duplicate of an earlier command

@@ -210,7 +210,7 @@ func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 
 // dropUnsupported clears the fields that the cluster version does not support yet and that may be dropped. It
 // keeps the fields that must cause a refusal; see Optional.
-func (r *Catalog) known(o Optional) Optional {
+func (r *Catalog) dropUnsupported(o Optional) Optional {
 	if !r.db.Replica.Knows(txn.Version2) {
 		o.Checksum, o.Owner = Checksum{}, ""
 	}
