@@ -86,7 +86,7 @@ var registryMutants = []mutant{
 		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/widen.go",
 		old:   "	if !found || p.Layout.Attempt != x.Attempt {",
 		new:   "	if !found {",
-		tests: "TestWhatIsNoWideningIsRefused",
+		tests: "TestInvalidReencodingIsRefused",
 		in:    catalog,
 	}, {
 		name: "how an upload ended is forgotten", file: "metadata/internal/catalog/objects/upload.go",
@@ -181,25 +181,25 @@ var registryMutants = []mutant{
 		name: "parts go with the first of their names", file: "metadata/internal/catalog/objects/copy.go",
 		old:   "	case 0:\n		return m.DiscardUpload(id)\n	case 1:",
 		new:   "	case 0, 1:\n		return errors.Join(m.DiscardUpload(id), m.Delete(NamesKey(id)))\n	case ^uint64(0):",
-		tests: "TestPartsGoWithTheLastName|TestStateMachineFollowsTheModel",
+		tests: "TestPartsAreFreedWithTheLastReference|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a copy of what is there by now", file: "metadata/internal/catalog/objects/object.go",
 		old:   "err != nil || now != from {",
 		new:   "err != nil || now.Key != from.Key {",
-		tests: "TestCopyIsOfWhatWasRead|TestStateMachineFollowsTheModel",
+		tests: "TestCopyRequiresAnUnchangedSource|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a part that an object names is freed", file: "metadata/internal/catalog/objects/garbage.go",
 		old:   "		if g.Kept.Has(p.Number) {",
 		new:   "		if false && g.Kept.Has(p.Number) {",
-		tests: "TestNonsensicalFreeingIsRefusedWhole",
+		tests: "TestInvalidFreeGarbageChangesNothing",
 		in:    catalog,
 	}, {
 		name: "what an object left is garbage twice", file: "metadata/internal/catalog/objects/garbage.go",
 		old:   "errors.Join(m.forgetRest(id), m.Put(",
 		new:   "errors.Join(m.Put(",
-		tests: "TestWhatAnObjectLeftIsQueuedOnce|TestStateMachineFollowsTheModel",
+		tests: "TestUnusedPartsAreQueuedOnce|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a slot settles only if no other of its group moved since", file: "metadata/internal/catalog/topology/slots.go",

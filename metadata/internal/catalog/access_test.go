@@ -351,8 +351,8 @@ func TestBackupHasAccessRows(t *testing.T) {
 }
 
 func TestVerifyFindsBrokenAccessRows(t *testing.T) {
-	twin := sampleProvider()
-	twin.Name = "twin"
+	conflicting := sampleProvider()
+	conflicting.Name = "twin"
 	for _, tc := range []struct {
 		key  []byte
 		code func(*codec.Coder) // nil deletes the row
@@ -365,7 +365,7 @@ func TestVerifyFindsBrokenAccessRows(t *testing.T) {
 		{access.ItemKey(access.ItemPolicy, "other"), samplePolicy().Code, "under a different name"},
 		{access.ItemKey(access.ItemPolicy, "admin"), (&access.NamedPolicy{Name: "admin"}).Code, "is built in"},
 		{access.ItemKey(access.ItemTarget, "t"), (&access.Target{Name: "t", Users: []string{"usr-gone"}}).Code, `granted to user "usr-gone"`},
-		{access.ItemKey(twin.ItemID()), twin.Code, "same issuer"},
+		{access.ItemKey(conflicting.ItemID()), conflicting.Code, "same issuer"},
 		{access.UserKey(access.RootUser), (&access.User{ID: access.RootUser, Restricted: true}).Code, "cannot be restricted"},
 		{access.AccessKeyKey("K"), (&access.AccessKey{ID: "K", User: "usr-loki"}).Code, "belongs to role"},
 	} {

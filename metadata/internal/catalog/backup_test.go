@@ -190,7 +190,7 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 		{"parts left to garbage that is gone", func(_ *bench, w *pebble.Batch) error {
 			return w.DeleteRange([]byte{txn.RowGarbage}, []byte{txn.RowGarbage + 1}, nil)
 		}, "left parts to the garbage queue"},
-		{"parts left to garbage nobody knows of", func(_ *bench, w *pebble.Batch) error {
+		{"unused parts whose garbage entry is unknown", func(_ *bench, w *pebble.Batch) error {
 			return w.Delete(objects.RestKey(testUpload(1)), nil)
 		}, "inconsistent position"},
 		{"fewer parts left than are said to be", func(_ *bench, w *pebble.Batch) error {
@@ -199,10 +199,10 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 		{"a bucket with less than it is said to have", func(_ *bench, w *pebble.Batch) error {
 			return w.Set(objects.UsageKey("b"), []byte{9, 0}, nil)
 		}, "counters say 9"},
-		{"a bucket nobody counted", func(_ *bench, w *pebble.Batch) error {
+		{"an uncounted bucket", func(_ *bench, w *pebble.Batch) error {
 			return w.Delete(objects.UsageKey("b"), nil)
 		}, "counters say 0 objects of 0"},
-		{"a copy nobody counts", func(_ *bench, w *pebble.Batch) error {
+		{"an uncounted copy", func(_ *bench, w *pebble.Batch) error {
 			return w.Delete(objects.NamesKey(testUpload(1)), nil)
 		}, "is referenced by 3 objects, but its reference count is 0"},
 		{"a copy too many", func(_ *bench, w *pebble.Batch) error {

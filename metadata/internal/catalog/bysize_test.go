@@ -35,10 +35,10 @@ func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 		b.must(b.split(72))
 		pending := map[bool]int{false: 2, true: 1}[bySize]
 		if got := b.rows(txn.RowPending); got != pending {
-			t.Errorf("BySize %t: %d parts wait to be widened, want %d", bySize, got, pending)
+			t.Errorf("BySize %t: %d parts wait to be re-encoded, want %d", bySize, got, pending)
 		}
-		widen := func(p objects.Part, to layout.Scheme, attempt uint64, accepted bool) {
-			x := wider(ref.ID, p, b.attempt(attempt))
+		reencode := func(p objects.Part, to layout.Scheme, attempt uint64, accepted bool) {
+			x := reencodeOf(ref.ID, p, b.attempt(attempt))
 			if x.Layout = part(p.Number, to, 3, attempt).Layout; accepted {
 				b.must(x)
 			} else {
@@ -46,10 +46,10 @@ func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 			}
 		}
 		b.mustVerify()
-		widen(narrow, reduced, 3, bySize)
-		widen(small, b.Groups[3].ForPart(100<<10), 4, !bySize)
+		reencode(narrow, reduced, 3, bySize)
+		reencode(small, b.Groups[3].ForPart(100<<10), 4, !bySize)
 		if got := b.rows(txn.RowPending); got != pending-1 {
-			t.Errorf("BySize %t: %d parts still wait to be widened, want %d", bySize, got, pending-1)
+			t.Errorf("BySize %t: %d parts still wait to be re-encoded, want %d", bySize, got, pending-1)
 		}
 		b.mustVerify()
 	}

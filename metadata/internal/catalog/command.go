@@ -31,7 +31,7 @@ var kinds = [256]struct {
 	// allowOneCopy is true if the cluster or an operator may need the command while a node is offline. In a
 	// cluster with a single voter and other members, a command is normally acknowledged only after a second node
 	// has stored it. These commands are acknowledged even if no second node is available.
-	mends bool
+	allowOneCopy bool
 }{
 	txn.KindCreateBucket:    {empty: func() txn.Command { return &objects.CreateBucket{} }, since: txn.Version1, grows: true},
 	txn.KindDeleteBucket:    {empty: func() txn.Command { return &deleteBucket{} }, since: txn.Version1},
@@ -42,64 +42,64 @@ var kinds = [256]struct {
 	txn.KindAbortUpload:     {empty: func() txn.Command { return &objects.AbortUpload{} }, since: txn.Version1},
 	txn.KindPutObject:       {empty: func() txn.Command { return &objects.PutObjectCommand{} }, since: txn.Version1, grows: true},
 	txn.KindDeleteObject:    {empty: func() txn.Command { return &objects.DeleteObject{} }, since: txn.Version1},
-	txn.KindStartNode:       {empty: func() txn.Command { return &topology.StartNodeCommand{} }, since: txn.Version1, mends: true},
-	txn.KindCreateGroups:    {empty: func() txn.Command { return &topology.CreateGroups{} }, since: txn.Version1, mends: true},
-	txn.KindSetWishes:       {empty: func() txn.Command { return &topology.SetWishes{} }, since: txn.Version1, mends: true},
-	txn.KindTakeDigest:      {empty: func() txn.Command { return &TakeDigest{} }, since: txn.Version1, mends: true},
+	txn.KindStartNode:       {empty: func() txn.Command { return &topology.StartNodeCommand{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindCreateGroups:    {empty: func() txn.Command { return &topology.CreateGroups{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindSetWishes:       {empty: func() txn.Command { return &topology.SetWishes{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindTakeDigest:      {empty: func() txn.Command { return &TakeDigest{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindCopyObject:      {empty: func() txn.Command { return &objects.CopyObjectCommand{} }, since: txn.Version1, grows: true},
 	txn.KindAppendObject:    {empty: func() txn.Command { return &objects.AppendObjectCommand{} }, since: txn.Version1, grows: true},
-	txn.KindCreateUser:      {empty: func() txn.Command { return &access.CreateUser{} }, since: txn.Version1, grows: true, mends: true},
-	txn.KindDeleteUser:      {empty: func() txn.Command { return &deleteUser{} }, since: txn.Version1, mends: true},
-	txn.KindCreateKey:       {empty: func() txn.Command { return &access.CreateKey{} }, since: txn.Version1, grows: true, mends: true},
-	txn.KindChangeKey:       {empty: func() txn.Command { return &access.ChangeKey{} }, since: txn.Version1, mends: true},
-	txn.KindDeleteKey:       {empty: func() txn.Command { return &access.DeleteKey{} }, since: txn.Version1, mends: true},
+	txn.KindCreateUser:      {empty: func() txn.Command { return &access.CreateUser{} }, since: txn.Version1, grows: true, allowOneCopy: true},
+	txn.KindDeleteUser:      {empty: func() txn.Command { return &deleteUser{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindCreateKey:       {empty: func() txn.Command { return &access.CreateKey{} }, since: txn.Version1, grows: true, allowOneCopy: true},
+	txn.KindChangeKey:       {empty: func() txn.Command { return &access.ChangeKey{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindDeleteKey:       {empty: func() txn.Command { return &access.DeleteKey{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindChangeSetting:   {empty: func() txn.Command { return &feeds.ChangeSetting{} }, since: txn.Version1, grows: true},
 	txn.KindBindDomain:      {empty: func() txn.Command { return &objects.BindDomain{} }, since: txn.Version1, grows: true},
 	txn.KindUnbindDomain:    {empty: func() txn.Command { return &objects.UnbindDomain{} }, since: txn.Version1},
 	txn.KindExpireObject:    {empty: func() txn.Command { return &objects.ExpireObject{} }, since: txn.Version1},
-	txn.KindFreeGarbage:     {empty: func() txn.Command { return &objects.FreeGarbage{} }, since: txn.Version1, mends: true},
-	txn.KindRecordDurable:   {empty: func() txn.Command { return &maintenance.RecordDurable{} }, since: txn.Version1, mends: true},
-	txn.KindRecordEvents:    {empty: func() txn.Command { return &topology.RecordEvents{} }, since: txn.Version1, mends: true},
-	txn.KindChangeRepair:    {empty: func() txn.Command { return &topology.ChangeRepair{} }, since: txn.Version1, mends: true},
-	txn.KindSetDuty:         {empty: func() txn.Command { return &topology.SetDuty{} }, since: txn.Version1, mends: true},
-	txn.KindMoveSlot:        {empty: func() txn.Command { return &topology.MoveSlotCommand{One: true} }, since: txn.Version1, mends: true},
-	txn.KindMoveSlotOn:      {empty: func() txn.Command { return &topology.MoveSlotCommand{} }, since: txn.Version1, mends: true},
-	txn.KindSettleSlot:      {empty: func() txn.Command { return &topology.SettleSlot{} }, since: txn.Version1, mends: true},
-	txn.KindUnsettleSlot:    {empty: func() txn.Command { return &topology.UnsettleSlot{} }, since: txn.Version1, mends: true},
+	txn.KindFreeGarbage:     {empty: func() txn.Command { return &objects.FreeGarbage{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindRecordDurable:   {empty: func() txn.Command { return &maintenance.RecordDurable{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindRecordEvents:    {empty: func() txn.Command { return &topology.RecordEvents{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindChangeRepair:    {empty: func() txn.Command { return &topology.ChangeRepair{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindSetDuty:         {empty: func() txn.Command { return &topology.SetDuty{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindMoveSlot:        {empty: func() txn.Command { return &topology.MoveSlotCommand{One: true} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindMoveSlotOn:      {empty: func() txn.Command { return &topology.MoveSlotCommand{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindSettleSlot:      {empty: func() txn.Command { return &topology.SettleSlot{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindUnsettleSlot:    {empty: func() txn.Command { return &topology.UnsettleSlot{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindWidenPart:       {empty: func() txn.Command { return &maintenance.WidenPart{} }, since: txn.Version1, grows: true},
-	txn.KindResealKeys:      {empty: func() txn.Command { return &objects.ResealKeys{} }, since: txn.Version2, mends: true},
-	txn.KindAddGroups:       {empty: func() txn.Command { return &topology.AddGroups{} }, since: txn.Version3, mends: true},
-	txn.KindSetClass:        {empty: func() txn.Command { return &topology.SetClass{} }, since: txn.Version3, mends: true},
-	txn.KindChangeGroups:    {empty: func() txn.Command { return &topology.ChangeGroups{} }, since: txn.Version3, mends: true},
+	txn.KindResealKeys:      {empty: func() txn.Command { return &objects.ResealKeys{} }, since: txn.Version2, allowOneCopy: true},
+	txn.KindAddGroups:       {empty: func() txn.Command { return &topology.AddGroups{} }, since: txn.Version3, allowOneCopy: true},
+	txn.KindSetClass:        {empty: func() txn.Command { return &topology.SetClass{} }, since: txn.Version3, allowOneCopy: true},
+	txn.KindChangeGroups:    {empty: func() txn.Command { return &topology.ChangeGroups{} }, since: txn.Version3, allowOneCopy: true},
 	txn.KindReencodePart:    {empty: func() txn.Command { return &maintenance.ReencodePart{} }, since: txn.Version3, grows: true},
-	txn.KindEndGroups:       {empty: func() txn.Command { return &maintenance.EndGroups{} }, since: txn.Version3, mends: true},
-	txn.KindCloseClass:      {empty: func() txn.Command { return &maintenance.CloseClass{} }, since: txn.Version4, mends: true},
+	txn.KindEndGroups:       {empty: func() txn.Command { return &maintenance.EndGroups{} }, since: txn.Version3, allowOneCopy: true},
+	txn.KindCloseClass:      {empty: func() txn.Command { return &maintenance.CloseClass{} }, since: txn.Version4, allowOneCopy: true},
 	txn.KindRaiseVersion:    {empty: func() txn.Command { return &RaiseVersion{} }},
 
 	txn.KindCreateBucketWithPolicy: {empty: func() txn.Command { return &createBucketWithPolicy{} }, since: txn.Version7, grows: true},
 
 	// Changes to users and policies do not count as growth. They may revoke access, which must work in a full
 	// registry.
-	txn.KindChangeUser:     {empty: func() txn.Command { return &access.ChangeUser{} }, since: txn.Version7, mends: true},
-	txn.KindCreateItem:     {empty: func() txn.Command { return &access.CreateItem{} }, since: txn.Version7, grows: true, mends: true},
-	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, mends: true},
-	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, mends: true},
-	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, mends: true},
+	txn.KindChangeUser:     {empty: func() txn.Command { return &access.ChangeUser{} }, since: txn.Version7, allowOneCopy: true},
+	txn.KindCreateItem:     {empty: func() txn.Command { return &access.CreateItem{} }, since: txn.Version7, grows: true, allowOneCopy: true},
+	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, allowOneCopy: true},
+	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, allowOneCopy: true},
+	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, allowOneCopy: true},
 
 	// This does not count as growth, because a full registry would otherwise keep showing the result of an
 	// outdated bucket comparison.
 	txn.KindRecordComparison: {empty: func() txn.Command { return &transfer.RecordComparison{} }, since: txn.Version8},
 
-	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, mends: true},
+	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, allowOneCopy: true},
 
-	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, mends: true},
-	txn.KindResizeStore:    {empty: func() txn.Command { return &topology.ResizeStore{} }, since: txn.Version9, mends: true},
+	txn.KindSetMaintenance: {empty: func() txn.Command { return &topology.SetMaintenance{} }, since: txn.Version9, allowOneCopy: true},
+	txn.KindResizeStore:    {empty: func() txn.Command { return &topology.ResizeStore{} }, since: txn.Version9, allowOneCopy: true},
 
-	txn.KindAddStore: {empty: func() txn.Command { return &topology.AddStore{} }, since: txn.Version9, mends: true},
+	txn.KindAddStore: {empty: func() txn.Command { return &topology.AddStore{} }, since: txn.Version9, allowOneCopy: true},
 
 	txn.KindPutParts: {empty: func() txn.Command { return &objects.PutPartsCommand{} }, since: txn.Version9, grows: true},
 
-	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, mends: true},
+	txn.KindSetReplica:   {empty: func() txn.Command { return &transfer.SetReplica{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindWriteReplica: {empty: func() txn.Command { return &transfer.WriteReplica{} }, since: txn.Version7, grows: true},
 
 	txn.KindReportToReplica: {empty: func() txn.Command { return &transfer.ReportToReplica{} }, since: txn.Version8},
@@ -107,10 +107,10 @@ var kinds = [256]struct {
 	txn.KindRestartConsumer: {empty: func() txn.Command { return &feeds.RestartConsumer{} }, since: txn.Version8},
 	txn.KindMarkDamaged:     {empty: func() txn.Command { return &transfer.MarkDamaged{} }, since: txn.Version8},
 
-	txn.KindSetUserQuota: {empty: func() txn.Command { return &objects.SetUserQuota{} }, since: txn.Version7, mends: true},
+	txn.KindSetUserQuota: {empty: func() txn.Command { return &objects.SetUserQuota{} }, since: txn.Version7, allowOneCopy: true},
 
-	txn.KindProvision: {empty: func() txn.Command { return &provision{} }, since: txn.Version7, grows: true, mends: true},
-	txn.KindSetHold:   {empty: func() txn.Command { return &objects.SetHold{} }, since: txn.Version7, mends: true},
+	txn.KindProvision: {empty: func() txn.Command { return &provision{} }, since: txn.Version7, grows: true, allowOneCopy: true},
+	txn.KindSetHold:   {empty: func() txn.Command { return &objects.SetHold{} }, since: txn.Version7, allowOneCopy: true},
 
 	// A full registry must still let versions be deleted and locks be extended.
 	txn.KindConfigureBucket: {empty: func() txn.Command { return &objects.ConfigureBucket{} }, since: txn.Version7},
@@ -122,21 +122,21 @@ var kinds = [256]struct {
 	// leader.
 	txn.KindBeginRestore: {empty: func() txn.Command { return &transfer.BeginRestore{} }, since: txn.Version7, grows: true},
 	txn.KindStepRestore:  {empty: func() txn.Command { return &transfer.StepRestore{} }, since: txn.Version7, grows: true},
-	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, mends: true},
+	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, allowOneCopy: true},
 
 	// Clients cannot use a bucket while a migration indexes it, so canceling must always work too. DescribeStub
 	// runs when a client reads an object that is not copied yet, so it must work in a full registry.
 	txn.KindStartMigration:     {empty: func() txn.Command { return &transfer.StartMigration{} }, since: txn.Version7, grows: true},
-	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, mends: true},
+	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindIndexStubs:         {empty: func() txn.Command { return &transfer.IndexStubs{} }, since: txn.Version7, grows: true},
-	txn.KindCancelMigration:    {empty: func() txn.Command { return &transfer.CancelMigration{} }, since: txn.Version7, mends: true},
+	txn.KindCancelMigration:    {empty: func() txn.Command { return &transfer.CancelMigration{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDescribeStub:       {empty: func() txn.Command { return &transfer.DescribeStub{} }, since: txn.Version7},
 	txn.KindFillStub:           {empty: func() txn.Command { return &transfer.FillStub{} }, since: txn.Version7, grows: true},
 	txn.KindFailStub:           {empty: func() txn.Command { return &transfer.FailStub{} }, since: txn.Version7},
 	txn.KindDropStub:           {empty: func() txn.Command { return &transfer.DropStub{} }, since: txn.Version7},
 	txn.KindCreateHiddenUpload: {empty: func() txn.Command { return &objects.CreateHiddenUpload{} }, since: txn.Version7, grows: true},
 	txn.KindCatchUp:            {empty: func() txn.Command { return &transfer.CatchUp{} }, since: txn.Version8, grows: true},
-	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, mends: true},
+	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, allowOneCopy: true},
 	txn.KindReopenMigration:    {empty: func() txn.Command { return &transfer.ReopenMigration{} }, since: txn.Version9, grows: true},
 
 	// The consumers of change feeds must still be able to advance in a full registry.
@@ -144,14 +144,14 @@ var kinds = [256]struct {
 	txn.KindAdvance:      {empty: func() txn.Command { return &feeds.AdvanceCommand{} }, since: txn.Version7},
 	txn.KindTrimFeed:     {empty: func() txn.Command { return &feeds.TrimFeed{} }, since: txn.Version7},
 	txn.KindSetFeedFull:  {empty: func() txn.Command { return &feeds.SetFeedFull{} }, since: txn.Version7},
-	txn.KindControlFeeds: {empty: func() txn.Command { return &feeds.ControlFeeds{} }, since: txn.Version7, mends: true},
+	txn.KindControlFeeds: {empty: func() txn.Command { return &feeds.ControlFeeds{} }, since: txn.Version7, allowOneCopy: true},
 
 	// A damaged index stops garbage collection, so a full registry must be able to clear it.
-	txn.KindBuildIndex: {empty: func() txn.Command { return &maintenance.BuildIndex{} }, since: txn.Version7, grows: true, mends: true},
-	txn.KindClearIndex: {empty: func() txn.Command { return &maintenance.ClearIndex{} }, since: txn.Version7, mends: true},
+	txn.KindBuildIndex: {empty: func() txn.Command { return &maintenance.BuildIndex{} }, since: txn.Version7, grows: true, allowOneCopy: true},
+	txn.KindClearIndex: {empty: func() txn.Command { return &maintenance.ClearIndex{} }, since: txn.Version7, allowOneCopy: true},
 
-	txn.KindRecordAudit: {empty: func() txn.Command { return &maintenance.RecordAudit{} }, since: txn.Version7, mends: true},
-	txn.KindRecount:     {empty: func() txn.Command { return &verify.CorrectCount{} }, since: txn.Version7, mends: true},
+	txn.KindRecordAudit: {empty: func() txn.Command { return &maintenance.RecordAudit{} }, since: txn.Version7, allowOneCopy: true},
+	txn.KindRecount:     {empty: func() txn.Command { return &verify.CorrectCount{} }, since: txn.Version7, allowOneCopy: true},
 }
 
 // kindSince returns the cluster version that a kind of command requires, or txn.Never if kinds lists none.
@@ -188,7 +188,7 @@ func (p Proposal) onlyRemoves() bool {
 
 // Mends reports whether the command may be acknowledged while only one node has stored it. See allowOneCopy in
 // kinds.
-func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].mends }
+func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].allowOneCopy }
 
 // A Proposal is an encoded command that is ready to be proposed.
 type Proposal struct {

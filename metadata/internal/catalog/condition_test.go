@@ -30,7 +30,7 @@ func TestConditions(t *testing.T) {
 
 // Every command that creates an object evaluates its condition when it is applied. A refused command changes
 // nothing, and a duplicate of it is refused even if the condition holds by then.
-func TestCommandsJudgeWhatTheyReplace(t *testing.T) {
+func TestCommandsEvaluateTheirConditionWhenApplied(t *testing.T) {
 	absent := objects.Condition{Kind: objects.IfAbsent}
 	b := newStockedBench(t)
 	ref := b.open(1, "k")

@@ -37,7 +37,7 @@ func (b *bench) moveOf(from, to string) *objects.CopyObjectCommand {
 }
 
 // copyIfExists copies or moves an object, if the object exists.
-func (b *bench) copyAnyhow(from, to string, move bool) {
+func (b *bench) copyIfExists(from, to string, move bool) {
 	b.t.Helper()
 	if _, err := findObject(b.DB, "b", from); err != nil {
 		return
@@ -90,7 +90,7 @@ func (b *bench) putSmall(id uint64, key string) layout.UploadID {
 
 // Parts become garbage only when the last object that references them is gone, however the other objects were
 // removed.
-func TestPartsGoWithTheLastName(t *testing.T) {
+func TestPartsAreFreedWithTheLastReference(t *testing.T) {
 	remove := func(b *bench, key string) {
 		b.requests++
 		b.must(&objects.DeleteObject{Request: testRequest(1<<41 + b.requests), Bucket: "b", Key: key})
@@ -107,11 +107,11 @@ func TestPartsGoWithTheLastName(t *testing.T) {
 	remove(b, "two")
 	remove(b, "one") // the key no longer exists
 	if b.garbage()[id] {
-		t.Fatal("garbage while one name is left")
+		t.Fatal("garbage while one reference is left")
 	}
 	o, err := findObject(b.DB, "b", "four")
 	if err != nil || o.ID != id || o.Key != "four" || o.Size != 7 || o.Parts != 1 {
-		t.Fatalf("the last name is of %+v, %v", o, err)
+		t.Fatalf("the last copy is %+v, %v", o, err)
 	}
 	b.putSmall(2, "four")
 	if !b.garbage()[id] || b.garbage()[testUpload(2)] {
@@ -122,7 +122,7 @@ func TestPartsGoWithTheLastName(t *testing.T) {
 	}
 }
 
-func TestCopyIsOfWhatWasRead(t *testing.T) {
+func TestCopyRequiresAnUnchangedSource(t *testing.T) {
 	b := newStockedBench(t)
 	b.putSmall(1, "one")
 	stale := b.copyOf("one", "two")
@@ -132,7 +132,7 @@ func TestCopyIsOfWhatWasRead(t *testing.T) {
 	first := b.must(fresh)
 	second := b.must(fresh) // a duplicate succeeds although the source is gone
 	if string(first.Payload) != string(second.Payload) {
-		t.Error("a repeat has another answer")
+		t.Error("a duplicate has another result")
 	}
 	b.want(stale, txn.ErrObjectChanged) // a duplicate of a refused command is refused too
 	if _, err := findObject(b.DB, "b", "one"); !errors.Is(err, txn.ErrObjectNotFound) {

@@ -254,7 +254,7 @@ func TestRowEncodingIsStable(t *testing.T) {
 }
 
 // Encoding must not write to the value. If it does, the race detector fails this test.
-func TestOneValueIsEncodedByMany(t *testing.T) {
+func TestConcurrentEncodingIsSafe(t *testing.T) {
 	var values []func(*codec.Coder)
 	for _, cmd := range samples() {
 		values = append(values, cmd.Code)
@@ -346,7 +346,7 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-func FuzzPack(f *testing.F) {
+func FuzzCommandBatch(f *testing.F) {
 	f.Add(txn.EncodePack(txn.Pack{Time: 5}))
 	f.Add(txn.EncodePack(txn.Pack{Time: 1 << 40, Commands: [][]byte{{1}, {}, make([]byte, 300)}}))
 	f.Fuzz(func(t *testing.T, b []byte) {

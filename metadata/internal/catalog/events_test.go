@@ -114,7 +114,7 @@ func TestRepairPolicy(t *testing.T) {
 }
 
 // A repair policy that does not use the limits that were added later keeps its original encoding.
-func TestPolicyWithoutLaterBoundsIsStable(t *testing.T) {
+func TestRepairPolicyWithoutNewerLimitsKeepsItsEncoding(t *testing.T) {
 	for _, row := range []struct {
 		bytes  string
 		policy topology.RepairPolicy
@@ -179,7 +179,7 @@ func TestAtOnceIsShared(t *testing.T) {
 }
 
 // An implausible limit is refused before it is proposed, and the error says which values are valid.
-func TestLimitsThatMakeNoSense(t *testing.T) {
+func TestImplausibleRepairLimitsAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		change topology.RepairChange
@@ -206,7 +206,7 @@ func TestLimitsThatMakeNoSense(t *testing.T) {
 }
 
 // A change of a drive's state automatically records an event.
-func TestDutyIsAnEvent(t *testing.T) {
+func TestDriveStateChangeRecordsAnEvent(t *testing.T) {
 	b := newStockedBench(t)
 	var id layout.StoreID
 	for id = range b.Stores {

@@ -26,20 +26,20 @@ type coordinator struct {
 
 // A try is one attempt to store a part. Its commit may be proposed at any time, and any number of times.
 type try struct {
-	ref    objects.UploadRef
-	part   objects.Part
-	judged bool                         // its chunks were deleted
-	sent   bool                         // its commit has been proposed
-	append *objects.AppendObjectCommand // nil unless the part is an append
-	widen  *maintenance.WidenPart       // nil unless the attempt re-encodes an existing part
+	ref       objects.UploadRef
+	part      objects.Part
+	collected bool                         // its chunks were deleted
+	sent      bool                         // its commit has been proposed
+	append    *objects.AppendObjectCommand // nil unless the part is an append
+	reencode  *maintenance.WidenPart       // nil unless the attempt re-encodes an existing part
 }
 
 func (x *try) command() txn.Command {
 	switch {
 	case x.append != nil:
 		return x.append
-	case x.widen != nil:
-		return x.widen
+	case x.reencode != nil:
+		return x.reencode
 	}
 	return commitOf(x.ref, x.part)
 }
@@ -48,13 +48,13 @@ func (x *try) command() txn.Command {
 // 4). The test runs these events in random order: uploads begin; commits arrive late, twice, or after their node
 // has restarted; parts are replaced; uploads end; registry time passes; snapshots are installed; and chunks are
 // checked for collection.
-func TestNoRecordNamesWhatWasCollected(t *testing.T) {
+func TestNoRecordReferencesCollectedChunks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
 	t.Parallel()
 	const steps = 4000
-	crashes, decisions, freed, widened, lives := 0, 0, 0, 0, 0
+	crashes, decisions, freed, reencoded, lives := 0, 0, 0, 0, 0
 	r, more := testrand.New(t), testrand.More(t)
 	for ; lives < 5 || crashes < 100 || more(); lives++ {
 		b := newStockedBench(t)
@@ -76,7 +76,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 		}
 		var refs []objects.UploadRef
 		var tries []*try
-		judged, late := 0, 0
+		collected, late := 0, 0
 		byAttempt := map[layout.AttemptID]*try{}
 		for step := range uint64(steps) {
 			c := coordinators[r.IntN(len(coordinators))]
@@ -88,7 +88,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 			case n < 5:
 				shape := []func(layout.PartNumber, int64, layout.AttemptID) objects.Part{testPart, narrowPart}[r.IntN(2)]
 				p := shape(layout.PartNumber(r.IntN(3)), txn.MinPartSize, layout.NewAttemptID(c.incarnation, c.now, step))
-				x := b.widening(r, p.Layout.Attempt)
+				x := b.reencoding(r, p.Layout.Attempt)
 				if x == nil || n < 3 {
 					x = &try{ref: ref, part: p}
 				}
@@ -100,15 +100,15 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				if got != nil && !errors.Is(got, txn.ErrUploadNotFound) && !errors.Is(got, txn.ErrAttemptFenced) && !errors.Is(got, txn.ErrPosition) && !errors.Is(got, txn.ErrPartChanged) {
 					t.Fatalf("step %d: %T = %v", step, x.command(), got)
 				}
-				if x.judged {
+				if x.collected {
 					late++
 				}
-				if x.widen != nil && got == nil {
-					widened++
+				if x.reencode != nil && got == nil {
+					reencoded++
 				}
-				if errors.Is(got, txn.ErrPartChanged) && !x.judged { // a node that gets this error deletes the chunks immediately
-					x.judged = true
-					judged++
+				if errors.Is(got, txn.ErrPartChanged) && !x.collected { // a node that gets this error deletes the chunks immediately
+					x.collected = true
+					collected++
 				}
 			case n < 12:
 				b.must(&objects.AbortUpload{Ref: ref})
@@ -124,9 +124,9 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				tries, byAttempt[x.part.Layout.Attempt], c.tries = append(tries, x), x, append(c.tries, x)
 			case n < 14 && r.IntN(3) > 0:
 				request++
-				b.copyAnyhow("k", []string{"k", "copy 1", "copy 2"}[r.IntN(3)], r.IntN(3) == 0)
-				b.copyAnyhow([]string{"copy 1", "copy 2"}[r.IntN(2)], "k", r.IntN(2) == 0)
-				b.copyAnyhow("log", "log.1", true)
+				b.copyIfExists("k", []string{"k", "copy 1", "copy 2"}[r.IntN(3)], r.IntN(3) == 0)
+				b.copyIfExists([]string{"copy 1", "copy 2"}[r.IntN(2)], "k", r.IntN(2) == 0)
+				b.copyIfExists("log", "log.1", true)
 				if r.IntN(2) == 0 {
 					b.must(&objects.DeleteObject{Request: testRequest(request + 1<<32), Bucket: "b", Key: "k"})
 				}
@@ -137,28 +137,28 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 				b.apply()
 			case n < 17 && r.IntN(2) == 0 && len(b.queue()) > 0:
 				for _, a := range b.collect(r) {
-					if x := byAttempt[a]; x != nil && !x.judged {
-						x.judged = true
-						judged++
+					if x := byAttempt[a]; x != nil && !x.collected {
+						x.collected = true
+						collected++
 					}
 				}
 			case n < 17:
 				c.now = b.Meta.Time // only this node learns the current time
 			case n < 18 && r.IntN(20) == 0:
-				b = b.reborn()
+				b = b.fromSnapshot()
 			case len(tries) > 0:
-				for _, x := range b.judge(sample(r, tries, 50), &decisions) {
-					if !x.judged {
-						x.judged = true
-						judged++
+				for _, x := range b.collectable(sample(r, tries, 50), &decisions) {
+					if !x.collected {
+						x.collected = true
+						collected++
 					}
 				}
 			}
 			err := txn.Scan(b.DB, []byte{txn.RowPart}, func(_, v []byte) error {
 				var p objects.Part
 				err := codec.Decode(v, p.Code)
-				if x := byAttempt[p.Layout.Attempt]; x != nil && x.judged {
-					t.Fatalf("step %d: a record names %s, whose chunks were collected", step, p.Layout.Attempt)
+				if x := byAttempt[p.Layout.Attempt]; x != nil && x.collected {
+					t.Fatalf("step %d: a record references %s, whose chunks were collected", step, p.Layout.Attempt)
 				}
 				return err
 			})
@@ -170,7 +170,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 		b.now += 2 * txn.AttemptLifetime
 		b.apply()
 		free := map[*try]bool{}
-		for _, x := range b.judge(tries, &decisions) {
+		for _, x := range b.collectable(tries, &decisions) {
 			free[x] = true
 		}
 		for _, g := range b.queue() {
@@ -182,18 +182,18 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 			}
 		}
 		for _, x := range tries {
-			if !free[x] && !b.names(x) {
-				t.Fatalf("no record names %s, its fence has passed, and it cannot be collected", x.part.Layout.Attempt)
+			if !free[x] && !b.references(x) {
+				t.Fatalf("no record references %s, its fence has passed, and it cannot be collected", x.part.Layout.Attempt)
 			}
 		}
-		freed += judged
-		if judged < steps/40 || late == 0 {
-			t.Errorf("%d of %d attempts judged, %d of them proposed afterwards: the test shows little", judged, len(tries), late)
+		freed += collected
+		if collected < steps/40 || late == 0 {
+			t.Errorf("%d of %d attempts collected, %d of them proposed afterwards: the test shows little", collected, len(tries), late)
 		}
 	}
 	t.Logf("in all: %d lives, %d crashes between chunks and record, %d decisions to free or keep, %d attempts freed", lives, crashes, decisions, freed)
-	if widened < 5 {
-		t.Errorf("only %d parts were widened", widened)
+	if reencoded < 5 {
+		t.Errorf("only %d parts were re-encoded", reencoded)
 	}
 	if decisions < 100_000 {
 		t.Errorf("only %d decisions", decisions)
@@ -202,7 +202,7 @@ func TestNoRecordNamesWhatWasCollected(t *testing.T) {
 
 // reencoding returns an attempt to re-encode a part that has a weaker scheme than its group. The part may belong
 // to an open upload, to an object or to garbage. It returns nil if there is no such part.
-func (b *bench) widening(r *rand.Rand, attempt layout.AttemptID) *try {
+func (b *bench) reencoding(r *rand.Rand, attempt layout.AttemptID) *try {
 	b.t.Helper()
 	parts, err := maintenance.AllParts(b.DB, nil, 1000)
 	if err != nil {
@@ -214,7 +214,7 @@ func (b *bench) widening(r *rand.Rand, attempt layout.AttemptID) *try {
 	}
 	now := parts[r.IntN(len(parts))]
 	wide := testPart(now.Number, now.Size, attempt)
-	return &try{ref: objects.UploadRef{ID: now.Upload}, part: wide, widen: wider(now.Upload, now.Part, attempt)}
+	return &try{ref: objects.UploadRef{ID: now.Upload}, part: wide, reencode: reencodeOf(now.Upload, now.Part, attempt)}
 }
 
 // collect frees some of the garbage queue, and returns the attempts whose chunks a garbage collector would have
@@ -251,7 +251,7 @@ func sample(r *rand.Rand, all []*try, n int) (some []*try) {
 }
 
 // collectable returns the attempts whose chunks may be deleted.
-func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
+func (b *bench) collectable(tries []*try, decisions *int) (free []*try) {
 	b.t.Helper()
 	attempts := make([]layout.AttemptID, len(tries))
 	for i, x := range tries {
@@ -271,7 +271,7 @@ func (b *bench) judge(tries []*try, decisions *int) (free []*try) {
 }
 
 // references reports whether a part row references the attempt.
-func (b *bench) names(x *try) bool {
+func (b *bench) references(x *try) bool {
 	b.t.Helper()
 	var p objects.Part
 	found, err := txn.GetRow(b.DB, objects.PartKey(x.ref.ID, x.part.Number), p.Code)

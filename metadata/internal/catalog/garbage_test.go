@@ -45,7 +45,7 @@ func (b *bench) freed(g objects.Garbage, after, limit int) objects.FreedGarbage 
 
 // An upload's garbage entry remains until its last part row is freed, however the parts are divided among commands
 // and however often those are repeated.
-func TestGarbageIsTakenAwayInPieces(t *testing.T) {
+func TestGarbageIsFreedInSteps(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	for i := range layout.PartNumber(5) {
@@ -78,7 +78,7 @@ func TestGarbageIsTakenAwayInPieces(t *testing.T) {
 }
 
 // CompleteUpload reads only the parts that it lists, and writes a single garbage entry for all the others.
-func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
+func TestCompleteDoesNotReadUnlistedParts(t *testing.T) {
 	const parts = 300
 	written := map[int]uint32{}
 	for _, all := range []int{4, parts} {
@@ -135,7 +135,7 @@ func TestCompleteDoesNotTouchWhatItDoesNotName(t *testing.T) {
 
 // When an object is deleted, the entry for its whole upload replaces any remaining entry for the upload's unused
 // parts.
-func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
+func TestUnusedPartsAreQueuedOnce(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	for n := range layout.PartNumber(3) {
@@ -160,7 +160,7 @@ func TestWhatAnObjectLeftIsQueuedOnce(t *testing.T) {
 }
 
 // A CompleteUpload from the log of an older release must produce the same rows as it did in that release.
-func TestCompleteByRowIsWhatItWas(t *testing.T) {
+func TestCompleteByRowWritesTheSameRowsAsBefore(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	for n := range layout.PartNumber(3) {
@@ -208,7 +208,7 @@ func TestPartSetIsASet(t *testing.T) {
 }
 
 // A FreeGarbage with an invalid entry changes nothing, not even for its valid entries.
-func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
+func TestInvalidFreeGarbageChangesNothing(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(0, 1, b.attempt(1))))
@@ -253,7 +253,7 @@ func TestNonsensicalFreeingIsRefusedWhole(t *testing.T) {
 
 // Before chunks are deleted, a reference check reads the records again. It must detect garbage entries that should
 // never have been queued.
-func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
+func TestReferenceCheckReadsTheRecords(t *testing.T) {
 	b := newVariedBench(t) // upload 1 is an object, 2 is open, 3 was aborted, 10 replaced 9
 	live := testPart(0, txn.MinPartSize, b.attempt(0))
 	entries := []objects.Garbage{
@@ -289,7 +289,7 @@ func TestStillNamedAsksTheRecordsThemselves(t *testing.T) {
 
 // Commands and garbage collection are interleaved at random, with duplicates of both. Every upload and object must
 // keep its parts, and no other parts may remain at the end.
-func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
+func TestFreeingGarbageKeepsReferencedParts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
@@ -301,11 +301,11 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 	var past []*objects.FreeGarbage
 	for step := range 4000 {
 		if step%4 == 0 {
-			g.look(t, b, m)
+			g.sample(t, b, m)
 		}
 		cmd := g.command()
 		want := m.apply(cmd)
-		if got := b.apply(cmd)[0].Err(); got != want && !(got == txn.ErrUploadNotFound && m.isLateCommit(cmd) || got == txn.ErrPartChanged && m.isLateWidening(cmd)) { //nolint:errorlint // sentinels on both sides
+		if got := b.apply(cmd)[0].Err(); got != want && !(got == txn.ErrUploadNotFound && m.isLateCommit(cmd) || got == txn.ErrPartChanged && m.isLateReencode(cmd)) { //nolint:errorlint // sentinels on both sides
 			t.Fatalf("step %d: %T = %v, want %v", step, cmd, got, want)
 		}
 		if entries := b.queue(); len(entries) > 0 && r.IntN(3) == 0 {
@@ -318,7 +318,7 @@ func TestTakingGarbageAwayTouchesNothingThatIsNamed(t *testing.T) {
 			m.compare(t, b, r)
 		}
 		if r.IntN(400) == 0 {
-			b = b.reborn()
+			b = b.fromSnapshot()
 		}
 	}
 	for entries := b.queue(); len(entries) > 0; entries = b.queue() {
@@ -367,7 +367,7 @@ func (m *model) isLateCommit(cmd txn.Command) bool {
 
 // isLateReencode reports whether cmd re-encodes a part that nothing references any more. The part's row may have
 // been freed by now.
-func (m *model) isLateWidening(cmd txn.Command) bool {
+func (m *model) isLateReencode(cmd txn.Command) bool {
 	var x maintenance.WidenedPart
 	switch cmd := cmd.(type) {
 	case *maintenance.WidenPart:

@@ -97,7 +97,7 @@ func TestAllPartsAreListedOnce(t *testing.T) {
 
 // Recording healed chunks between other commands must not change their results. It may only change which chunks
 // are durable.
-func TestHealingMinglesWithEverythingElse(t *testing.T) {
+func TestHealingInterleavedWithOtherCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

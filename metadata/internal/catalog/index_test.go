@@ -23,13 +23,13 @@ import (
 func (b *bench) putRange(from, to uint64, headers objects.Headers) {
 	b.t.Helper()
 	for from < to {
-		var pack []txn.Command
-		for ; from < to && len(pack) < 8; from++ {
-			pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{
+		var batch []txn.Command
+		for ; from < to && len(batch) < 8; from++ {
+			batch = append(batch, &objects.PutObjectCommand{PutObject: objects.PutObject{
 				Bucket: "b", Key: fmt.Sprintf("k%05d", from), ID: testUpload(1000 + from), Part: testPart(0, 100, b.attempt(from)), Headers: headers,
 			}})
 		}
-		for _, r := range b.apply(pack...) {
+		for _, r := range b.apply(batch...) {
 			if r.Err() != nil {
 				b.t.Fatal(r.Err())
 			}
@@ -73,7 +73,7 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 		step, step,
 	)
 	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
-	b = b.reborn()
+	b = b.fromSnapshot()
 	b.must(step)
 	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
 	b.must(&maintenance.BuildIndex{From: b.IndexState.Cursor})
@@ -172,8 +172,8 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	if err != nil || len(queue) != 1 {
 		t.Fatalf("garbage queue = %+v, %v", queue, err)
 	}
-	other := b.reborn()
-	var packs [][]byte
+	other := b.fromSnapshot()
+	var batches [][]byte
 	for _, cmd := range []txn.Command{
 		commitOf(ref, narrowPart(1, 5<<20, b.attempt(3))),
 		commitOf(ref, testPart(2, 1<<20, b.attempt(4))),
@@ -184,10 +184,10 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		packs = append(packs, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
+		batches = append(batches, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
 		b.must(cmd)
 	}
-	if other.applyBytes(packs...); other.hash() != b.hash() {
+	if other.applyBytes(batches...); other.hash() != b.hash() {
 		t.Error("one batch and several batches give different rows")
 	}
 	if err := objects.EachShape(b.DB, func(objects.Shape, objects.Tally) {}); !errors.Is(err, objects.ErrIndexDamaged) {
@@ -258,7 +258,7 @@ func BenchmarkIndexedPut(b *testing.B) {
 			}
 			r, before := rand.New(rand.NewPCG(1, 2)), cpuTime()
 			for i := 0; i < b.N; i += 8 {
-				var pack []txn.Command
+				var batch []txn.Command
 				for j := range 8 {
 					p, first := testPart(0, 1<<10, s.attempt(uint64(i+j))), uint8(r.IntN(6))
 					p.Layout.Scheme, p.Layout.Group = layout.Scheme{Data: 1, Parity: 2}, layout.GroupID(r.IntN(32))
@@ -268,9 +268,9 @@ func BenchmarkIndexedPut(b *testing.B) {
 					if strings.HasPrefix(name, "random") {             // releases up to cluster version 6 made fully random IDs
 						binary.BigEndian.PutUint64(id[:], r.Uint64())
 					}
-					pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
+					batch = append(batch, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
 				}
-				if err := s.apply(pack...)[0].Err(); err != nil {
+				if err := s.apply(batch...)[0].Err(); err != nil {
 					b.Fatal(err)
 				}
 			}

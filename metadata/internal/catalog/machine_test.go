@@ -99,14 +99,14 @@ func (b *bench) apply(commands ...txn.Command) []txn.Result {
 	return b.applyBytes(txn.EncodePack(p))
 }
 
-func (b *bench) applyBytes(packs ...[]byte) (all []txn.Result) {
+func (b *bench) applyBytes(batches ...[]byte) (all []txn.Result) {
 	b.t.Helper()
 	b.Begin()
-	for _, p := range packs {
+	for _, p := range batches {
 		b.index++
 		results, err := b.ApplyPack(p)
 		if err != nil {
-			b.t.Fatalf("applyPack: %v", err)
+			b.t.Fatalf("applying a log entry: %v", err)
 		}
 		all = append(all, results...)
 	}
@@ -198,7 +198,7 @@ func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) objec
 }
 
 // reencodeOf returns the command that re-encodes a part with the cluster's full scheme.
-func wider(id layout.UploadID, p objects.Part, attempt layout.AttemptID) *maintenance.WidenPart {
+func reencodeOf(id layout.UploadID, p objects.Part, attempt layout.AttemptID) *maintenance.WidenPart {
 	return &maintenance.WidenPart{WidenedPart: maintenance.WidenedPart{PartRef: objects.PartRef{Upload: id, Number: p.Number, Attempt: p.Layout.Attempt}, Layout: testPart(p.Number, p.Layout.Size, attempt).Layout}}
 }
 
@@ -394,7 +394,7 @@ func TestBucketWithContentStays(t *testing.T) {
 	b.must(&deleteBucket{Request: testRequest(13), Name: "b"})
 }
 
-func TestMemoryOfTheStateMachineEnds(t *testing.T) {
+func TestStoredResultsExpire(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	b.must(commitOf(ref, testPart(1, 1, b.attempt(1))))

@@ -18,9 +18,9 @@ import (
 type versionGenerator struct {
 	// allowed says which features each bucket may enable in this run. Versioning and object lock cannot be turned
 	// off, so without a limit every bucket would soon have both.
-	ambition map[string]modelAmbition
-	keys     []string      // only a few, so that each gets many versions
-	offset   time.Duration // the error that all nodes' clocks have in common
+	allowed map[string]modelFeatures
+	keys    []string      // only a few, so that each gets many versions
+	offset  time.Duration // the error that all nodes' clocks have in common
 
 	// The state before the current batch of commands.
 	versions []objects.Object
@@ -29,17 +29,17 @@ type versionGenerator struct {
 	steps    []*transfer.StepRestore
 }
 
-type modelAmbition uint8
+type modelFeatures uint8
 
 const (
-	staysUnversioned modelAmbition = iota
+	staysUnversioned modelFeatures = iota
 	getsVersions
 	getsLocks
 )
 
 func newVersionGenerator(r *rand.Rand) *versionGenerator {
-	g := &versionGenerator{ambition: map[string]modelAmbition{
-		"b": getsVersions + modelAmbition(r.IntN(2)), "c": modelAmbition(r.IntN(3)), "bb": modelAmbition(r.IntN(3)),
+	g := &versionGenerator{allowed: map[string]modelFeatures{
+		"b": getsVersions + modelFeatures(r.IntN(2)), "c": modelFeatures(r.IntN(3)), "bb": modelFeatures(r.IntN(3)),
 	}}
 	for range 2 + r.IntN(6) {
 		g.keys = append(g.keys, modelKeys[1+r.IntN(len(modelKeys)-1)])
@@ -55,7 +55,7 @@ func (g *generator) clock() time.Time {
 
 // sampleVersions reads some versions for the next commands to use, and plans the next step of each restore. It may
 // also make the clocks jump.
-func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
+func (g *generator) sampleVersions(t *testing.T, b *bench, m *model) {
 	t.Helper()
 	if g.IntN(40) == 0 {
 		g.offset = []time.Duration{0, 0, 0, time.Second, 15 * time.Minute, -time.Hour, 366 * 24 * time.Hour}[g.IntN(7)]
@@ -65,7 +65,7 @@ func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 		bucket := m.buckets[name]
 		g.spans[name] = [2]time.Time{bucket.horizon, bucket.stamp}
 		if bucket.restore != nil {
-			g.lookAtRestore(t, b, name)
+			g.sampleRestore(t, b, name)
 		}
 		for _, key := range slices.Concat(g.keys, []string{g.key(), g.key()}) {
 			versions := bucket.keys[key]
@@ -90,7 +90,7 @@ func (g *generator) lookAtVersions(t *testing.T, b *bench, m *model) {
 
 // sampleRestore plans a step of a restore as a leader does. It may shorten the step, so that the restore takes
 // several steps.
-func (g *generator) lookAtRestore(t *testing.T, b *bench, bucket string) {
+func (g *generator) sampleRestore(t *testing.T, b *bench, bucket string) {
 	t.Helper()
 	at, err := b.reader().BucketRestore(t.Context(), bucket)
 	if err != nil {
@@ -133,8 +133,8 @@ func (g *generator) versioned() txn.Command {
 	case n < 9:
 		return &objects.ConfigureBucket{Request: request, BucketChange: g.bucketChange(bucket)}
 	case n < 10:
-		b := objects.Bucket{Name: bucket, Owner: g.user(), ObjectLock: g.ambition[bucket] == getsLocks}
-		if g.ambition[bucket] > staysUnversioned {
+		b := objects.Bucket{Name: bucket, Owner: g.user(), ObjectLock: g.allowed[bucket] == getsLocks}
+		if g.allowed[bucket] > staysUnversioned {
 			b.Versioning = objects.VersioningEnabled
 		}
 		return &objects.CreateBucket{Request: request, Bucket: b}
@@ -152,7 +152,7 @@ func (g *generator) versioned() txn.Command {
 	case n < 45 || len(g.versions) == 0:
 		put := &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: bucket, Key: key, ID: testUpload(id), Part: g.part()}}
 		if g.IntN(4) == 0 {
-			g.renew(put)
+			g.addOptional(put)
 		}
 		put.Lock = g.lock(bucket)
 		return put
@@ -170,10 +170,10 @@ func (g *generator) anyVersion() objects.Object { return g.versions[g.IntN(len(g
 
 func (g *generator) bucketChange(bucket string) objects.BucketChange {
 	change := objects.BucketChange{Bucket: bucket}
-	if g.ambition[bucket] > staysUnversioned && g.IntN(2) == 0 {
+	if g.allowed[bucket] > staysUnversioned && g.IntN(2) == 0 {
 		change.Versioning = []objects.VersioningState{objects.VersioningEnabled, objects.VersioningEnabled, objects.VersioningSuspended}[g.IntN(3)]
 	}
-	change.EnableLock = g.ambition[bucket] == getsLocks && g.IntN(4) == 0
+	change.EnableLock = g.allowed[bucket] == getsLocks && g.IntN(4) == 0
 	if g.IntN(4) == 0 {
 		change.DefaultRetention = &[]objects.DefaultRetention{{Mode: txn.Governance, Years: 1}, {Mode: txn.Compliance, Days: 1}, {}, {}, {}, {}}[g.IntN(6)]
 	}
@@ -202,7 +202,7 @@ func (g *generator) retention() txn.Retention {
 }
 
 func (g *generator) lock(bucket string) (l objects.Lock) {
-	if g.ambition[bucket] != getsLocks && g.IntN(20) > 0 {
+	if g.allowed[bucket] != getsLocks && g.IntN(20) > 0 {
 		return l
 	}
 	if g.IntN(3) == 0 {
@@ -218,7 +218,7 @@ func (g *generator) copyVersion(id uint64, bucket, key string) txn.Command {
 	source := g.anyVersion()
 	x := &objects.CopyObjectCommand{Request: testRequest(id), From: modelSeen(source), Bucket: bucket, Key: key, Modified: time.Unix(int64(id), 0).UTC()}
 	if g.IntN(4) == 0 {
-		g.renew(x)
+		g.addOptional(x)
 	}
 	x.Lock = g.lock(bucket)
 	switch g.IntN(6) {
@@ -245,7 +245,7 @@ func (g *generator) changeVersion(id uint64) txn.Command {
 	if public := g.IntN(2) == 0; g.IntN(6) == 0 {
 		x.PublicRead = &public
 	}
-	if g.ambition[o.Bucket] != getsLocks && g.IntN(10) > 0 {
+	if g.allowed[o.Bucket] != getsLocks && g.IntN(10) > 0 {
 		return x
 	}
 	if g.IntN(3) > 0 {

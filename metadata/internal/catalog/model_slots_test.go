@@ -19,15 +19,15 @@ import (
 // changes record. It is part of the reference model in model_test.go. Unlike the registry, it never drops old
 // events.
 type slotsModel struct {
-	now    layout.RegistryTime // the registry time of the current command
-	knows  txn.Version
-	stores map[layout.StoreID]layout.NodeID
-	holder map[modelSlot]layout.StoreID
-	moves  map[modelSlot]layout.Move      // the last move of each slot
-	past   map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
-	epoch  map[layout.GroupID]uint32
-	duties map[layout.StoreID]topology.Duty
-	until  map[layout.NodeID]time.Time // the end of each member's maintenance
+	now         layout.RegistryTime // the registry time of the current command
+	knows       txn.Version
+	stores      map[layout.StoreID]layout.NodeID
+	holder      map[modelSlot]layout.StoreID
+	moves       map[modelSlot]layout.Move      // the last move of each slot
+	past        map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
+	epoch       map[layout.GroupID]uint32
+	driveStates map[layout.StoreID]topology.Duty
+	until       map[layout.NodeID]time.Time // the end of each member's maintenance
 	growthModel
 	policy topology.RepairPolicy
 	events []topology.Event
@@ -42,7 +42,7 @@ type modelSlot struct {
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
-		epoch: map[layout.GroupID]uint32{}, duties: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
+		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
 	}
 	s.until = map[layout.NodeID]time.Time{}
 	for id := range b.Members {
@@ -84,7 +84,7 @@ func (m *model) applySlots(cmd txn.Command) error {
 	s.knows = m.version
 	switch x := cmd.(type) {
 	case *topology.SetDuty:
-		return m.once(x.Request, func() error { return s.setDuty(x.Duty) })
+		return m.once(x.Request, func() error { return s.setDriveState(x.Duty) })
 	case *topology.SetMaintenance:
 		return m.once(x.Request, func() error { return s.setMaintenance(x.Maintenance) })
 	case *topology.MoveSlotCommand:
@@ -135,17 +135,17 @@ func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
 	return nil
 }
 
-func (s *slotsModel) setDuty(d topology.Duty) error {
+func (s *slotsModel) setDriveState(d topology.Duty) error {
 	node, known := s.stores[d.Store]
 	switch {
 	case !known:
 		return txn.ErrInvalid
-	case s.duties[d.Store].Version != d.Version:
+	case s.driveStates[d.Store].Version != d.Version:
 		return txn.ErrDutyChanged
 	}
 	d.Version++
 	d.Since = s.now
-	s.duties[d.Store] = d
+	s.driveStates[d.Store] = d
 	s.note(topology.Event{Kind: topology.EventDuty, Node: node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
@@ -167,7 +167,7 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 			return txn.ErrSlotChanged
 		}
 	}
-	if s.duties[x.To].State != topology.DutyIn {
+	if s.driveStates[x.To].State != topology.DutyIn {
 		return txn.ErrDutyChanged
 	}
 	s.epoch[x.Group]++
@@ -193,7 +193,7 @@ func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 		first = []layout.StoreID{s.past[at][0]}
 	}
 	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool {
-		return store == now || s.duties[store].State == topology.DutyDead || slices.Contains(first, store)
+		return store == now || s.driveStates[store].State == topology.DutyDead || slices.Contains(first, store)
 	})...)
 }
 
@@ -230,7 +230,7 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 		return txn.ErrSlotChanged
 	}
 	for _, former := range append(slices.Clone(s.past[at]), move.Former) {
-		if state := s.duties[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
+		if state := s.driveStates[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
 			return txn.ErrSlotChanged
 		}
 	}
@@ -297,8 +297,8 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 			t.Fatalf("maintenance of %s until %v, want %v", id, got, until)
 		}
 	}
-	if !maps.Equal(fresh.Duties, s.duties) {
-		t.Fatalf("duties %+v, want %+v", fresh.Duties, s.duties)
+	if !maps.Equal(fresh.Duties, s.driveStates) {
+		t.Fatalf("drive states %+v, want %+v", fresh.Duties, s.driveStates)
 	}
 	var p topology.RepairPolicy
 	if _, err := txn.GetRow(b.DB, topology.RepairKey(), p.Code); err != nil || p != s.policy {
@@ -324,7 +324,7 @@ func (g *generator) slotChange(id uint64) txn.Command {
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:
-		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.duties[store].Version}
+		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[store].Version}
 		if g.IntN(2) == 0 {
 			d.State = topology.DutyIn // otherwise there would soon be no drive that can accept a slot
 		}

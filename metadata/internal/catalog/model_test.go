@@ -88,7 +88,7 @@ func (m *model) once(id layout.RequestID, decide func() error) error {
 }
 
 // keepRefusal is like once, but stores only a refusal. It models txn.Machine.Firmly.
-func (m *model) firmly(id string, decide func() error) error {
+func (m *model) keepRefusal(id string, decide func() error) error {
 	if err := m.refused[id]; err != nil {
 		return err
 	}
@@ -123,15 +123,15 @@ func (m *model) apply(cmd txn.Command) error {
 	case *deleteBucket:
 		return m.once(x.Request, func() error { return m.deleteBucket(x.Name) })
 	case *objects.CreateUpload:
-		return m.firmly(x.Upload.ID.String(), func() error { return m.createUpload(x.Upload) })
+		return m.keepRefusal(x.Upload.ID.String(), func() error { return m.createUpload(x.Upload) })
 	case *objects.CommitPart:
 		return m.commitPart(x)
 	case *objects.CompleteUploadCommand:
-		return m.firmly(fmt.Sprint(x.Request), func() error { return m.complete(x) })
+		return m.keepRefusal(fmt.Sprint(x.Request), func() error { return m.complete(x) })
 	case *objects.AbortUpload:
 		return m.abort(x.Ref)
 	case *objects.PutObjectCommand:
-		return m.firmly(x.ID.String(), func() error { return m.put(x) })
+		return m.keepRefusal(x.ID.String(), func() error { return m.put(x) })
 	case *objects.DeleteObject:
 		return m.once(x.Request, func() error { return m.deleteObject(x.Bucket, x.Key) })
 	case *objects.ExpireObject:
@@ -141,9 +141,9 @@ func (m *model) apply(cmd txn.Command) error {
 	case *objects.CopyObjectCommand:
 		return m.once(x.Request, func() error { return m.copy(x) })
 	case *maintenance.WidenPart:
-		return m.storeAnew(x.WidenedPart, false)
+		return m.reencode(x.WidenedPart, false)
 	case *maintenance.ReencodePart:
-		return m.storeAnew(x.WidenedPart, true)
+		return m.reencode(x.WidenedPart, true)
 	}
 	return m.applySlots(cmd)
 }
@@ -191,7 +191,7 @@ func (m *model) commitPart(x *objects.CommitPart) error {
 	if u == nil || objects.DigestKey(u.ref.Bucket, u.ref.Key) != x.Key {
 		return txn.ErrUploadNotFound
 	}
-	return m.firmly(x.Part.Layout.Attempt.String(), func() error {
+	return m.keepRefusal(x.Part.Layout.Attempt.String(), func() error {
 		p, err := m.place(x.Part)
 		if err != nil {
 			return err
@@ -231,8 +231,8 @@ func (m *model) abort(ref objects.UploadRef) error {
 }
 
 func (m *model) complete(x *objects.CompleteUploadCommand) error {
-	wish := fmt.Sprint(x.UploadRef, x.Parts, x.ETag, x.Headers)
-	if w, ended := m.ended[x.ID]; ended && w == wish {
+	request := fmt.Sprint(x.UploadRef, x.Parts, x.ETag, x.Headers)
+	if w, ended := m.ended[x.ID]; ended && w == request {
 		m.made = m.every[x.ID].made
 		return nil
 	} else if ended {
@@ -245,7 +245,7 @@ func (m *model) complete(x *objects.CompleteUploadCommand) error {
 	if u == nil || u.ref != x.UploadRef {
 		return txn.ErrUploadNotFound
 	}
-	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
+	if err := m.checkCondition(x.If, x.Bucket, x.Key); err != nil {
 		return err
 	}
 	kept := map[layout.PartNumber]objects.Part{}
@@ -274,7 +274,7 @@ func (m *model) complete(x *objects.CompleteUploadCommand) error {
 		maps.DeleteFunc(u.rest, func(n layout.PartNumber, _ objects.Part) bool { _, named := kept[n]; return named })
 	}
 	u.parts, u.made = kept, m.made
-	m.ended[x.ID] = wish
+	m.ended[x.ID] = request
 	return nil
 }
 
@@ -380,7 +380,7 @@ func (m *model) copy(x *objects.CopyObjectCommand) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
-	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
+	if err := m.checkCondition(x.If, x.Bucket, x.Key); err != nil {
 		return err
 	}
 	at := m.find(x.From)
@@ -420,7 +420,7 @@ func (m *model) copy(x *objects.CopyObjectCommand) error {
 	})
 }
 
-func (m *model) storeAnew(x maintenance.WidenedPart, any bool) error {
+func (m *model) reencode(x maintenance.WidenedPart, any bool) error {
 	if m.seen[x.Layout.Attempt] {
 		return nil
 	}
@@ -455,7 +455,7 @@ func (m *model) put(x *objects.PutObjectCommand) error {
 	if err := m.writable(x.Bucket); err != nil {
 		return err
 	}
-	if err := m.judge(x.If, x.Bucket, x.Key); err != nil {
+	if err := m.checkCondition(x.If, x.Bucket, x.Key); err != nil {
 		return err
 	}
 	part, err := m.place(x.Part)
@@ -483,7 +483,7 @@ type modelPayload struct {
 	size int64
 }
 
-func (m *model) judge(i objects.Condition, bucket, key string) error {
+func (m *model) checkCondition(i objects.Condition, bucket, key string) error {
 	u := m.current(bucket, key)
 	if i.Kind == 0 || u == nil && (i.Kind == objects.IfAbsent || i.Kind == objects.IfOtherETag) {
 		return nil
@@ -511,16 +511,16 @@ type generator struct {
 	version txn.Version // the cluster version whose features may be used; 0 means Version1
 	etags   []string    // the ETags of the objects before the current batch
 
-	now    layout.RegistryTime
-	groups []layout.Group // the groups before the current batch; if nil, no slots are moved
-	duties map[layout.StoreID]topology.Duty
-	class  uint64 // the version of the storage class
+	now         layout.RegistryTime
+	groups      []layout.Group // the groups before the current batch; if nil, no slots are moved
+	driveStates map[layout.StoreID]topology.Duty
+	class       uint64 // the version of the storage class
 
 	*versionGenerator // if nil, no versioning, locks or quotas are used; needs Version7
 }
 
 // sample reads the objects that the next commands may use, and registers their digests with the model.
-func (g *generator) look(t *testing.T, b *bench, m *model) {
+func (g *generator) sample(t *testing.T, b *bench, m *model) {
 	g.seen, g.ends, g.etags = g.seen[:0], g.ends[:0], append(g.etags[:0], "nobody's")
 	err := txn.Scan(b.DB, []byte{txn.RowObject}, func(_, value []byte) error {
 		var o objects.Object
@@ -598,7 +598,7 @@ func (g *generator) command() txn.Command {
 	if g.versionGenerator != nil && g.IntN(3) > 0 {
 		cmd = g.versioned()
 	} else if cmd = g.fresh(); g.version >= txn.Version2 && g.IntN(2) == 0 {
-		g.renew(cmd)
+		g.addOptional(cmd)
 	}
 	g.past = append(g.past, cmd)
 	return cmd
@@ -615,7 +615,7 @@ func modelMark(o objects.Optional) string {
 }
 
 // addOptional adds fields to a command that were introduced with cluster version 2.
-func (g *generator) renew(cmd txn.Command) {
+func (g *generator) addOptional(cmd txn.Command) {
 	g.next++
 	optional := objects.Optional{Tags: objects.Tags{modelTag: fmt.Sprint(g.next)}, PublicRead: g.version >= txn.Version7 && g.next%3 == 0}
 	if g.IntN(2) == 0 {
@@ -652,13 +652,13 @@ func (g *generator) fresh() txn.Command {
 		if g.IntN(20) == 0 {
 			p.Number++
 		}
-		x := wider(p.Upload, p.Part, g.attempt(1<<40+id)) // an attempt ID that no other command uses
+		x := reencodeOf(p.Upload, p.Part, g.attempt(1<<40+id)) // an attempt ID that no other command uses
 		if g.version >= txn.Version3 && g.IntN(2) == 0 {
 			return &maintenance.ReencodePart{WidenedPart: x.WidenedPart}
 		}
 		return x
 	case n >= 28:
-		return &objects.AppendObjectCommand{Request: testRequest(id), AppendObject: g.appendix(id)}
+		return &objects.AppendObjectCommand{Request: testRequest(id), AppendObject: g.randomAppend(id)}
 	case n >= 24 && len(g.seen) > 0:
 		return &objects.CopyObjectCommand{
 			Request: testRequest(id), From: g.seen[g.IntN(len(g.seen))], Bucket: g.bucket(), Key: g.key(),
@@ -695,7 +695,7 @@ func (g *generator) fresh() txn.Command {
 
 // randomAppend returns a request that extends an appendable object, or that creates one under a key that may
 // already be in use.
-func (g *generator) appendix(id uint64) (a objects.AppendObject) {
+func (g *generator) randomAppend(id uint64) (a objects.AppendObject) {
 	a = objects.AppendObject{Bucket: g.bucket(), Key: g.key(), Create: true, ID: testUpload(id)}
 	if len(g.ends) > 0 && g.IntN(4) > 0 {
 		a = g.ends[g.IntN(len(g.ends))]
@@ -747,13 +747,13 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 	feeds.listen(one)
 	for step := range 400 {
 		index.shorten(one, two)
-		g.look(t, one, m)
-		g.groups, g.duties, g.class = slices.Clone(one.Groups), maps.Clone(one.Duties), one.Class(layout.StandardClass).Version
+		g.sample(t, one, m)
+		g.groups, g.driveStates, g.class = slices.Clone(one.Groups), maps.Clone(one.Duties), one.Class(layout.StandardClass).Version
 		g.now = layout.RegistryTime(step + 3) // no attempt may begin at time 0, which marks a class as closed
 		m.slots.now = g.now
 		var commands []txn.Command
 		if g.versionGenerator != nil {
-			g.lookAtVersions(t, one, m)
+			g.sampleVersions(t, one, m)
 		}
 		for range 1 + r.IntN(largest) {
 			commands = append(commands, g.command())
@@ -793,7 +793,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			m.version, g.version, g.versionGenerator = txn.Known, txn.Known, newVersionGenerator(r)
 		}
 		if r.IntN(25) == 0 {
-			one = one.reborn()
+			one = one.fromSnapshot()
 			feeds.listen(one)
 		}
 		if r.IntN(10) == 0 {
@@ -811,7 +811,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 }
 
 // fromSnapshot returns a new bench with a copy of the rows of b, like a node that has installed a snapshot.
-func (b *bench) reborn() *bench {
+func (b *bench) fromSnapshot() *bench {
 	b.t.Helper()
 	other := vfs.NewMem()
 	if err := errors.Join(b.DB.Flush(), b.DB.Checkpoint("copy")); err != nil {

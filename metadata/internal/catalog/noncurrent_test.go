@@ -86,7 +86,7 @@ func newStack(t *testing.T) *stack {
 	return s
 }
 
-func TestGarbageOfANoncurrentVersionIsStillNamed(t *testing.T) {
+func TestReferenceCheckSeesNoncurrentVersions(t *testing.T) {
 	s := newStack(t)
 	gone, underMarker := s.write("gone", 1), s.find("b", objects.NullVersion)
 	s.remove("gone", gone.VersionID)

@@ -232,7 +232,7 @@ func TestAQuotaEndsWithItsBucketOrUser(t *testing.T) {
 	}
 	b.limitBucket("b", objects.Quota{Bytes: 1})
 	b.limitUser("me", objects.Quota{Bytes: 1})
-	b.reborn().want(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "c", Key: "k", ID: testUpload(9), Part: testPart(0, 2, b.attempt(9))}}, txn.ErrQuotaExceeded)
+	b.fromSnapshot().want(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "c", Key: "k", ID: testUpload(9), Part: testPart(0, 2, b.attempt(9))}}, txn.ErrQuotaExceeded)
 	b.put("b", "k", 2, txn.ErrQuotaExceeded)
 	noErrors(t, c.DeleteBucket(ctx, "b"), c.DeleteBucket(ctx, "c"), c.DeleteUser(ctx, "me"))
 	noErrors(t, c.CreateUser(ctx, access.User{ID: "me"}), c.CreateBucket(ctx, objects.Bucket{Name: "b", Owner: "me"}))
@@ -282,7 +282,7 @@ func TestRowCheckFindsWrongQuotaCounters(t *testing.T) {
 		b := newQuotaBench(t, txn.Version7)
 		b.limitUser("me", objects.Quota{Bytes: 10})
 		b.part(b.open(1, "k"), 1, 5, nil)
-		damaged := b.reborn()
+		damaged := b.fromSnapshot()
 		damaged.Begin()
 		noErrors(t, damage(damaged.Machine), damaged.Commit(damaged.index, 1))
 		if report, err := verifyBytes(backupOf(t, damaged)); err != nil || len(report.Problems) == 0 {

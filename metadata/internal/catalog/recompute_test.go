@@ -73,7 +73,7 @@ func newCountedBench(t *testing.T) *bench {
 	return b
 }
 
-func TestRecomputeGivesBackTheSoundRows(t *testing.T) {
+func TestRecomputeRestoresTheCorrectRows(t *testing.T) {
 	usage := func(change func(*objects.UsageRow)) func(*bench) {
 		return editRow(objects.UsageKey("b"), (*objects.UsageRow).Code, change)
 	}

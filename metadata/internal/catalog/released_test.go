@@ -28,9 +28,9 @@ func TestReleaseDecidesTheSame(t *testing.T) {
 			rounds = 3
 		}
 		for round := range rounds {
-			live := liveBeside
+			live := compareWithRelease
 			if txn.Version(old.Version) >= txn.Version7 && round%2 == 1 {
-				live = versionsBeside
+				live = compareVersionsWithRelease
 			}
 			t.Run(fmt.Sprint("round ", round), func(t *testing.T) { live(t, r, old) })
 		}
@@ -38,12 +38,12 @@ func TestReleaseDecidesTheSame(t *testing.T) {
 }
 
 // pairedBench is a bench (a state machine without Raft) whose log entries are also applied by an earlier release.
-type beside struct {
+type pairedBench struct {
 	*bench
 	old *released.Reader
 }
 
-func (b *beside) apply(commands ...txn.Command) []txn.Result {
+func (b *pairedBench) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
 	p := txn.Pack{Time: b.now}
 	for _, cmd := range commands {
@@ -75,7 +75,7 @@ func (b *beside) apply(commands ...txn.Command) []txn.Result {
 	return got
 }
 
-func (b *beside) compareRows(when string) {
+func (b *pairedBench) compareRows(when string) {
 	b.t.Helper()
 	is := b.hash()
 	if was, err := b.old.Ask("hash", nil); err != nil || !bytes.Equal(is[:], was) {
@@ -84,7 +84,7 @@ func (b *beside) compareRows(when string) {
 }
 
 // otherRows lists the rows that differ between the two releases.
-func (b *beside) otherRows() string {
+func (b *pairedBench) otherRows() string {
 	all, err := b.old.Ask("backup", nil)
 	if err != nil {
 		return err.Error()
@@ -118,8 +118,8 @@ func names(commands []txn.Command) (all string) {
 
 // compareWithRelease runs one registry on both releases. It applies the commands of the model test's generator and
 // some other kinds, frees garbage, lets a day pass, and has each release load the other's backups.
-func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
-	b, g := &beside{newSpareBench(t), old}, &generator{Rand: r, version: txn.Version(old.Version)}
+func compareWithRelease(t *testing.T, r *rand.Rand, old *released.Reader) {
+	b, g := &pairedBench{newSpareBench(t), old}, &generator{Rand: r, version: txn.Version(old.Version)}
 	if g.version > txn.Version1 {
 		b.must(&RaiseVersion{To: g.version})
 	}
@@ -132,8 +132,8 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 		if r.IntN(100) == 0 {
 			b.now += txn.AttemptLifetime
 		}
-		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
-		g.look(t, b.bench, m)
+		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
+		g.sample(t, b.bench, m)
 		var commands []txn.Command
 		for range 1 + r.IntN(20) {
 			commands = append(commands, g.command())
@@ -154,8 +154,8 @@ func liveBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 // compareVersionsWithRelease adds the commands for versions, locks, quotas, restores and feeds, and the clock and
 // origin of each command. The generator derives those from the model, so the commands are applied to the model
 // too.
-func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
-	b := &beside{newSpareBench(t), old}
+func compareVersionsWithRelease(t *testing.T, r *rand.Rand, old *released.Reader) {
+	b := &pairedBench{newSpareBench(t), old}
 	g := &generator{Rand: r, version: txn.Version(old.Version), versionGenerator: newVersionGenerator(r)}
 	b.must(&RaiseVersion{To: g.version})
 	if _, err := old.Ask("load", backupOf(t, b.bench)); err != nil {
@@ -167,10 +167,10 @@ func versionsBeside(t *testing.T, r *rand.Rand, old *released.Reader) {
 	feeds.listen(b.bench)
 	for step := range 300 {
 		b.now = layout.RegistryTime(step + 3)
-		g.look(t, b.bench, m)
-		g.now, g.groups, g.duties, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
+		g.sample(t, b.bench, m)
+		g.now, g.groups, g.driveStates, g.class = b.now, slices.Clone(b.Groups), maps.Clone(b.Duties), b.Class(layout.StandardClass).Version
 		m.slots.now = b.now
-		g.lookAtVersions(t, b.bench, m)
+		g.sampleVersions(t, b.bench, m)
 		var commands []txn.Command
 		for range 1 + r.IntN(20) {
 			commands = append(commands, g.command())
@@ -212,7 +212,7 @@ func (g *generator) rare(step uint64) txn.Command {
 }
 
 // exchange makes each release continue from a backup that the other has written.
-func (b *beside) exchange() {
+func (b *pairedBench) exchange() {
 	b.t.Helper()
 	mine := backupOf(b.t, b.bench)
 	theirs, err := b.old.Ask("backup", nil)
@@ -222,7 +222,7 @@ func (b *beside) exchange() {
 	if _, err := b.old.Ask("load", mine); err != nil {
 		b.t.Fatal(err)
 	}
-	b.compareRows("with a backup of this program")
+	b.compareRows("with a backup of this release")
 	if !bytes.Equal(mine[verify.BackupHeaderSize:], theirs[verify.BackupHeaderSize:]) {
 		b.t.Fatal("the release writes other backups")
 	}

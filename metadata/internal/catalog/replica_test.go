@@ -119,9 +119,9 @@ func TestReplicaRefusesStaleAndConflictingWrites(t *testing.T) {
 	w.equal(w.version("r", "k", "").Tags, v.Tags)
 
 	w.is(w.replicate(transfer.ReplicaPut, v), txn.ErrReplicaDiverged) // the data of a version never changes
-	twin := sourceVersion(1)
-	twin.VersionID = objects.NewVersionID(twin.Seq, [16]byte{15: 0xee})
-	w.is(w.replicate(transfer.ReplicaPut, twin), txn.ErrReplicaDiverged)
+	conflicting := sourceVersion(1)
+	conflicting.VersionID = objects.NewVersionID(conflicting.Seq, [16]byte{15: 0xee})
+	w.is(w.replicate(transfer.ReplicaPut, conflicting), txn.ErrReplicaDiverged)
 
 	for _, spoil := range []func(*transfer.ReplicaWrite){
 		func(x *transfer.ReplicaWrite) { x.Version.Seq++ },

@@ -28,7 +28,7 @@ func (w *twice) replicaState() transfer.ReplicaState {
 	return s
 }
 
-func TestAReplicaRefusesAnotherHistory(t *testing.T) {
+func TestAReplicaRefusesADivergedSource(t *testing.T) {
 	w, ctx := newGuardedReplica(t, false), t.Context()
 	first, second := testRequest(1), testRequest(2)
 	write := func(op transfer.ReplicaOp, link layout.RequestID) error {

@@ -292,7 +292,7 @@ func TestRestoreSplitsStepsAndCanBeAborted(t *testing.T) {
 	}
 	x.wantState(then)
 	x.wantConsistent()
-	if !kinds[txn.KindHaltRestore].mends || kinds[txn.KindHaltRestore].grows {
+	if !kinds[txn.KindHaltRestore].allowOneCopy || kinds[txn.KindHaltRestore].grows {
 		t.Error("an abort must be accepted in a full registry, and with one of two nodes offline")
 	}
 }

@@ -32,7 +32,7 @@ func (b *bench) move(request uint64, slot uint8, epoch uint32, to byte) *topolog
 	return &topology.MoveSlotCommand{Request: testRequest(request), MoveSlot: topology.MoveSlot{Slot: slot, Epoch: epoch, To: layout.StoreID{1, to}, Reason: "test"}}
 }
 
-func TestDutyIsVersioned(t *testing.T) {
+func TestDriveStateIsVersioned(t *testing.T) {
 	b := newSpareBench(t)
 	store := layout.StoreID{1, 2}
 	out := &topology.SetDuty{Request: testRequest(50), Duty: topology.Duty{Store: store, State: topology.DutyOut, Reason: "absent"}}
@@ -43,7 +43,7 @@ func TestDutyIsVersioned(t *testing.T) {
 	b.want(&topology.SetDuty{Request: testRequest(52), Duty: topology.Duty{Store: layout.StoreID{9}}}, txn.ErrInvalid)
 	want := topology.Duty{Store: store, State: topology.DutyOut, Version: 1, Reason: "absent", Since: 70}
 	if got := b.Topology(layout.ClusterID{}).Duty(store); got != want {
-		t.Errorf("duty %+v, want %+v", got, want)
+		t.Errorf("drive state %+v, want %+v", got, want)
 	}
 	again, err := OpenMachine(b.DB)
 	if err != nil || again.Duties[store] != want {
@@ -51,7 +51,7 @@ func TestDutyIsVersioned(t *testing.T) {
 	}
 }
 
-func TestSlotChangesHandsOnceAndSettles(t *testing.T) {
+func TestSlotIsReassignedOnceAndSettles(t *testing.T) {
 	b := newSpareBench(t)
 	before := b.Topology(layout.ClusterID{})
 	b.want(b.move(60, 2, 9, 7), txn.ErrSlotChanged) // wrong epoch
@@ -176,7 +176,7 @@ func TestOnlyASlotThatMovesOnIsANewKindOfCommand(t *testing.T) {
 
 // The list of a slot's former drives is limited, however often the slot moves. It always includes the first drive,
 // which had all the chunks.
-func TestPastHoldersHaveABound(t *testing.T) {
+func TestPastHoldersAreLimited(t *testing.T) {
 	b := newSpareBench(t)
 	first := b.Groups[0].Slots[2]
 	for i := range uint32(2 * topology.MaxPast) {
@@ -292,7 +292,7 @@ func TestHealIsRecordedForTheHolderOfTheSlot(t *testing.T) {
 
 // Slot moves are interleaved with other commands at random. No commit may record a chunk that was placed before
 // its slot moved, and the rows must stay consistent.
-func TestMovesMingleWithEverythingElse(t *testing.T) {
+func TestSlotMovesInterleavedWithOtherCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}

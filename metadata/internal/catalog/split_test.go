@@ -61,7 +61,7 @@ func TestASplitCopiesSlotsAndMoves(t *testing.T) {
 	b.want(&topology.SplitGroups{Request: testRequest(64), Class: layout.StandardClass, Version: 1, First: 6}, txn.ErrClassChanged)
 	b.want(&topology.SplitGroups{Request: testRequest(65), Class: "OTHER", Version: 0, First: 6}, txn.ErrInvalid)
 
-	b = b.reborn()
+	b = b.fromSnapshot()
 	after := b.Topology(layout.ClusterID{}).Groups
 	if want := layout.Split(before); !reflect.DeepEqual(after, want) {
 		t.Errorf("groups:\n got %+v\nwant %+v", after, want)
@@ -134,7 +134,7 @@ func TestHalvesEndWhenTheyAreEmpty(t *testing.T) {
 	p := b.partIn(3, 1)
 	b.must(commitOf(ref, p))
 	b.must(b.split(60))
-	b.must(&maintenance.ReencodePart{WidenedPart: wider(ref.ID, p, b.partIn(2, 2).Layout.Attempt).WidenedPart}) // placed before the split
+	b.must(&maintenance.ReencodePart{WidenedPart: reencodeOf(ref.ID, p, b.partIn(2, 2).Layout.Attempt).WidenedPart}) // placed before the split
 	pair := layout.Scheme{Data: 1, Parity: 1}
 	b.must(&topology.AddGroups{Request: testRequest(61), Groups: []layout.Group{{
 		ID: 6, Epoch: 1, Slots: b.Groups[2].Slots[:2], Purpose: layout.Purpose{Class: layout.StandardClass, Scheme: pair},
@@ -153,7 +153,7 @@ func TestHalvesEndWhenTheyAreEmpty(t *testing.T) {
 	late := b.partIn(2, 3)
 	late.Layout.Group = 1
 	b.want(commitOf(ref, late), txn.ErrSlotsMoved)
-	b.reborn().mustVerify()
+	b.fromSnapshot().mustVerify()
 }
 
 func TestSplitsStopAtTheGroupLimit(t *testing.T) {
@@ -162,7 +162,7 @@ func TestSplitsStopAtTheGroupLimit(t *testing.T) {
 		b.must(b.split(uint64(100 + groups)))
 	}
 	b.want(b.split(60), txn.ErrInvalid)
-	if got, want := len(b.reborn().Groups), 2*layout.MaxGroups-2; got != want {
+	if got, want := len(b.fromSnapshot().Groups), 2*layout.MaxGroups-2; got != want {
 		t.Errorf("%d group IDs, want %d", got, want)
 	}
 }

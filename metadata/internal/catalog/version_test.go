@@ -51,7 +51,7 @@ func TestALaterFormNeedsItsVersion(t *testing.T) {
 
 // Rows or a log entry from a newer cluster version than this binary supports take the copy out of service. They
 // must not be reported as damage.
-func TestANewerRegistryWaitsForItsProgram(t *testing.T) {
+func TestANewerRegistryNeedsANewerBinary(t *testing.T) {
 	b := newBench(t)
 	b.must(&RaiseVersion{To: txn.Known})
 	b.Meta.Format = txn.FormatOf(txn.Known)
@@ -86,6 +86,6 @@ func mustEncode(t *testing.T, cmd txn.Command) []byte {
 // Pebble must write the on-disk format that released binaries can read, even if the library supports a newer one.
 func TestPebbleWritesTheFormatOfTheVersion(t *testing.T) {
 	if got := memDB(t, vfs.NewMem()).FormatMajorVersion(); got != 24 {
-		t.Errorf("rows are of Pebble's format %d; programs of version 1 read 24", got)
+		t.Errorf("rows are of Pebble's format %d; binaries of version 1 read 24", got)
 	}
 }

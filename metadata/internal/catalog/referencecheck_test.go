@@ -13,7 +13,7 @@ import (
 
 // The reference check before garbage collection must give the same results with the index as with a scan, for
 // valid garbage entries and for every kind of wrong entry.
-func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
+func TestReferenceCheckIsTheSameWithTheIndex(t *testing.T) {
 	b := newVariedBench(t) // upload 1 is an object that uses parts 0 and 3, upload 2 is open, and upload 10 is an object
 	b.Begin()
 	for _, g := range []objects.Garbage{
@@ -37,7 +37,7 @@ func TestStillNamedIsTheSameWithTheIndex(t *testing.T) {
 	}
 }
 
-func TestStillNamedReadsOnlyTheRowsOfItsEntries(t *testing.T) {
+func TestReferenceCheckReadsOnlyTheRowsOfItsEntries(t *testing.T) {
 	var steps [2]int
 	for i, count := range []int{10, 1000} {
 		l := newListBench(newBench(t), objects.Unversioned)

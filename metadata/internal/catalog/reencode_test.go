@@ -22,7 +22,7 @@ func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 
 // Re-encoding a part changes only its layout, in every object that references it. Its old chunks are added to the
 // garbage queue once, however often the command is repeated.
-func TestWideningChangesTheLayoutAlone(t *testing.T) {
+func TestReencodingChangesOnlyTheLayout(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	sealed := narrowPart(1, layout.SealedSize(txn.MinPartSize), b.attempt(2))
@@ -30,23 +30,23 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	first := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(1)))
 	b.must(first)
 	b.must(commitOf(ref, sealed))
-	open := wider(ref.ID, first.Part, b.attempt(3))
+	open := reencodeOf(ref.ID, first.Part, b.attempt(3))
 	b.must(open) // re-encodes a part of an open upload
 	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 0}, {Number: 1}}}})
 	b.must(b.copyOf("k", "copy"))
 	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
-	shared := wider(ref.ID, sealed, b.attempt(4))
+	shared := reencodeOf(ref.ID, sealed, b.attempt(4))
 	for range 2 {
 		b.must(shared)
 		b.must(open)
 	}
 	b.must(first) // a delayed duplicate undoes nothing
 	for _, want := range []struct {
-		was   objects.Part
-		wider *maintenance.WidenPart
+		was        objects.Part
+		reencodeOf *maintenance.WidenPart
 	}{{first.Part, open}, {sealed, shared}} {
 		p := want.was
-		p.Layout = want.wider.Layout
+		p.Layout = want.reencodeOf.Layout
 		if got := b.row(ref.ID, p.Number); !reflect.DeepEqual(got, p) {
 			t.Errorf("part %d is %+v, want %+v", p.Number, got, p)
 		}
@@ -74,17 +74,17 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 
 // A duplicate reports success even if the re-encoded part has since been replaced. The garbage queue is then
 // responsible for its chunks, and the node that re-encoded it must not delete them.
-func TestWideningIsDoneOnceItWasDone(t *testing.T) {
+func TestDuplicateReencodingSucceedsAfterThePartIsReplaced(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	narrow := narrowPart(0, txn.MinPartSize, b.attempt(1))
 	b.must(commitOf(ref, narrow))
-	x := wider(ref.ID, narrow, b.attempt(2))
+	x := reencodeOf(ref.ID, narrow, b.attempt(2))
 	b.must(x)
 	again := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(3)))
 	b.must(again)
 	b.must(x)
-	b.want(wider(ref.ID, narrow, b.attempt(4)), txn.ErrPartChanged)
+	b.want(reencodeOf(ref.ID, narrow, b.attempt(4)), txn.ErrPartChanged)
 	if p := b.row(ref.ID, 0); !reflect.DeepEqual(p, again.Part) || b.rows(txn.RowGarbage) != 2 {
 		t.Errorf("the part is %+v, with %d entries of garbage", p, b.rows(txn.RowGarbage))
 	}
@@ -92,7 +92,7 @@ func TestWideningIsDoneOnceItWasDone(t *testing.T) {
 
 // Re-encoding is refused if the part has changed since it was read, if the new scheme would not have more chunks,
 // or if a chunk would be missing.
-func TestWhatIsNoWideningIsRefused(t *testing.T) {
+func TestInvalidReencodingIsRefused(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	narrow, full := narrowPart(0, txn.MinPartSize, b.attempt(1)), testPart(1, txn.MinPartSize, b.attempt(2))
@@ -110,7 +110,7 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	b.apply()
 	want := func(err error, change func(*maintenance.WidenPart)) {
 		t.Helper()
-		x := wider(ref.ID, narrow, b.attempt(5))
+		x := reencodeOf(ref.ID, narrow, b.attempt(5))
 		change(x)
 		b.want(x, err)
 		if p := b.row(ref.ID, 0); err != nil && !reflect.DeepEqual(p, narrow) || b.rows(txn.RowGarbage) > 0 && err != nil {
@@ -121,7 +121,7 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Number = 9 })
 	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Upload = testUpload(9) })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Number, x.Attempt = 1, full.Layout.Attempt })
-	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { *x = *wider(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { *x = *reencodeOf(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Size++ })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Durable = 0x1f })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Slots = []uint8{0, 1, 2, 3, 4, 6} })
@@ -136,7 +136,7 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 
 // A small part may always be re-encoded as full copies. From cluster version 7 on, it may also be re-encoded with
 // its group's scheme.
-func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
+func TestASmallPartIsReencodedToEitherForm(t *testing.T) {
 	for _, version := range []txn.Version{txn.Version6, txn.Version7} {
 		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == txn.Version7, {Data: 3, Parity: 2}: false} {
 			b := newStockedBench(t)
@@ -144,7 +144,7 @@ func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
 			ref, p := b.open(1, "k"), testPart(0, layout.SmallPartSize, b.attempt(1))
 			p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.Scheme{Data: 1, Parity: 1}, []uint8{0, 1}, 0b11
 			b.must(commitOf(ref, p))
-			x := wider(ref.ID, p, b.attempt(2))
+			x := reencodeOf(ref.ID, p, b.attempt(2))
 			x.Layout.Scheme, x.Layout.Slots, x.Layout.Durable = scheme, x.Layout.Slots[:scheme.Total()], 1<<scheme.Total()-1
 			if accepted {
 				b.must(x)

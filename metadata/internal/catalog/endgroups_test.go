@@ -57,7 +57,7 @@ func TestOldGroupsEnd(t *testing.T) {
 	b.must(end(75, func(*maintenance.EndGroups) {}))
 	b.want(end(76, func(*maintenance.EndGroups) {}), txn.ErrInvalid) // the groups have already ended
 	b.want(&topology.SetClass{Request: testRequest(77), Class: layout.Class{Name: layout.StandardClass, Scheme: layout.Scheme{Data: 4, Parity: 2}, Version: 1}}, txn.ErrInvalid)
-	for _, g := range b.reborn().Groups[:before] {
+	for _, g := range b.fromSnapshot().Groups[:before] {
 		if !g.Ended || len(g.Slots)+len(g.Moves) > 0 {
 			t.Errorf("an ended group is %+v", g)
 		}
@@ -91,7 +91,7 @@ func TestOldGroupsOfAClosedClassEndAtOnce(t *testing.T) {
 	b.must(old)
 	b.want(commitOf(ref, underWay), txn.ErrSlotsMoved)
 	b.want(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "o", ID: testUpload(77), Part: underWay}}, txn.ErrSlotsMoved)
-	if c := b.reborn().Class(layout.StandardClass); c.Version != 2 || c.Since != 0 || c.Scheme != pair {
+	if c := b.fromSnapshot().Class(layout.StandardClass); c.Version != 2 || c.Since != 0 || c.Scheme != pair {
 		t.Errorf("the class is %+v", c)
 	}
 	b.now += 10
@@ -118,6 +118,6 @@ func TestARefusedAttemptDoesNotComeBackWithItsGroup(t *testing.T) {
 	b.must(&topology.SetClass{Request: testRequest(78), Class: layout.Class{Name: layout.StandardClass, Scheme: first, Version: 2}})
 	b.want(commitOf(ref, refused), txn.ErrSlotsMoved)
 	b.must(commitOf(ref, heldUp))
-	b = b.reborn()
+	b = b.fromSnapshot()
 	b.want(commitOf(ref, refused), txn.ErrSlotsMoved)
 }

@@ -19,7 +19,7 @@ func crc32Of(text string) objects.Checksum {
 
 // A completed object gets the optional fields of its upload. Its checksum is computed from the checksums of the
 // parts, with the algorithm that the upload selected.
-func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
+func TestCompleteKeepsTheOptionalFieldsOfTheUpload(t *testing.T) {
 	tests := []struct {
 		name  string
 		want  objects.Checksum // the upload's checksum algorithm
@@ -67,7 +67,7 @@ func TestCompleteCarriesWhatTheUploadHas(t *testing.T) {
 
 // A copy gets the tags and the owner from its command, and the checksum and data key from its source. An append
 // removes the checksum.
-func TestCopiesAndAppendsKeepWhatIsTrue(t *testing.T) {
+func TestOptionalFieldsOfCopiesAndAppends(t *testing.T) {
 	b := newStockedBench(t)
 	has := objects.Optional{Checksum: crc32Of("hello"), Tags: objects.Tags{"a": "1"}, Owner: "me", DataKey: []byte{1, 2}, PublicRead: true}
 	b.must(&objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: "k", ID: testUpload(1), Part: testPart(0, 5, b.attempt(1)), Optional: has}})
@@ -154,7 +154,7 @@ func TestSecondByteOfFlags(t *testing.T) {
 }
 
 // Each value must have only one encoding, so the decoder refuses a flag that has no meaning in the command.
-func TestNoFlagIsForNothing(t *testing.T) {
+func TestMeaninglessFlagIsRefused(t *testing.T) {
 	owner := objects.Optional{Owner: "o"} // encoded as three bytes: the flags, a length and a letter
 	for _, cmd := range []txn.Command{&objects.CreateUpload{Upload: objects.Upload{Optional: owner}}, &objects.CreateHiddenUpload{Upload: objects.Upload{Optional: owner}}} {
 		enc, err := EncodeCommand(cmd)
