@@ -14,10 +14,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Provisioning creates buckets, users, keys and other items from a document that nodes apply when they start. For
-// each item, a provisioning record stores the highest revision of the document that was applied to it.
+// Provisioned is an item, such as a bucket, user or key, together with its provisioning record.
 //
-// Provisioned is an item together with its record. The record remains when the item is deleted, so that a restart
+// Provisioning creates items from a document that nodes apply when they start. The record stores the highest
+// revision of that document that was applied to the item. It remains when the item is deleted, so that a restart
 // does not create the item again.
 type Provisioned struct {
 	Revision uint64                // the highest revision that was applied to the item; 0 if it has no record
