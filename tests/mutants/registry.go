@@ -86,7 +86,7 @@ var registryMutants = []mutant{
 		name: "a part is widened though it is another by now", file: "metadata/internal/catalog/maintenance/reencode.go",
 		old:   "	if !found || p.Layout.Attempt != x.Attempt {",
 		new:   "	if !found {",
-		tests: "TestWhatIsNoWideningIsRefused",
+		tests: "TestInvalidReencodingIsRefused",
 		in:    catalog,
 	}, {
 		name: "how an upload ended is forgotten", file: "metadata/internal/catalog/objects/upload.go",
@@ -103,7 +103,7 @@ var registryMutants = []mutant{
 	}, {
 		name: "the rows do not say how far they are", file: "metadata/internal/catalog/txn/machine.go",
 		old:   "	m.Meta.Index, m.Meta.Term = index, term\n	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n",
-		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.index, m.Meta.term = index, term\n",
+		new:   "	if err := m.Put(MetaKey(), m.Meta.Code); err != nil {\n		return err\n	}\n	m.Meta.Index, m.Meta.Term = index, term\n",
 		tests: virtual,
 	}, {
 		name: "an old incarnation may commit", file: "metadata/internal/catalog/topology/attemptfence.go",
@@ -181,25 +181,25 @@ var registryMutants = []mutant{
 		name: "parts go with the first of their names", file: "metadata/internal/catalog/objects/copy.go",
 		old:   "	case 0:\n		return m.DiscardUpload(id)\n	case 1:",
 		new:   "	case 0, 1:\n		return errors.Join(m.DiscardUpload(id), m.Delete(NamesKey(id)))\n	case ^uint64(0):",
-		tests: "TestPartsGoWithTheLastName|TestStateMachineFollowsTheModel",
+		tests: "TestPartsAreFreedWithTheLastReference|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a copy of what is there by now", file: "metadata/internal/catalog/objects/object.go",
 		old:   "err != nil || now != from {",
 		new:   "err != nil || now.Key != from.Key {",
-		tests: "TestCopyIsOfWhatWasRead|TestStateMachineFollowsTheModel",
+		tests: "TestCopyRequiresAnUnchangedSource|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a part that an object names is freed", file: "metadata/internal/catalog/objects/garbage.go",
 		old:   "		if g.Kept.Has(p.Number) {",
 		new:   "		if false && g.Kept.Has(p.Number) {",
-		tests: "TestNonsensicalFreeingIsRefusedWhole",
+		tests: "TestInvalidFreeGarbageChangesNothing",
 		in:    catalog,
 	}, {
 		name: "what an object left is garbage twice", file: "metadata/internal/catalog/objects/garbage.go",
 		old:   "errors.Join(m.forgetRest(id), m.Put(",
 		new:   "errors.Join(m.Put(",
-		tests: "TestWhatAnObjectLeftIsQueuedOnce|TestStateMachineFollowsTheModel",
+		tests: "TestUnusedPartsAreQueuedOnce|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
 		name: "a slot settles only if no other of its group moved since", file: "metadata/internal/catalog/topology/slots.go",
@@ -213,32 +213,32 @@ var registryMutants = []mutant{
 		new:   "return m.deleteKey(x.Bucket, x.Key, x.Request)",
 		tests: model, in: catalog,
 	}, {
-		name: "a legal hold does not protect", file: "metadata/internal/catalog/objects/lock.go",
+		name: "a legal hold does not protect", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "txn.LockedError{Hold: l.Hold == HoldOn}",
 		new:   "txn.LockedError{}",
 		tests: virtual,
 	}, {
-		name: "bypass ends compliance retention", file: "metadata/internal/catalog/objects/lock.go",
+		name: "bypass ends compliance retention", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "(l.Mode == txn.Compliance || !bypass)",
 		new:   "!bypass",
 		tests: model, in: catalog,
 	}, {
-		name: "the wall clock alone ends a retention", file: "metadata/internal/catalog/objects/lock.go",
+		name: "the wall clock alone ends a retention", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "if now := b.M.Meta.Time; l.NotBefore > now {",
 		new:   "if now := b.M.Meta.Time; false && l.NotBefore > now {",
 		tests: model, in: catalog,
 	}, {
-		name: "an extension lowers NotBefore", file: "metadata/internal/catalog/objects/lock.go",
+		name: "an extension lowers NotBefore", file: "metadata/internal/catalog/objects/objectlock.go",
 		old:   "max(l.NotBefore, next.NotBefore)",
 		new:   "next.NotBefore",
 		tests: model, in: catalog,
 	}, {
-		name: "stamps follow the proposer's clock", file: "metadata/internal/catalog/objects/push.go",
+		name: "stamps follow the proposer's clock", file: "metadata/internal/catalog/objects/versionwrite.go",
 		old:   "b.Stamp = txn.Later(last, now)",
 		new:   "b.Stamp = now",
 		tests: model, in: catalog,
 	}, {
-		name: "deleting an old version keeps the horizon", file: "metadata/internal/catalog/objects/push.go",
+		name: "deleting an old version keeps the horizon", file: "metadata/internal/catalog/objects/versionwrite.go",
 		old:   "b.Horizon = txn.Later(b.Horizon, txn.Earlier(v.Superseded, b.Stamp))",
 		new:   "_ = v",
 		tests: model, in: catalog,

@@ -53,8 +53,8 @@ func sampleScopedKey() access.AccessKey {
 	}
 }
 
-// cachingReplica runs a Catalog on a bench. Its rows always count as recent, and it lets commands
-// through at any version.
+// cachingReplica runs a Catalog on a bench (a state machine without Raft). Its rows always count as recent, so
+// queries may use their caches. It accepts commands at any cluster version.
 type cachingReplica struct {
 	Replica
 	b           *bench
@@ -102,7 +102,7 @@ func noErrors(t testing.TB, errs ...error) {
 	}
 }
 
-// newAccessBench has one access row of each kind.
+// newAccessBench returns a bench with one row of each kind that package access stores.
 func newAccessBench(t *testing.T) *bench {
 	b := newBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -297,7 +297,8 @@ func TestNamesAndRulesCompareByValue(t *testing.T) {
 	}
 }
 
-// A session is valid while its user has the epoch that the session recorded.
+// A session is valid only while its user's epoch equals the epoch that the session recorded. This test checks
+// which changes give a user a new epoch.
 func TestEpochs(t *testing.T) {
 	c, _ := newCatalog(t, txn.Version7)
 	ctx := t.Context()
@@ -350,8 +351,8 @@ func TestBackupHasAccessRows(t *testing.T) {
 }
 
 func TestVerifyFindsBrokenAccessRows(t *testing.T) {
-	twin := sampleProvider()
-	twin.Name = "twin"
+	conflicting := sampleProvider()
+	conflicting.Name = "twin"
 	for _, tc := range []struct {
 		key  []byte
 		code func(*codec.Coder) // nil deletes the row
@@ -364,7 +365,7 @@ func TestVerifyFindsBrokenAccessRows(t *testing.T) {
 		{access.ItemKey(access.ItemPolicy, "other"), samplePolicy().Code, "under a different name"},
 		{access.ItemKey(access.ItemPolicy, "admin"), (&access.NamedPolicy{Name: "admin"}).Code, "is built in"},
 		{access.ItemKey(access.ItemTarget, "t"), (&access.Target{Name: "t", Users: []string{"usr-gone"}}).Code, `granted to user "usr-gone"`},
-		{access.ItemKey(twin.ItemID()), twin.Code, "same issuer"},
+		{access.ItemKey(conflicting.ItemID()), conflicting.Code, "same issuer"},
 		{access.UserKey(access.RootUser), (&access.User{ID: access.RootUser, Restricted: true}).Code, "cannot be restricted"},
 		{access.AccessKeyKey("K"), (&access.AccessKey{ID: "K", User: "usr-loki"}).Code, "belongs to role"},
 	} {

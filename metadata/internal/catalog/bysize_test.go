@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Only in a group with BySize is 4+1 the full scheme of a part of 100 KiB in 5+1. That holds for the index
-// and for widening, after a split, and in a backup.
+// A part is narrow if it has a weaker scheme than its placement group, and must then be re-encoded. In a 5+1
+// group, a part of 100 KiB that is stored as 4+1 is narrow, unless the group has BySize set. The index and
+// re-encoding must agree on that, also after the group is split and in a backup.
 func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 	wide, reduced := layout.Scheme{Data: 5, Parity: 1}, layout.Scheme{Data: 4, Parity: 1}
 	for _, bySize := range []bool{false, true} {
@@ -34,10 +35,10 @@ func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 		b.must(b.split(72))
 		pending := map[bool]int{false: 2, true: 1}[bySize]
 		if got := b.rows(txn.RowPending); got != pending {
-			t.Errorf("BySize %t: %d parts wait to be widened, want %d", bySize, got, pending)
+			t.Errorf("BySize %t: %d parts wait to be re-encoded, want %d", bySize, got, pending)
 		}
-		widen := func(p objects.Part, to layout.Scheme, attempt uint64, accepted bool) {
-			x := wider(ref.ID, p, b.attempt(attempt))
+		reencode := func(p objects.Part, to layout.Scheme, attempt uint64, accepted bool) {
+			x := reencodeOf(ref.ID, p, b.attempt(attempt))
 			if x.Layout = part(p.Number, to, 3, attempt).Layout; accepted {
 				b.must(x)
 			} else {
@@ -45,10 +46,10 @@ func TestFewerDataChunksAreNarrowUnlessTheGroupSaysOtherwise(t *testing.T) {
 			}
 		}
 		b.mustVerify()
-		widen(narrow, reduced, 3, bySize)
-		widen(small, b.Groups[3].ForPart(100<<10), 4, !bySize)
+		reencode(narrow, reduced, 3, bySize)
+		reencode(small, b.Groups[3].ForPart(100<<10), 4, !bySize)
 		if got := b.rows(txn.RowPending); got != pending-1 {
-			t.Errorf("BySize %t: %d parts still wait to be widened, want %d", bySize, got, pending-1)
+			t.Errorf("BySize %t: %d parts still wait to be re-encoded, want %d", bySize, got, pending-1)
 		}
 		b.mustVerify()
 	}

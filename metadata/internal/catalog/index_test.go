@@ -19,17 +19,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// putRange puts the objects with numbers from up to, but not including, to.
+// putRange stores the objects numbered from up to, but not including, to.
 func (b *bench) putRange(from, to uint64, headers objects.Headers) {
 	b.t.Helper()
 	for from < to {
-		var pack []txn.Command
-		for ; from < to && len(pack) < 8; from++ {
-			pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{
+		var batch []txn.Command
+		for ; from < to && len(batch) < 8; from++ {
+			batch = append(batch, &objects.PutObjectCommand{PutObject: objects.PutObject{
 				Bucket: "b", Key: fmt.Sprintf("k%05d", from), ID: testUpload(1000 + from), Part: testPart(0, 100, b.attempt(from)), Headers: headers,
 			}})
 		}
-		for _, r := range b.apply(pack...) {
+		for _, r := range b.apply(batch...) {
 			if r.Err() != nil {
 				b.t.Fatal(r.Err())
 			}
@@ -68,12 +68,12 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 
 	step := &maintenance.BuildIndex{From: b.IndexState.Cursor}
 	b.apply(
-		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k00999"}, // the cursor's own row
-		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k01000"}, // the next one
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k00999"}, // the row at the index cursor
+		&objects.DeleteObject{Request: layout.NewRequestID(), Bucket: "b", Key: "k01000"}, // the row after it
 		step, step,
 	)
 	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
-	b = b.reborn()
+	b = b.fromSnapshot()
 	b.must(step)
 	b.wantIndex(maintenance.IndexStatus{Rows: 2000})
 	b.must(&maintenance.BuildIndex{From: b.IndexState.Cursor})
@@ -81,7 +81,8 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 2199})
 }
 
-// Versions move between rows o and v, and so across the cursor in both directions.
+// A version that becomes current or noncurrent moves to a row of another kind. While the index is being built, it
+// can therefore cross the cursor in either direction.
 func TestVersionsCrossTheIndexCursor(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -135,7 +136,8 @@ func TestIndexCursorHoldsTheLongestKey(t *testing.T) {
 	}
 }
 
-// The order of a part's chunks is random, so it must not multiply the counters.
+// The order of a part's chunks is random. Parts that differ only in that order must share a counter, or there
+// would be too many counters.
 func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -155,8 +157,8 @@ func TestPartsInAnyOrderShareACounter(t *testing.T) {
 	}
 }
 
-// A counter that falls below zero stops nothing, is the same wherever batches end, is not
-// believed, and is repaired by a reindex.
+// A negative counter must not stop the state machine, and must have the same value wherever the Pebble batches
+// end. Queries must not trust it, and a reindex must repair it.
 func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	b := newStockedBench(t)
 	b.must(&RaiseVersion{To: txn.Version7})
@@ -170,8 +172,8 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	if err != nil || len(queue) != 1 {
 		t.Fatalf("garbage queue = %+v, %v", queue, err)
 	}
-	other := b.reborn()
-	var packs [][]byte
+	other := b.fromSnapshot()
+	var batches [][]byte
 	for _, cmd := range []txn.Command{
 		commitOf(ref, narrowPart(1, 5<<20, b.attempt(3))),
 		commitOf(ref, testPart(2, 1<<20, b.attempt(4))),
@@ -182,10 +184,10 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		packs = append(packs, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
+		batches = append(batches, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
 		b.must(cmd)
 	}
-	if other.applyBytes(packs...); other.hash() != b.hash() {
+	if other.applyBytes(batches...); other.hash() != b.hash() {
 		t.Error("one batch and several batches give different rows")
 	}
 	if err := objects.EachShape(b.DB, func(objects.Shape, objects.Tally) {}); !errors.Is(err, objects.ErrIndexDamaged) {
@@ -205,7 +207,7 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 	b.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 3})
 }
 
-// A backup has the cursor, so the restored registry continues the build.
+// A backup includes the index cursor, so the restored registry continues to build the index.
 func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	b := newStockedBench(t)
 	b.putRange(0, 600, nil)
@@ -232,8 +234,8 @@ func TestRestoredBackupContinuesTheIndex(t *testing.T) {
 	restored.wantIndex(maintenance.IndexStatus{Complete: true, Rows: 1200})
 }
 
-// BenchmarkIndexedPut is the state machine's part of a small PUT to a random new key, with the
-// rows on disk and packs of 8. Run it with -benchtime 200000x.
+// BenchmarkIndexedPut measures applying a small PUT to a random new key, with the rows on disk and 8 commands in
+// each log entry. Run it with -benchtime 200000x.
 func BenchmarkIndexedPut(b *testing.B) {
 	for _, name := range []string{"random IDs without index", "without index", "with index"} {
 		b.Run(name, func(b *testing.B) {
@@ -256,19 +258,19 @@ func BenchmarkIndexedPut(b *testing.B) {
 			}
 			r, before := rand.New(rand.NewPCG(1, 2)), cpuTime()
 			for i := 0; i < b.N; i += 8 {
-				var pack []txn.Command
+				var batch []txn.Command
 				for j := range 8 {
 					p, first := testPart(0, 1<<10, s.attempt(uint64(i+j))), uint8(r.IntN(6))
 					p.Layout.Scheme, p.Layout.Group = layout.Scheme{Data: 1, Parity: 2}, layout.GroupID(r.IntN(32))
 					p.Layout.Slots, p.Layout.Durable = []uint8{first, (first + 1) % 6, (first + 2) % 6}, 7
 					id := testUpload(r.Uint64())
-					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the second, as in NewUploadID
-					if strings.HasPrefix(name, "random") {             // as releases up to version 6 made them
+					binary.BigEndian.PutUint32(id[2:], uint32(i/3000)) // the time in seconds, as in NewUploadID
+					if strings.HasPrefix(name, "random") {             // releases up to cluster version 6 made fully random IDs
 						binary.BigEndian.PutUint64(id[:], r.Uint64())
 					}
-					pack = append(pack, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
+					batch = append(batch, &objects.PutObjectCommand{PutObject: objects.PutObject{Bucket: "b", Key: fmt.Sprintf("%016x", r.Uint64()), ID: id, Part: p}})
 				}
-				if err := s.apply(pack...)[0].Err(); err != nil {
+				if err := s.apply(batch...)[0].Err(); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -15,18 +15,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// slotsModel is who holds which slots, the duties of stores, what operators want of
-// healing, and the events of all that, as maps and a list without an end.
+// slotsModel models which drive holds each slot, the drive states, the repair policy, and the events that their
+// changes record. It is part of the reference model in model_test.go. Unlike the registry, it never drops old
+// events.
 type slotsModel struct {
-	now    layout.RegistryTime // of the command
-	knows  txn.Version
-	stores map[layout.StoreID]layout.NodeID
-	holder map[modelSlot]layout.StoreID
-	moves  map[modelSlot]layout.Move      // the last of each
-	past   map[modelSlot][]layout.StoreID // who held an unsettled slot before its former holder
-	epoch  map[layout.GroupID]uint32
-	duties map[layout.StoreID]topology.Duty
-	until  map[layout.NodeID]time.Time // the end of each member's maintenance
+	now         layout.RegistryTime // the registry time of the current command
+	knows       txn.Version
+	stores      map[layout.StoreID]layout.NodeID
+	holder      map[modelSlot]layout.StoreID
+	moves       map[modelSlot]layout.Move      // the last move of each slot
+	past        map[modelSlot][]layout.StoreID // for a slot whose move is unfinished, its drives before Move.Former
+	epoch       map[layout.GroupID]uint32
+	driveStates map[layout.StoreID]topology.Duty
+	until       map[layout.NodeID]time.Time // the end of each member's maintenance
 	growthModel
 	policy topology.RepairPolicy
 	events []topology.Event
@@ -37,11 +38,11 @@ type modelSlot struct {
 	slot  uint8
 }
 
-// newSlotsModel has what the rows of a bench say, which has moved nothing yet.
+// newSlotsModel returns a model of the current state of a bench. No slot of the bench may have moved yet.
 func newSlotsModel(b *bench) *slotsModel {
 	s := &slotsModel{
 		stores: map[layout.StoreID]layout.NodeID{}, holder: map[modelSlot]layout.StoreID{}, moves: map[modelSlot]layout.Move{}, past: map[modelSlot][]layout.StoreID{},
-		epoch: map[layout.GroupID]uint32{}, duties: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
+		epoch: map[layout.GroupID]uint32{}, driveStates: map[layout.StoreID]topology.Duty{}, growthModel: newGrowthModel(b),
 	}
 	s.until = map[layout.NodeID]time.Time{}
 	for id := range b.Members {
@@ -59,7 +60,7 @@ func newSlotsModel(b *bench) *slotsModel {
 	return s
 }
 
-// forget takes the chunks off a layout whose slots moved when the attempt had begun.
+// forget marks a chunk of l as not durable if its slot was reassigned after the upload began.
 func (s *slotsModel) forget(l layout.Layout) layout.Layout {
 	group := s.resolved(l).Group
 	if len(l.Slots) > 0 && s.purposes[l.Group].Scheme != s.class.Scheme && l.Attempt.Began() > s.class.Since {
@@ -83,7 +84,7 @@ func (m *model) applySlots(cmd txn.Command) error {
 	s.knows = m.version
 	switch x := cmd.(type) {
 	case *topology.SetDuty:
-		return m.once(x.Request, func() error { return s.setDuty(x.Duty) })
+		return m.once(x.Request, func() error { return s.setDriveState(x.Duty) })
 	case *topology.SetMaintenance:
 		return m.once(x.Request, func() error { return s.setMaintenance(x.Maintenance) })
 	case *topology.MoveSlotCommand:
@@ -134,17 +135,17 @@ func (s *slotsModel) setMaintenance(x topology.Maintenance) error {
 	return nil
 }
 
-func (s *slotsModel) setDuty(d topology.Duty) error {
+func (s *slotsModel) setDriveState(d topology.Duty) error {
 	node, known := s.stores[d.Store]
 	switch {
 	case !known:
 		return txn.ErrInvalid
-	case s.duties[d.Store].Version != d.Version:
+	case s.driveStates[d.Store].Version != d.Version:
 		return txn.ErrDutyChanged
 	}
 	d.Version++
 	d.Since = s.now
-	s.duties[d.Store] = d
+	s.driveStates[d.Store] = d
 	s.note(topology.Event{Kind: topology.EventDuty, Node: node, Store: d.Store, Reason: d.State.String() + ": " + d.Reason})
 	return nil
 }
@@ -166,7 +167,7 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 			return txn.ErrSlotChanged
 		}
 	}
-	if s.duties[x.To].State != topology.DutyIn {
+	if s.driveStates[x.To].State != topology.DutyIn {
 		return txn.ErrDutyChanged
 	}
 	s.epoch[x.Group]++
@@ -180,8 +181,9 @@ func (s *slotsModel) move(x topology.MoveSlot) error {
 	return nil
 }
 
-// remember keeps the former holder of a slot that gets another one, and all before it,
-// but for those that are dead, and one that is something else now. From Version9 on, the first stays.
+// remember updates the past drives of a slot that is being reassigned to the drive now. It adds the previous
+// Move.Former, and removes dead drives and now itself. From cluster version 9 on, the first drive is never
+// removed.
 func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 	if former := s.moves[at].Former; !former.IsZero() && former != s.holder[at] {
 		s.past[at] = append(s.past[at], former)
@@ -191,7 +193,7 @@ func (s *slotsModel) remember(at modelSlot, now layout.StoreID) {
 		first = []layout.StoreID{s.past[at][0]}
 	}
 	s.past[at] = append(first, slices.DeleteFunc(s.past[at], func(store layout.StoreID) bool {
-		return store == now || s.duties[store].State == topology.DutyDead || slices.Contains(first, store)
+		return store == now || s.driveStates[store].State == topology.DutyDead || slices.Contains(first, store)
 	})...)
 }
 
@@ -228,7 +230,7 @@ func (s *slotsModel) unsettle(x topology.UnsettledSlot) error {
 		return txn.ErrSlotChanged
 	}
 	for _, former := range append(slices.Clone(s.past[at]), move.Former) {
-		if state := s.duties[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
+		if state := s.driveStates[former].State; !former.IsZero() && former != holder && (state == topology.DutyIn || state == topology.DutyDraining) {
 			return txn.ErrSlotChanged
 		}
 	}
@@ -257,8 +259,8 @@ func (s *slotsModel) change(c topology.RepairChange) {
 	}
 }
 
-// RecordDurable has the record of a part name a chunk, if the record is the one that
-// was meant and the slot is the same store's since.
+// recordDurable marks a chunk as durable in its part record, if the record still describes the same attempt and
+// the slot has not been reassigned since.
 func (m *model) recordDurable(d maintenance.DurableChunk) {
 	u := m.every[d.Upload]
 	if u == nil {
@@ -276,7 +278,7 @@ func (m *model) recordDurable(d maintenance.DurableChunk) {
 
 func (s *slotsModel) compare(t *testing.T, b *bench) {
 	t.Helper()
-	fresh, err := OpenMachine(b.DB) // what the rows say, not what is kept besides
+	fresh, err := OpenMachine(b.DB) // compare the stored rows, not the machine's in-memory copy
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -295,8 +297,8 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 			t.Fatalf("maintenance of %s until %v, want %v", id, got, until)
 		}
 	}
-	if !maps.Equal(fresh.Duties, s.duties) {
-		t.Fatalf("duties %+v, want %+v", fresh.Duties, s.duties)
+	if !maps.Equal(fresh.Duties, s.driveStates) {
+		t.Fatalf("drive states %+v, want %+v", fresh.Duties, s.driveStates)
 	}
 	var p topology.RepairPolicy
 	if _, err := txn.GetRow(b.DB, topology.RepairKey(), p.Code); err != nil || p != s.policy {
@@ -305,7 +307,7 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	events, _, err := topology.LastEvents(b.DB, topology.MaxEvents)
 	for i, e := range events {
 		if e.Kind == topology.EventRepairChanged || e.Kind == topology.EventBucketClock || e.Kind == transfer.EventBucketRestore || e.Kind == feeds.EventFeedOverflow {
-			events[i].Reason, events[i].At = "", time.Time{} // words
+			events[i].Reason, events[i].At = "", time.Time{} // the model does not predict these fields
 		}
 	}
 	if want := s.events[max(0, len(s.events)-topology.MaxEvents):]; err != nil || !slices.Equal(events, want) {
@@ -313,18 +315,18 @@ func (s *slotsModel) compare(t *testing.T, b *bench) {
 	}
 }
 
-// slotChange makes a command about slots and what is decided about stores.
+// slotChange returns a random command on slots, drive states or the repair policy.
 func (g *generator) slotChange(id uint64) txn.Command {
 	request := testRequest(id)
-	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last is none
+	store := layout.StoreID{1, byte(1 + g.IntN(9))} // the last of these drives does not exist
 	group := g.groups[g.IntN(len(g.groups))]
 	slot := uint8(g.IntN(group.Scheme.Total()))
 	late := uint32(max(0, g.IntN(6)-4))
 	switch g.IntN(9) {
 	case 0:
-		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.duties[store].Version}
+		d := topology.Duty{Store: store, State: topology.DutyState(g.IntN(4)), Auto: g.IntN(2) == 0, Reason: "test", Version: g.driveStates[store].Version}
 		if g.IntN(2) == 0 {
-			d.State = topology.DutyIn // else there is soon nowhere to go
+			d.State = topology.DutyIn // otherwise there would soon be no drive that can accept a slot
 		}
 		return &topology.SetDuty{Request: request, Duty: d}
 	case 1, 2, 3:

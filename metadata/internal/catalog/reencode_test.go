@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// row is a part as its record says.
+// row returns the stored record of a part.
 func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 	b.t.Helper()
 	if err := txn.Find(b.DB, objects.PartKey(id, n), p.Code, txn.ErrPartNotFound); err != nil {
@@ -20,9 +20,9 @@ func (b *bench) row(id layout.UploadID, n layout.PartNumber) (p objects.Part) {
 	return p
 }
 
-// A part that is widened keeps all but its layout, in every object that names it;
-// the chunks it had are garbage, once, however often the command is done.
-func TestWideningChangesTheLayoutAlone(t *testing.T) {
+// Re-encoding a part changes only its layout, in every object that references it. Its old chunks are added to the
+// garbage queue once, however often the command is repeated.
+func TestReencodingChangesOnlyTheLayout(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	sealed := narrowPart(1, layout.SealedSize(txn.MinPartSize), b.attempt(2))
@@ -30,23 +30,23 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	first := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(1)))
 	b.must(first)
 	b.must(commitOf(ref, sealed))
-	open := wider(ref.ID, first.Part, b.attempt(3))
-	b.must(open) // of an upload that is open
+	open := reencodeOf(ref.ID, first.Part, b.attempt(3))
+	b.must(open) // re-encodes a part of an open upload
 	b.must(&objects.CompleteUploadCommand{Request: testRequest(70), CompleteUpload: objects.CompleteUpload{UploadRef: ref, Parts: []objects.CompletePart{{Number: 0}, {Number: 1}}}})
 	b.must(b.copyOf("k", "copy"))
 	b.must(&objects.DeleteObject{Request: testRequest(71), Bucket: "b", Key: "k"})
-	shared := wider(ref.ID, sealed, b.attempt(4))
+	shared := reencodeOf(ref.ID, sealed, b.attempt(4))
 	for range 2 {
 		b.must(shared)
 		b.must(open)
 	}
-	b.must(first) // a repeat that comes late takes nothing back
+	b.must(first) // a delayed duplicate undoes nothing
 	for _, want := range []struct {
-		was   objects.Part
-		wider *maintenance.WidenPart
+		was        objects.Part
+		reencodeOf *maintenance.WidenPart
 	}{{first.Part, open}, {sealed, shared}} {
 		p := want.was
-		p.Layout = want.wider.Layout
+		p.Layout = want.reencodeOf.Layout
 		if got := b.row(ref.ID, p.Number); !reflect.DeepEqual(got, p) {
 			t.Errorf("part %d is %+v, want %+v", p.Number, got, p)
 		}
@@ -72,27 +72,27 @@ func TestWideningChangesTheLayoutAlone(t *testing.T) {
 	}
 }
 
-// A repeat that comes when the wide attempt has been replaced says that it was
-// recorded: its chunks are the garbage queue's, not the worker's.
-func TestWideningIsDoneOnceItWasDone(t *testing.T) {
+// A duplicate reports success even if the re-encoded part has since been replaced. The garbage queue is then
+// responsible for its chunks, and the node that re-encoded it must not delete them.
+func TestDuplicateReencodingSucceedsAfterThePartIsReplaced(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	narrow := narrowPart(0, txn.MinPartSize, b.attempt(1))
 	b.must(commitOf(ref, narrow))
-	x := wider(ref.ID, narrow, b.attempt(2))
+	x := reencodeOf(ref.ID, narrow, b.attempt(2))
 	b.must(x)
 	again := commitOf(ref, narrowPart(0, txn.MinPartSize, b.attempt(3)))
 	b.must(again)
 	b.must(x)
-	b.want(wider(ref.ID, narrow, b.attempt(4)), txn.ErrPartChanged)
+	b.want(reencodeOf(ref.ID, narrow, b.attempt(4)), txn.ErrPartChanged)
 	if p := b.row(ref.ID, 0); !reflect.DeepEqual(p, again.Part) || b.rows(txn.RowGarbage) != 2 {
 		t.Errorf("the part is %+v, with %d entries of garbage", p, b.rows(txn.RowGarbage))
 	}
 }
 
-// A part that is not what it was when it was read, would not be wider, or would
-// lack a chunk, stays as it is.
-func TestWhatIsNoWideningIsRefused(t *testing.T) {
+// Re-encoding is refused if the part has changed since it was read, if the new scheme would not have more chunks,
+// or if a chunk would be missing.
+func TestInvalidReencodingIsRefused(t *testing.T) {
 	b := newStockedBench(t)
 	ref := b.open(1, "k")
 	narrow, full := narrowPart(0, txn.MinPartSize, b.attempt(1)), testPart(1, txn.MinPartSize, b.attempt(2))
@@ -103,14 +103,14 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	b.now += 10
 	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(77), Node: testNodeID(1)}})
 	b.must(&topology.StartNodeCommand{StartNode: topology.StartNode{Request: testRequest(78), Node: testNodeID(2), Stores: []topology.Store{{ID: layout.StoreID{9}, Node: testNodeID(2)}}}})
-	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // until the slot moves
+	stale := layout.NewAttemptID(b.Meta.Incarnation, b.Meta.Time, 1) // valid until the slot moves
 	b.now += 10
 	b.must(&topology.MoveSlotCommand{Request: testRequest(79), MoveSlot: topology.MoveSlot{Slot: 4, Epoch: 1, To: layout.StoreID{9}}})
 	b.now += 10
 	b.apply()
 	want := func(err error, change func(*maintenance.WidenPart)) {
 		t.Helper()
-		x := wider(ref.ID, narrow, b.attempt(5))
+		x := reencodeOf(ref.ID, narrow, b.attempt(5))
 		change(x)
 		b.want(x, err)
 		if p := b.row(ref.ID, 0); err != nil && !reflect.DeepEqual(p, narrow) || b.rows(txn.RowGarbage) > 0 && err != nil {
@@ -121,7 +121,7 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Number = 9 })
 	want(txn.ErrPartChanged, func(x *maintenance.WidenPart) { x.Upload = testUpload(9) })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Number, x.Attempt = 1, full.Layout.Attempt })
-	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { *x = *wider(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
+	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { *x = *reencodeOf(ref.ID, b.row(ref.ID, 2), b.attempt(5)) })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Size++ })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Durable = 0x1f })
 	want(txn.ErrInvalid, func(x *maintenance.WidenPart) { x.Layout.Slots = []uint8{0, 1, 2, 3, 4, 6} })
@@ -134,8 +134,9 @@ func TestWhatIsNoWideningIsRefused(t *testing.T) {
 	want(nil, func(*maintenance.WidenPart) {})
 }
 
-// A small part may always be widened to copies, and from version 7 also to its group's scheme.
-func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
+// A small part may always be re-encoded as full copies. From cluster version 7 on, it may also be re-encoded with
+// its group's scheme.
+func TestASmallPartIsReencodedToEitherForm(t *testing.T) {
 	for _, version := range []txn.Version{txn.Version6, txn.Version7} {
 		for scheme, accepted := range map[layout.Scheme]bool{{Data: 1, Parity: 2}: true, {Data: 4, Parity: 2}: version == txn.Version7, {Data: 3, Parity: 2}: false} {
 			b := newStockedBench(t)
@@ -143,7 +144,7 @@ func TestASmallPartIsWidenedToEitherForm(t *testing.T) {
 			ref, p := b.open(1, "k"), testPart(0, layout.SmallPartSize, b.attempt(1))
 			p.Layout.Scheme, p.Layout.Slots, p.Layout.Durable = layout.Scheme{Data: 1, Parity: 1}, []uint8{0, 1}, 0b11
 			b.must(commitOf(ref, p))
-			x := wider(ref.ID, p, b.attempt(2))
+			x := reencodeOf(ref.ID, p, b.attempt(2))
 			x.Layout.Scheme, x.Layout.Slots, x.Layout.Durable = scheme, x.Layout.Slots[:scheme.Total()], 1<<scheme.Total()-1
 			if accepted {
 				b.must(x)
