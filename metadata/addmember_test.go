@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A leader that was cut off in the middle of adding a member does not take it
-// for one: the next leader need not know of it.
+// A leader that is partitioned while it adds a member must not report success. The entry is not committed, so the
+// next leader may not have it.
 func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -42,7 +42,7 @@ func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
 	})
 }
 
-// A change of the members that is being decided on is made before another begins.
+// A membership change waits while another change holds the lock of changeServers.
 func TestServersAreChangedOneAfterTheOther(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)

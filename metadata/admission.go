@@ -14,37 +14,45 @@ import (
 	"github.com/partstore/partstore/metadata/internal/link"
 )
 
-// ErrEarlierCopy reports that the registry's directory is an earlier copy of
-// itself: the server has less than it once had. It has forgotten entries that it
-// acknowledged and votes that it gave, so it must not speak as itself again. The
-// copy is not damaged, but its node needs another, of generation NextGeneration.
+// ErrEarlierCopy reports a stale copy: the registry's directory was rolled back to an older state, for example by
+// restoring a VM snapshot. The server has lost entries that it acknowledged and votes that it cast, so it must
+// never take part in Raft under the same server ID again. The files are not damaged, but the node must rejoin with
+// an empty copy, whose generation is NextGeneration.
 var ErrEarlierCopy = errors.New("the registry is a stale copy")
 
-// A directory that was taken back to an earlier copy is sound in itself. Only others
-// can know, by their marks. So a server asks each other one how far it had been, once in
-// its life, before it says anything to it by Raft or listens to it. And it takes part in
-// nothing, by no vote, acknowledgement or term, before it has asked all servers that can
-// be reached, with or without a vote: who knows better must be heard before two that do not are a majority.
+// admission keeps a starting server out of Raft until it has checked that its directory is not a stale copy. A
+// stale copy is internally consistent, so only the other servers can detect it. They do so with marks, their
+// records of this server's highest applied index and term (see marks.go).
 //
-// Programs of before know no such question, and ask none.
+// There are two checks:
+//
+//   - Before this server exchanges any Raft message with another server, it asks that server for its mark. It asks
+//     each server once after Open (verifyWithPeer).
+//   - This server does not vote, acknowledge entries or announce a term until it has asked every reachable server,
+//     including non-voters (runAdmission). Otherwise two servers that both lack entries could form a majority
+//     before a third server could report the loss.
+//
+// Releases that support only Version1 neither send nor understand the request for a mark.
+// See DESIGN.md, "Stale copies".
 type admission struct {
-	open   chan struct{} // closed once the server may take part
-	opened uint64        // what was applied when the registry was opened
+	open   chan struct{} // closed once this server may take part in Raft
+	opened uint64        // the applied index when the registry was opened
 	next   atomic.Uint32
-	met    sync.Map // of server: nothing of it is held against this one
+	met    sync.Map // set of the codec.Servers that have passed verifyWithPeer
 }
 
 func (a *admission) given() bool { return isClosed(a.open) }
 
-// rollTimeouts is for how many election time-outs a server that starts waits for
-// others that do not answer. They may be starting, too.
+// admissionTimeouts is how many election timeouts a starting server waits for servers that do not respond. They
+// may be starting too.
 const rollTimeouts = 2
 
-// rollPause is how long it waits before it asks one of them again.
+// admissionRetryPause is how long a starting server waits before it asks an unresponsive server again.
 const rollPause = 50 * time.Millisecond
 
-// callRoll asks all other servers, and then lets this one take part. An only voter waits
-// longer: it would lead at once, and only those that it waits for can know better.
+// runAdmission queries all other servers and then admits this server to Raft. The only voter of a cluster waits
+// longer for responses, because it becomes the leader as soon as it is admitted, and no later response can stop
+// it.
 func (r *Raft) callRoll() {
 	wait := rollTimeouts * r.cfg.HeartbeatTimeout
 	if r.isOnlyVoter() {
@@ -66,9 +74,9 @@ func (r *Raft) callRoll() {
 	}
 }
 
-// hearOut learns how far this server once was and how far the other one is, and reports
-// whether it did. One that is starting too does not answer for its term, but says how far it
-// is when it asks.
+// queryServer checks this server against the other server's mark, and records the other server's progress in
+// r.floor. It reports whether that progress is now known. A server that is itself starting refuses the term
+// request, but it reports its progress when it asks this server for a mark.
 func (r *Raft) hearOut(ctx context.Context, other codec.Server) bool {
 	if r.meet(ctx, other) != nil || r.askLogEnd(ctx, other) != nil {
 		return false
@@ -79,20 +87,21 @@ func (r *Raft) hearOut(ctx context.Context, other codec.Server) bool {
 	return r.floor.heardFrom(other)
 }
 
-// meetSoon is meet for whoever has no context.
+// verifyWithPeerTimeout calls verifyWithPeer with a timeout. It is for the transport, which has no context.
 func (r *Raft) meetSoon(other codec.Server) error {
 	ctx, cancel := context.WithTimeout(r.ctx, link.CallTimeout)
 	defer cancel()
 	return r.meet(ctx, other)
 }
 
-// meet asks a server what it holds against this one, unless it has.
+// verifyWithPeer asks another server for its mark of this server, and takes the registry out of service if the
+// mark shows a stale copy. After one success, it does not ask that server again.
 func (r *Raft) meet(ctx context.Context, other codec.Server) error {
 	if _, ok := r.admission.met.Load(other); ok {
 		return nil
 	}
 	select {
-	case <-r.started: // what is found now ends Run, not Open
+	case <-r.started: // wait for Open, so that Run reports a stale copy and Open does not
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -109,8 +118,11 @@ func (r *Raft) meet(ctx context.Context, other codec.Server) error {
 	return nil
 }
 
-// askMark asks a server how far this one was. An earlier program refuses the
-// question, again and again, but not that for its term.
+// askMark returns the other server's mark of this server, and tells it this server's current progress.
+//
+// A server of a release before Version2 always refuses the request, but it responds to a term request. If a server
+// responds to a term request and then refuses the mark request a second time, askMark treats it as such a release
+// and returns the zero mark.
 func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 	q := request{kind: messageMark, mark: mark{r.self.Generation, r.fsm.applied.load(), r.journal.Votes.Term()}}
 	a, err := r.exchange(ctx, other, q, r.cfg.Peers.Term)
@@ -126,16 +138,17 @@ func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 	return a.mark, nil
 }
 
-// judge compares what another server knows with what this one has: rows of a
-// snapshot may be ahead of the log, and after a crash the log is ahead of the rows.
+// checkNotStale returns ErrEarlierCopy if the mark known, which the server by has sent, is ahead of this server.
+// It compares the mark with the higher of the last log index and the applied index. Rows restored from a snapshot
+// may be ahead of the log, and after a crash the log is ahead of the rows.
 //
-// Once there is a leader, it is too late. If this server helped to elect one that lacks
-// something, there are two histories already (history.go), and without this one there
-// might be no majority for either.
+// The check always passes once a leader has been elected. If this server helped to elect a leader that lacks
+// entries, the metadata has already diverged (see diverged.go). Without this server, neither side might have a
+// majority.
 func (r *Raft) judge(by codec.Server, known mark) error {
 	index, term := max(r.journal.Log.Last(), r.fsm.applied.load()), r.journal.Votes.Term()
 	switch {
-	case known.generation < r.self.Generation: // and nothing of this one
+	case known.generation < r.self.Generation: // the mark describes a previous copy on this node
 		return nil
 	case known.generation == r.self.Generation && known.index <= index && known.term <= term:
 		return nil
@@ -146,13 +159,13 @@ func (r *Raft) judge(by codec.Server, known mark) error {
 		ErrEarlierCopy, r.self.Generation, index, term, by, known.generation, known.index, known.term)
 }
 
-// wentOn reports whether there has been a leader since the registry was opened.
+// hadLeader reports whether there has been a leader since the registry was opened.
 func (r *Raft) wentOn() bool {
 	leader, _ := r.raft.LeaderWithID()
 	return leader != "" || r.fsm.applied.load() > r.admission.opened
 }
 
-// NextGeneration is the one as which the node of an earlier copy may come back.
+// NextGeneration returns the generation with which the node may rejoin after ErrEarlierCopy.
 func (r *Raft) NextGeneration() Generation {
 	return max(r.self.Generation+1, Generation(r.admission.next.Load()))
 }

@@ -16,7 +16,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// The types, constants and errors of the state machine are declared and documented in internal/catalog.
+// The types, constants and errors of the state machine are declared and documented in the packages under
+// internal/catalog. This file and the aliases_*.go files make them part of this package's API.
+//
+// Some names differ from the terms in the manual. A Store is a drive, and its Duty is the drive state. A Wish is
+// the desired role of a member. Rights are permissions, and to widen a part is to re-encode it.
 
 // Rows of the registry, and the arguments and results of its commands.
 //
@@ -353,7 +357,7 @@ var (
 	ErrVersioned         = txn.ErrVersioned
 )
 
-// ReadOwnership decodes a document of SettingOwnership.
+// ReadOwnership decodes the stored value of the bucket setting SettingOwnership.
 func ReadOwnership(document []byte) Ownership { return objects.ReadOwnership(document) }
 
 // NewNames returns the set of the given policy or group names.
@@ -374,24 +378,26 @@ func CheckBackup(r io.Reader) error {
 	return verify.CheckBackup(r)
 }
 
-// VerifyBackup reads a backup to its end, every row of it, and compares rows that must agree. It
-// needs no registry. Damage is an error that wraps ErrDamaged; sound rows that contradict each other
-// are Problems. progress hears of every row, counted from 1.
+// VerifyBackup reads every row of a backup and checks that related rows agree. It needs no running registry. If
+// the backup is damaged, the error wraps ErrDamaged. Intact rows that contradict each other are listed in the
+// report's Problems. VerifyBackup calls progress after each row with the number of rows read so far.
 //
-// Pass a file, or another io.ReaderAt and io.Seeker, if you can: some rows are read twice. Any other
-// reader needs memory for the keys of versioned buckets, and some bad rows are only counted.
+// If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, because some rows are read
+// twice. With any other reader, VerifyBackup keeps the keys of versioned buckets in memory, and reports only the
+// number of some inconsistent rows instead of identifying them.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	return verify.VerifyBackup(r, progress)
 }
 
-// PinBuckets returns a context for a request that began at the given time. The first bucket of each
-// name that BucketRights finds or CreateBucket creates with it is pinned: commands and queries with
-// that context return ErrBucketReplaced if the name has passed to another bucket.
+// PinBuckets returns a context for a request that began at the given time. The context remembers (pins) the first
+// bucket of each name that BucketRights finds or CreateBucket creates with it. Later commands and queries with
+// that context return ErrBucketReplaced if the bucket has been deleted and another bucket has been created with
+// the same name.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return txn.PinBuckets(ctx, began)
 }
 
-// ReadBlockedEncryption decodes the document of SettingBlockedEncryption.
+// ReadBlockedEncryption decodes the stored value of the bucket setting SettingBlockedEncryption.
 func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	return objects.ReadBlockedEncryption(document)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Types of the change feed.
+// Types of the change feed, the ordered list of a bucket's changes that notifications and replication read. They
+// are documented in internal/catalog.
 //
 //nolint:revive // each is documented at its declaration
 type (

@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Types of migrations.
+// Types of migrations, which copy a bucket from another object store. They are documented in internal/catalog.
 //
 //nolint:revive // each is documented at its declaration
 type (
@@ -61,7 +61,8 @@ var (
 	ErrStubsLeft        = txn.ErrStubsLeft
 )
 
-// HiddenUpload returns the name of a hidden upload for a key. See Content.
+// HiddenUpload returns the reference to a hidden upload for a key. Such an upload holds the parts of a Content
+// until they are attached to an object, and clients cannot list it.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
 	return objects.HiddenUpload(bucket, key, id)
 }

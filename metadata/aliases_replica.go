@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Types for buckets in replica mode.
+// Types for buckets in replica mode. A replica is a read-only, exact copy of a bucket in another cluster. The
+// types are documented in internal/catalog.
 //
 //nolint:revive // each is documented at its declaration
 type (
@@ -31,12 +32,14 @@ const (
 	ReplicaLink    = transfer.ReplicaLink
 )
 
-// NewLinkSource names a version whose data a ReplicaLink uses.
+// NewLinkSource returns the LinkSource for o: the existing object version whose data a ReplicaLink operation
+// reuses.
 func NewLinkSource(o Object, dataKey []byte, remove bool) (LinkSource, error) {
 	return transfer.NewLinkSource(o, dataKey, remove)
 }
 
-// AppendedETag returns the ETag of an object after an append that has brought it to a number of parts.
+// AppendedETag returns the ETag of an object after an append. before is the object's previous ETag, part is the
+// ETag of the appended part, and parts is the number of parts after the append.
 func AppendedETag(before string, part ETag, parts int) string {
 	return objects.AppendedETag(before, part, parts)
 }

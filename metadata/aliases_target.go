@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Types of targets.
+// Types of targets. A target is a webhook, message broker or S3 bucket that nodes may contact. The types are
+// documented in internal/catalog.
 //
 //nolint:revive // each is documented at its declaration
 type (

@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Once a second voter is in the log, committed or not, the leader must ask it.
+// The only voter reads without contacting other servers. Once a second voter is in its log, committed or not, it
+// must confirm each read with that voter.
 func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -33,7 +34,7 @@ func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 			t.Errorf("read on the only voter: %v", err)
 		}
 
-		done, err := lead.changeServers(t.Context()) // keeps the promoter from undoing the next step
+		done, err := lead.changeServers(t.Context()) // keeps reconcileMembers from undoing the promotion below
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +51,8 @@ func TestOnlyTheOnlyVoterReadsWithoutARound(t *testing.T) {
 	})
 }
 
-// Every node sees each acknowledged write while one voter becomes three, and after the first is cut off.
+// Every node sees each acknowledged write while the cluster grows from one voter to three. When the first voter is
+// partitioned afterwards, it no longer serves reads.
 func TestReadsAreCurrentWhileVotersAreAdded(t *testing.T) {
 	for seed := range uint64(5) {
 		testbubble.Run(t, func(t *testing.T) {

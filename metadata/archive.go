@@ -15,26 +15,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The archive is the whole registry in one file: a backup, followed by every entry applied
-// since. It is only appended to, or replaced by a rename. So a program that copies the
-// directory file by file gets everything applied before it opened this one, whereas log,
-// rows and snapshots copied at different times need not fit together.
+// This file defines the format of the archive and reads it. archiver.go writes it.
 //
-//	header  0   4    magic "PSRA"
-//	        4   1    version, 1
-//	        5   8    size of the backup
-//	backup  13  ...  see backup.go
-//	record  0   4    size of the data
-//	        4   8    index of the entry applied before
-//	        12  8    index
-//	        20  8    term
-//	        28  1    type
-//	        29  ...  data
-//	        -8  4    CRC-32C of all of the above
-//	        -4  4    size of the data, so that the last record can be found from the end
+// The archive is the whole registry in one file: a backup, followed by one record for every log entry applied
+// since. The file is only appended to, or replaced by a rename. A backup tool that copies the directory file by
+// file therefore gets every entry that was applied before the tool opened the archive. In contrast, a log, rows
+// and snapshots that were copied at different times may be inconsistent with each other.
 //
-// Numbers are little-endian. The first record has no data, and both of its indexes are that of
-// the backup. Records are not synced: the log is what survives a power loss.
+//	section offset size field
+//	header  0      4    magic "PSRA"
+//	        4      1    version, 1
+//	        5      8    size of the backup
+//	backup  13     ...  see internal/catalog/verify/backup.go
+//	record  0      4    size of the data
+//	        4      8    index of the previously applied entry
+//	        12     8    index
+//	        20     8    term
+//	        28     1    type
+//	        29     ...  data
+//	        -8     4    CRC-32C of the preceding bytes of the record
+//	        -4     4    size of the data again, to find the last record from the end of the file
+//
+// Numbers are little-endian, and negative offsets count from the end of the record. The first record has no data,
+// and both of its indexes equal the index of the backup. Records are not synced, because the Raft log already
+// protects entries from a power loss.
 const (
 	archiveName       = "archive"
 	archiveMagic      = "PSRA"
@@ -42,7 +46,7 @@ const (
 	archiveHeaderSize = 13
 	recordHeadSize    = 29
 	recordOverhead    = recordHeadSize + 8
-	maxRecordData     = 16 << 20 // far more than any entry
+	maxRecordData     = 16 << 20 // far larger than any log entry
 )
 
 // record is an applied entry in the archive.
@@ -126,7 +130,7 @@ func (a *archiveFile) backup() io.Reader {
 
 func (a *archiveFile) recordBytes() int64 { return a.size - archiveHeaderSize - a.backupSize }
 
-// lastRecord fails if the file does not end with a whole record.
+// lastRecord returns the last record. It fails if the file does not end with a complete record.
 func (a *archiveFile) lastRecord() (record, error) {
 	var tail [4]byte
 	if _, err := a.ReadAt(tail[:], a.size-int64(len(tail))); err != nil {
@@ -139,8 +143,8 @@ func (a *archiveFile) lastRecord() (record, error) {
 	return readRecord(io.NewSectionReader(a.File, a.size-size, size), size)
 }
 
-// after visits the entries that follow the one with the given index, until the file ends, is
-// damaged, or has a gap.
+// after calls visit for each entry after the given index. It stops without an error at the end of the file, at a
+// damaged record and at a gap in the entries.
 func (a *archiveFile) after(index uint64, visit func(*raft.Log) error) error {
 	size := a.recordBytes()
 	records := bufio.NewReaderSize(io.NewSectionReader(a.File, a.size-size, size), 256<<10)

@@ -17,42 +17,45 @@ import (
 )
 
 const (
-	// The archive is rewritten when its records take more space than its backup, and at least
-	// minArchiveRecords bytes. So it costs a constant amount of work for each entry.
+	// The archive is rewritten when its records take more space than its backup and more than minArchiveRecords
+	// bytes. The amortized cost per entry is therefore constant.
 	minArchiveRecords = 4 << 20
 	// maxArchivePending limits the entries held in memory during a rewrite, in bytes.
 	maxArchivePending = 256 << 20
-	// The pause between two checks of the archive, and its limit after failures.
+	// archivePause is the minimum time between two checks of the archive. After failures, the pause grows up to
+	// maxArchivePause.
 	archivePause    = 100 * time.Millisecond
 	maxArchivePause = time.Minute
 )
 
-// archiver appends applied entries to the archive while this node is the only voter.
-// No failure of it stops the registry.
+// archiver maintains the archive while this node is the only voter. The archive is a single file with a backup of
+// the rows and a record of every entry applied since; archive.go describes its purpose and format. A failure of
+// the archiver never stops the registry.
 type archiver struct {
-	check chan struct{} // has a token when the file may need to be created, rewritten or removed
+	check chan struct{} // signals that the file may need to be created, rewritten or removed
 	space *space
 
 	mu   sync.Mutex
-	file *archiveFile // nil: none is being appended to
-	last uint64       // index of its last record
+	file *archiveFile // the file being appended to, or nil
+	last uint64       // the index of the last record in file
 	buf  []byte
 
 	rewriting    bool
-	pending      []record // applied since the rewrite began
+	pending      []record // the entries applied since the rewrite began
 	pendingBytes int
 }
 
 func (r *Raft) archivePath() string { return filepath.Join(r.cfg.Dir, archiveName) }
 
-// openArchive continues the archive of the last run, if the registry has its last entry.
+// openArchive reopens the archive of the previous run for appending. It removes the archive if the registry does
+// not have the archive's last entry.
 func (r *Raft) openArchive() {
 	if !r.cfg.Archive {
 		return
 	}
 	a := &archiver{check: make(chan struct{}, 1), space: r.space}
 	r.fsm.archiver = a
-	_ = r.cfg.fs.Remove(r.archivePath() + disk.NewSuffix) // a crash may have left one
+	_ = r.cfg.fs.Remove(r.archivePath() + disk.NewSuffix) // a crash may have left a partial file
 	var err error
 	if a.file, a.last, err = r.continueArchive(); err != nil && !errors.Is(err, os.ErrNotExist) {
 		r.log.Info("the registry archive will be rewritten", "reason", err)
@@ -82,7 +85,7 @@ func (r *Raft) continueArchive() (*archiveFile, uint64, error) {
 	return file, last.Index, nil
 }
 
-// hasEntry reports whether an entry is the last one of the rows, or is in the log.
+// hasEntry reports whether the given entry is the last one applied to the rows, or is in the log.
 func (r *Raft) hasEntry(index, term uint64) bool {
 	if rows := r.fsm.machine.Position(); rows.Index == index {
 		return rows.Term == term
@@ -91,7 +94,8 @@ func (r *Raft) hasEntry(index, term uint64) bool {
 	return r.journal.Log.Read(index, &l) == nil && l.Term == term
 }
 
-// add takes entries that were just applied to rows that ended at index before.
+// add appends entries that were just applied. before is the applied index before those entries. add does nothing
+// on a nil archiver.
 func (a *archiver) add(before uint64, logs []*raft.Log) {
 	if a == nil {
 		return
@@ -146,7 +150,7 @@ func (a *archiver) due() bool {
 // closeFile stops appending. The caller holds a.mu.
 func (a *archiver) closeFile() {
 	if a.file != nil {
-		_ = a.file.Close() // nothing depends on its last records
+		_ = a.file.Close() // the error is harmless, because the Raft log has the same entries
 		a.file = nil
 	}
 }
@@ -201,7 +205,7 @@ func (r *Raft) tendArchive() error {
 		err = r.rewriteArchive()
 	}
 	if errors.Is(err, errArchiveSpace) || disk.IsFull(err) {
-		r.removeArchive() // the log and the rows need the space more
+		r.removeArchive() // leave the space to the log and the rows
 	}
 	return err
 }
@@ -215,11 +219,11 @@ func (r *Raft) removeArchive() {
 	}
 }
 
-// rewriteArchive replaces the archive with one that starts from the current rows. The old one
-// is appended to until then.
+// rewriteArchive replaces the archive with a new file that starts from the current rows. Until the rename, entries
+// are still appended to the old file.
 func (r *Raft) rewriteArchive() error {
 	a, partial := r.fsm.archiver, r.archivePath()+disk.NewSuffix
-	a.setRewriting(true) // before the rows are read, so that no entry is in neither
+	a.setRewriting(true) // before the backup starts, so that every entry is in the backup or in a.pending
 	defer a.setRewriting(false)
 	f, err := r.cfg.fs.Create(partial, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -242,7 +246,7 @@ func (a *archiver) setRewriting(on bool) {
 	a.rewriting, a.pending, a.pendingBytes = on, nil, 0
 }
 
-// fillArchive writes the header, the backup and the first record, and returns their index.
+// fillArchive writes the header, the backup and the first record, and returns the index of the backup.
 func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	usage, err := r.cfg.fs.GetDiskUsage(r.cfg.Dir)
 	if err != nil {
@@ -261,7 +265,8 @@ func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	return m.Index, errors.Join(errRecord, errHeader, file.Sync())
 }
 
-// replace brings a new file up to date and publishes it.
+// replace appends the pending records to a new file, whose last record has index last, and calls publish. If both
+// steps succeed, later entries go to the new file.
 func (a *archiver) replace(file *archiveFile, last uint64, publish func() error) error {
 	a.mu.Lock()
 	old, oldLast := a.file, a.last
@@ -283,7 +288,7 @@ func (a *archiver) replace(file *archiveFile, last uint64, publish func() error)
 	return err
 }
 
-// limitedWriter fails with errArchiveSpace once left is used up.
+// limitedWriter fails with errArchiveSpace when a write would exceed the number of bytes left.
 type limitedWriter struct {
 	to   *io.OffsetWriter
 	left int64

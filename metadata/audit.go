@@ -8,35 +8,39 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// Each copy checks its rows while it computes their digest. That is the audit. A node acts on its
-// own result at once. The leader also stores a failure in the rows, and the next result after it,
-// so that it outlasts restarts and reaches nodes that missed the audit.
+// The audit checks that the rows of the registry are consistent with each other. Each node runs it while it
+// computes the digest of its rows (see digest.go). Some failures stop the deletion of chunks. A node acts on its
+// own result immediately. The leader also records a failure, and the first result after a failure, in a row. A
+// failure therefore survives restarts and reaches nodes that missed the audit. See DESIGN.md, "The audit".
 
-// errAuditFailed is why no chunks may be deleted.
+// errAuditFailed reports that no chunks may be deleted because the audit failed.
 var errAuditFailed = errors.New("the registry audit found inconsistent rows; run partctl health")
 
-// auditPause is how many times its working time must pass from the start of one audit to the next.
+// auditPause limits the cost of audits: the time between the starts of two audits is at least auditPause times the
+// working time of the first.
 const auditPause = 200
 
-// idleAuditInterval is the time between the audits of an idle registry that has not changed since
-// it passed one. Their log entries also record the time, which expires rows and attempts.
+// idleAuditInterval is the time between audits of an idle registry (see Raft.Idle) that has not changed since it
+// passed an audit. The log entry that starts such an audit also advances registry time, so that old rows and
+// upload attempts still expire.
 const idleAuditInterval = 24 * time.Hour
 
 // Audit describes the latest check of all rows.
 type Audit struct {
-	AuditResult // the latest that this node knows of; zero if there is none
+	AuditResult // the latest result that this node knows of, or zero
 
-	// The latest audit that this node has run since it was opened; zero if there is none.
+	// Began and Work describe the latest audit that this node has run since Open. They are zero if it has run
+	// none.
 	Began time.Time
-	Work  time.Duration // without its pauses
+	Work  time.Duration // the duration of the audit, excluding its pauses
 }
 
-// audits is what a node knows of its own audits.
+// audits holds the audit state of one node.
 type audits struct {
 	mu       sync.Mutex
 	last     Audit
-	recorded AuditResult // a recent copy of the row, so that Status need not read the disk
-	wanted   bool        // the index was built, and no audit has begun since
+	recorded AuditResult // a recent copy of the result in the rows, so that Status need not read the disk
+	wanted   bool        // an audit should start now, because the object index has just been built
 }
 
 func (a *audits) latest() Audit {
@@ -51,8 +55,8 @@ func (a *audits) note(done Audit) {
 	a.last = done
 }
 
-// want asks for an audit without the usual pause, or takes the request back. It returns whether one
-// was asked for before.
+// want requests an audit without the usual pause, or withdraws the request. It reports whether an audit was
+// already requested.
 func (a *audits) want(wanted bool) (before bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -60,7 +64,7 @@ func (a *audits) want(wanted bool) (before bool) {
 	return before
 }
 
-// or returns the audit with the recorded result instead of its own, if that is more recent.
+// or returns a with its result replaced by recorded, if recorded is more recent or is a failure at the same index.
 func (a Audit) or(recorded AuditResult) Audit {
 	if recorded.Index > a.Index || recorded.Index == a.Index && recorded.Failed() {
 		a.AuditResult = recorded
@@ -80,7 +84,8 @@ func (a *audits) status() Audit {
 	return a.last.or(a.recorded)
 }
 
-// auditAllowsFreeing returns nil unless the latest audit puts in doubt which chunks are in use.
+// auditAllowsFreeing returns errAuditFailed if the latest audit found a problem that makes it uncertain which
+// chunks are referenced.
 func (r *Raft) auditAllowsFreeing() error {
 	recorded, err := r.RecordedAudit()
 	if err == nil && r.fsm.digests.audits.latest().or(recorded).Unsafe {
@@ -94,8 +99,8 @@ func auditDue(since, interval, work time.Duration) bool {
 	return since >= max(interval, auditPause*work)
 }
 
-// tendAudits watches the recorded result. While this node leads, it also starts audits and records
-// their results.
+// runAudits keeps the copy of the recorded result up to date. While this node leads, it also starts audits and
+// records their results.
 func (r *Raft) tendAudits() {
 	d := &r.fsm.digests
 	interval := max(min(r.cfg.DigestInterval/4, time.Second), 1)
@@ -107,7 +112,7 @@ func (r *Raft) tendAudits() {
 		})
 	})
 	proposed, first := time.Now(), true
-	var audited uint64 // Changes after the last audit, which counts as one
+	var audited uint64 // the expected value of r.Changes after the last audit, whose command counts as a change
 	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
 		if err != nil || d.busy() {
@@ -115,7 +120,7 @@ func (r *Raft) tendAudits() {
 		}
 		own := d.audits.latest()
 		r.recordAudit(own.AuditResult, recorded)
-		// A failure from before this node started may have been fixed since.
+		// A failure that was recorded before this node started may have been fixed since, so audit again now.
 		wanted := d.audits.want(false) || first && own.Index == 0 && recorded.Failed()
 		pause := r.cfg.DigestInterval
 		if r.Idle() && r.Changes() == audited && !own.Failed() {
@@ -135,7 +140,8 @@ func (r *Raft) tendAudits() {
 	})
 }
 
-// recordAudit stores this node's result if it is a failure or ends one, and is not stored yet.
+// recordAudit stores this node's result in the rows if the result is a failure or follows a recorded failure, and
+// is not stored yet.
 func (r *Raft) recordAudit(own, recorded AuditResult) {
 	news := own.Index > recorded.Index && (own.Failed() || recorded.Failed()) ||
 		own.Index == recorded.Index && own.Failed() != recorded.Failed()
@@ -147,7 +153,7 @@ func (r *Raft) recordAudit(own, recorded AuditResult) {
 	}
 }
 
-// logAudit reports a failure, and the end of one.
+// logAudit logs a failed audit, and the first successful audit after a failure.
 func (r *Raft) logAudit(before, now AuditResult) {
 	if now.Failed() {
 		r.log.Error("the registry audit found inconsistent rows; run partctl health", "index", now.Index,

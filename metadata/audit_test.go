@@ -17,7 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// plantIndexRow gives every copy a row j that no object has, as a bug in the state machine would.
+// plantIndexRow adds a row to the lookup index (key prefix "j") of every copy. The row refers to an object that
+// does not exist, as if the state machine had a bug.
 func plantIndexRow(c *cluster) { plantRow(c, "j0123456789abcdefob\x00ghost", nil) }
 
 func plantRow(c *cluster, key string, value []byte) {
@@ -58,7 +59,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 				recorded, _ := c.leader().RecordedAudit()
 				return recorded.Unsafe
 			})
-			for _, n := range slices.Clone(c.nodes) { // which also changes the leader
+			for _, n := range slices.Clone(c.nodes) { // restart every node, which also changes the leader
 				c.stop(n)
 				c.start(n)
 			}
@@ -77,7 +78,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 			if err := c.leader().Reindex(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			for _, n := range c.nodes { // long before DigestInterval has passed
+			for _, n := range c.nodes { // the reindex triggers an audit long before DigestInterval has passed
 				c.eventually("a clean audit", func() bool {
 					recorded, err := n.RecordedAudit()
 					return err == nil && !recorded.Failed() && !n.Status().Audit.Failed() && mayFree(n) == nil

@@ -9,9 +9,8 @@ func verifyBytes(b []byte) (BackupReport, error) {
 	return VerifyBackup(bytes.NewReader(b), func(int) {})
 }
 
-// A backup has what was acknowledged before it was asked for, on any node, and
-// is of one instant though commits go on. A kind of row that the check does not
-// know would show here.
+// A backup made on any node includes every write that was acknowledged before it began, and is consistent although
+// commits continue. The test also fails if the registry writes a kind of row that VerifyBackup does not know.
 func TestBackupOfARunningClusterIsConsistent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -20,7 +19,7 @@ func TestBackupOfARunningClusterIsConsistent(t *testing.T) {
 	defer stop()
 	for i := range 5 {
 		mark := newUpload(t, c.nodes[i%3], "b", "mark")
-		worst() // one more commit at least
+		worst() // waits for at least one more commit
 		var out bytes.Buffer
 		if err := c.nodes[(i+1)%3].Backup(t.Context(), &out); err != nil {
 			t.Fatalf("Backup: %v", err)

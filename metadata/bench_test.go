@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// share runs op b.N times on the given number of callers.
+// share runs op b.N times in total, spread over the given number of goroutines.
 func share(b *testing.B, callers int, op func(i int64) error) {
 	b.Helper()
 	var next atomic.Int64
@@ -34,8 +34,8 @@ func share(b *testing.B, callers int, op func(i int64) error) {
 	b.ReportMetric(float64((cpuTime()-before).Microseconds())/float64(b.N), "cpu-us/op")
 }
 
-// cpuTime is what this process has used, all nodes together. Unlike the
-// elapsed time it says the same on a busy machine.
+// cpuTime returns the CPU time that this process has used for all nodes together. Unlike elapsed time, it does not
+// depend on other load on the machine.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -44,8 +44,8 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkRegistry measures commits of parts, through all nodes alike, and
-// linearizable look-ups from a follower, next to plain Raft.
+// BenchmarkRegistry measures commits of parts, spread over all nodes, and linearizable reads on a follower. The
+// "raw" case measures plain hashicorp/raft for comparison.
 func BenchmarkRegistry(b *testing.B) {
 	for _, voters := range []int{3, 5} {
 		for _, callers := range []int{1, 16, 32, 128, 512} {
@@ -90,7 +90,7 @@ func newBenchCluster(b *testing.B, voters int) *benchCluster {
 	return &benchCluster{c, ref, inc}
 }
 
-// commit commits the i-th attempt through one node after the other.
+// commit commits the part of the i-th upload attempt. Successive values of i use the nodes in turn.
 func (c *benchCluster) commit(ctx context.Context, i int64) error {
 	p := testPart(layout.PartNumber(i%10000), 5<<20, layout.NewAttemptID(c.inc, 0, uint64(i)))
 	return c.nodes[i%int64(len(c.nodes))].CommitPart(ctx, c.ref, p)

@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// Below Version7 the bucket and its policy take two commands. The result must be the same.
+// Below Version7, CreateBucketWithPolicy needs two commands instead of one. The result must be the same in both
+// versions.
 func TestCreateBucketWithPolicyInEachVersion(t *testing.T) {
 	for _, version := range []Version{Version6, Version7} {
 		testbubble.Run(t, func(t *testing.T) {

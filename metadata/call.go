@@ -12,15 +12,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// call sends a request through one of the methods of Peers and checks that the
-// answer is the answer to it.
+// call sends a request to another server's registry, with this node's current term, and returns the response. send
+// is one of the methods of Peers. The other server passes the request to one of the Handle methods in this file.
+// wire.go defines the messages.
 func (r *Raft) call(ctx context.Context, to codec.Server, q request,
 	send func(context.Context, layout.NodeID, []byte) ([]byte, error)) (answer, error) {
 	q.term = r.raft.CurrentTerm()
 	return r.exchange(ctx, to, q, send)
 }
 
-// exchange is call without a term, for a registry that does not run.
+// exchange is like call, but does not set the term, so it also works when Raft is not running. It checks that the
+// response belongs to the request.
 func (r *Raft) exchange(ctx context.Context, to codec.Server, q request,
 	send func(context.Context, layout.NodeID, []byte) ([]byte, error)) (answer, error) {
 	q.cluster, q.from, q.to, q.number = r.cfg.Cluster, r.self, to, r.callNumber.Add(1)
@@ -47,7 +49,7 @@ func (r *Raft) exchange(ctx context.Context, to codec.Server, q request,
 	case a.status == statusRefused:
 		return a, ErrInvalid
 	case a.status != statusNotLeader && q.kind == messageMembers:
-		return a, nil // a refusal, which the caller reads
+		return a, nil // the caller converts the status of the refusal to an error
 	}
 	return answer{}, fmt.Errorf("%s: %w", to, errNotLeader)
 }
@@ -68,14 +70,15 @@ func (r *Raft) callPropose(commands [][]byte) ([]txn.Result, error) {
 	return a.results, nil
 }
 
-// HandlePropose answers Peers.Propose of another node. Errors wrap ErrInvalid.
+// HandlePropose handles a Peers.Propose call from another node. If the request is invalid, the error wraps
+// ErrInvalid.
 func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messagePropose, messageMembers)
 	if err != nil {
 		return nil, err
 	}
-	// A request of an earlier term may have been held up for any time; its
-	// sender has long asked somebody else.
+	// Reject requests of other terms. A request of an earlier term may have been delayed for any length of time,
+	// and its sender has since retried with another leader.
 	if term, ok := r.leads(); !ok || q.term != term {
 		return r.reply(q, answer{status: statusNotLeader})
 	}
@@ -84,7 +87,7 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	}
 	commands := make([]catalog.Proposal, len(q.commands))
 	for i, cmd := range q.commands {
-		// What cannot be decoded must not reach the log.
+		// A command that cannot be decoded must not reach the log, because it would stop every copy.
 		_, needs, err := catalog.DecodeCommand(cmd)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -101,7 +104,7 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	return r.reply(q, a)
 }
 
-// HandleReadIndex answers Peers.ReadIndex of another node. Errors wrap
+// HandleReadIndex handles a Peers.ReadIndex call from another node. If the request is invalid, the error wraps
 // ErrInvalid.
 func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messageReadIndex)
@@ -112,12 +115,13 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 	if err != nil {
 		return r.reply(q, answer{status: statusNotLeader})
 	}
-	r.transport.TellCommit(q.from.ID(), index) // what it waits for next
+	r.transport.TellCommit(q.from.ID(), index) // the follower now waits to apply this index, so tell it about the commit immediately
 	return r.reply(q, answer{index: index})
 }
 
-// HandleTerm answers Peers.Term of another node with this node's current term,
-// which is stored before any vote in it is given. Errors wrap ErrInvalid.
+// HandleTerm handles a Peers.Term call from another node. It responds to a term request with this node's current
+// term, which Raft stores before it casts any vote in that term. Peers.Term also carries the requests for digests,
+// marks, connectivity and the end of the log. If the request is invalid, the error wraps ErrInvalid.
 func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach, messageLogEnd)
 	if err != nil {
@@ -133,7 +137,7 @@ func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	case q.kind == messageLogEnd:
 		return r.reply(q, r.answerLogEnd())
 	case !r.admission.given():
-		return r.reply(q, answer{status: statusNotLeader}) // it may have forgotten a later term
+		return r.reply(q, answer{status: statusNotLeader}) // until the check in stalecopy.go has passed, the stored term may be stale
 	case q.kind == messageReach:
 		return r.reply(q, r.answerReach(ctx, q))
 	}

@@ -6,26 +6,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// MaxParts is what one registry was measured to hold within its bounds of
-// memory, restart and listing (docs/reference/benchmarks.md). It works beyond, slower.
+// MaxParts is the number of parts up to which one registry was measured to meet its targets for memory use,
+// restart time and listing speed (docs/reference/benchmarks.md). A larger registry still works, but more slowly.
 const MaxParts = 100_000_000
 
-// Capacity is how full this node's copy of the registry is.
+// Capacity describes the size of this node's copy of the registry.
 type Capacity struct {
 	Rows      RowCounts
 	Estimated bool // Rows.Memory and Rows.Internal are estimates
 
-	RowsBytes      int64 // tables on disk, those of them included that only snapshots still have
-	LogBytes       int64 // the file of the log, which never shrinks
-	SnapshotBytes  int64 // what the kept snapshots would be as files of their own
-	MemoryBytes    int64 // caches and rows not yet on disk
+	RowsBytes      int64 // Pebble tables on disk, including those that only snapshots still use
+	LogBytes       int64 // the log file, which never shrinks
+	SnapshotBytes  int64 // the size that the snapshots would have if they shared no tables
+	MemoryBytes    int64 // caches, and rows that are not on disk yet
 	AppliedIndex   uint64
 	SnapshotsKept  int
 	LogEntries     uint64
-	PercentOfParts float64 // of MaxParts: Rows.Parts, or the objects and their versions if those are more
+	PercentOfParts float64 // Rows.Parts, or objects plus versions if that is larger, as a percentage of MaxParts
 }
 
-// Capacity counts this node's rows, as RowCounts does. It is for people: nothing may be decided by it.
+// Capacity counts this node's rows with RowCounts and measures its files. The result is for display only; do not
+// base decisions on it.
 func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 	if c.Rows, c.Estimated, err = r.RowCounts(ctx); err != nil {
 		return c, err
@@ -51,7 +52,7 @@ func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 	return c, nil
 }
 
-// EmptyCache frees the memory of rows that can be read from disk again.
+// EmptyCache frees the memory used to cache rows that are on disk.
 func (r *Raft) EmptyCache() {
 	r.state.EmptyCache()
 }

@@ -13,28 +13,32 @@ import (
 )
 
 const (
-	// expiryTicks is how many times faster the leader ticks while expired rows are left. One entry
-	// deletes at most 576, so by default an idle cluster deletes about 5,000 a second instead of 58.
+	// expiryTicks is how many times more often the leader ticks while expired rows remain to be deleted. One log
+	// entry deletes at most 576 rows, so with the default TickInterval an idle cluster deletes about 5,000 rows a
+	// second instead of 58.
 	expiryTicks = 100
 
-	// maxIdleLag is how far the recorded time may lag before a write has to wake the registry.
+	// maxIdleLag is how far the recorded time may lag before a write must wait for a tick first.
 	maxIdleLag layout.RegistryTime = 60 * 1000 // milliseconds
 
 	// spinUpTimeout limits the wait for the first log entry on a drive that may be asleep.
 	spinUpTimeout = 30 * time.Second
 )
 
-// idleness lets the only member of a registry stop recording time, so that its drive can sleep.
-// See DESIGN.md, "An idle single node".
+// idleness lets the only member of a registry stop ticking, so that its drive can sleep.
+//
+// Registry time is a monotonic clock that the leader records in each log entry. When there are no commands, the
+// leader normally records it once per TickInterval with an empty entry, called a tick. See DESIGN.md, "An idle
+// single node".
 type idleness struct {
-	after  atomic.Uint64             // the value of Changes at the last regular tick, even a skipped one; 0: none
-	wake   chan struct{}             // has a token when a tick is needed now
-	waking atomic.Pointer[time.Time] // since when a write has waited for that tick, or nil
+	after  atomic.Uint64             // the value of Raft.Changes at the last regular tick, even if it was skipped; 0 if not idle
+	wake   chan struct{}             // signals that a tick is needed now
+	waking atomic.Pointer[time.Time] // when a write began to wait for that tick, or nil
 
-	topology uint64 // the version that a tick has followed; only tickUnlessIdle uses it
+	topology uint64 // the topology version at the last regular tick; used only by tickUnlessIdle
 }
 
-// leadsAlone reports whether this node is the ready leader and the only member.
+// leadsAlone reports whether this node is the only member and is ready to act as the leader.
 func (r *Raft) leadsAlone() bool {
 	_, leads := r.leads()
 	return leads && len(r.servers()) == 1
@@ -46,8 +50,9 @@ func (r *Raft) Idle() bool {
 	return r.idle.after.Load() == r.Changes() && !r.fsm.expiring.Load() && r.leadsAlone()
 }
 
-// RunningTime is Now plus the time that an idle registry has not recorded. Use it to tell whether
-// a period has passed. It goes back after a crash, so an attempt must not begin with it.
+// RunningTime returns Now plus the time that an idle registry has not recorded yet. Use it to check whether a
+// period has passed. The value can decrease after a crash, so do not use it as the start time of an upload
+// attempt; use AttemptTime.
 func (r *Raft) RunningTime() layout.RegistryTime {
 	if r.leadsAlone() {
 		return max(r.Now(), r.clock())
@@ -55,18 +60,20 @@ func (r *Raft) RunningTime() layout.RegistryTime {
 	return r.Now()
 }
 
-// AttemptTime is Now for a new attempt. It first wakes an idle registry, whose last recorded time
-// could be too old to commit with.
+// AttemptTime returns the start time for a new attempt to upload a part. It is like Now, but first makes an idle
+// registry record the current time. With an outdated start time, the attempt could count as expired when it is
+// committed.
 func (r *Raft) AttemptTime() layout.RegistryTime {
 	r.wakeUp(r.ctx)
 	return r.Now()
 }
 
-// wakeUp records the time that has passed while the registry was idle, and waits for that. If
-// it fails, the write that follows reports the cause.
+// wakeUp records the time that has passed while the registry was idle, and waits until that entry is applied. It
+// ignores failures, because the write that follows reports the same cause.
 func (r *Raft) wakeUp(ctx context.Context) { r.recordIdleTime(ctx, maxIdleLag) }
 
-// recordIdleTime does nothing unless the recorded time is more than lag behind.
+// recordIdleTime requests a tick and waits for it, if this node is the only member and the recorded time is more
+// than lag behind.
 func (r *Raft) recordIdleTime(ctx context.Context, lag layout.RegistryTime) {
 	applied := r.fsm.applied.load()
 	if r.clock() <= r.Now()+lag || !r.leadsAlone() || r.space.now() == roomNone {
@@ -93,8 +100,9 @@ func (r *Raft) Waking() bool {
 	return since != nil && time.Since(*since) < spinUpTimeout
 }
 
-// tickUnlessIdle is the regular advanceTime. Even on a single node, one tick follows every change
-// of the topology, so that new attempts begin later than any slot move.
+// tickUnlessIdle is called once per TickInterval. It calls advanceTime unless the registry is idle. Even on a
+// single node, one tick follows every change of the topology, so that new upload attempts have a later start time
+// than any reassignment of a slot to another drive.
 func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	changes := r.Changes()
 	_, topology := r.LocalTopology()
@@ -112,20 +120,22 @@ func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	return again
 }
 
-// driveIsPresent opens a file, which the kernel does from its cache unless the file system has
-// been shut down. If that fails, the next tick finds out whether the log can still be written.
+// driveIsPresent checks the drive without waking it. It opens a file, which the kernel does from its cache unless
+// the file system has been shut down. If the open fails, the tick is not skipped, and so reveals whether the log
+// can still be written.
 func (r *Raft) driveIsPresent() bool {
 	f, err := r.cfg.fs.Open(filepath.Join(r.cfg.Dir, journal.VoteName))
 	return err == nil && f.Close() == nil
 }
 
-// advanceTime records registry time, if this node leads. It returns a timer for an early tick, or nil.
+// advanceTime proposes a tick if this node leads. If expired rows remain, it returns a timer for an early next
+// tick, and otherwise nil.
 func (r *Raft) advanceTime() <-chan time.Time {
 	if _, ok := r.leads(); !ok {
 		return nil
 	}
 	if _, err := r.proposePack(txn.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
-		return nil // after an error, the next regular tick will do as well
+		return nil // after an error, wait for the next regular tick
 	}
 	return time.After(r.cfg.TickInterval / expiryTicks)
 }

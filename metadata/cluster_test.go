@@ -20,8 +20,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// network joins registries in one process: Raft over loopback TCP, peer calls
-// as function calls. Any pair can be cut.
+// network connects test registries in one process. Raft uses loopback TCP, and Peers calls are function calls. A
+// test can cut the connection between any two nodes.
 type network struct {
 	mu    sync.Mutex
 	nodes map[layout.NodeID]*testNode
@@ -29,12 +29,12 @@ type network struct {
 	conns map[net.Conn][2]layout.NodeID
 }
 
-// cutting says what does not get through between two nodes.
+// cutting selects which traffic is blocked between two nodes.
 type cutting int
 
 const (
 	cutNothing cutting = iota
-	cutRaft            // peer calls still do
+	cutRaft            // blocks Raft's connections, but not Peers calls
 	cutAll
 )
 
@@ -48,7 +48,7 @@ func newNetwork() *network {
 	}
 }
 
-// isolate changes what gets through between a node and all others.
+// isolate sets which traffic is blocked between a node and all others.
 func (n *network) isolate(node layout.NodeID, cut cutting) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,7 +57,7 @@ func (n *network) isolate(node layout.NodeID, cut cutting) {
 	}
 }
 
-// separate changes what gets through between two nodes.
+// separate sets which traffic is blocked between two nodes.
 func (n *network) separate(a, b layout.NodeID, cut cutting) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -77,8 +77,8 @@ func (n *network) cutPair(a, b layout.NodeID, cut cutting) {
 	}
 }
 
-// reach finds the other end as it is now, for it may be started again, unless the
-// cut between the two is at least limit.
+// reach returns a copy of the destination node, because a restart may modify the original. It fails if the node is
+// down, or if the cut between the two nodes is at least limit.
 func (n *network) reach(from, to layout.NodeID, limit cutting) (testNode, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -136,7 +136,7 @@ func (s *testStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, e
 	s.net.mu.Lock()
 	defer s.net.mu.Unlock()
 	pair := [2]layout.NodeID{s.self, to}
-	if s.net.cut[pair] >= cutRaft { // meanwhile
+	if s.net.cut[pair] >= cutRaft { // the connection was cut during the dial
 		_ = c.Close()
 		return nil, errCut
 	}
@@ -144,11 +144,11 @@ func (s *testStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, e
 	return c, nil
 }
 
-// testNode is one registry and what it takes to start it again.
+// testNode is one registry and the settings needed to restart it.
 type testNode struct {
 	*Raft
 	id   layout.NodeID
-	gen  Generation // 0: the first
+	gen  Generation // 0 means generation 1
 	dir  string
 	addr string
 }
@@ -210,7 +210,7 @@ func (c *cluster) tryStart(n *testNode) error {
 	return nil
 }
 
-// config is how a node is opened, listening on an address of its own.
+// config returns the configuration for a node, with a new loopback listener.
 func (c *cluster) config(n *testNode) Config {
 	c.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -232,13 +232,13 @@ func (c *cluster) config(n *testNode) Config {
 	return cfg
 }
 
-// stop ends a node abruptly as far as the others can see.
+// stop closes a node without transferring leadership, so to the other nodes it looks like a crash.
 func (c *cluster) stop(n *testNode) {
 	c.t.Helper()
 	c.net.mu.Lock()
 	delete(c.net.nodes, n.id)
 	c.net.mu.Unlock()
-	if err := errors.Join(n.Close(), n.Close()); err != nil { // it may be called twice
+	if err := errors.Join(n.Close(), n.Close()); err != nil { // Close must be safe to call twice
 		c.t.Errorf("Close: %v", err)
 	}
 	c.running[n.id] = false
@@ -257,7 +257,7 @@ func (c *cluster) close() {
 	}
 }
 
-// leader waits for a node that leads, other than the given ones.
+// leader waits for a ready leader other than the given nodes.
 func (c *cluster) leader(except ...*testNode) *testNode {
 	c.t.Helper()
 	var found *testNode
@@ -293,7 +293,7 @@ func (c *cluster) eventually(what string, ok func() bool) {
 	testwait.Until(c.t, what, ok)
 }
 
-// report says what there is to know after a failure.
+// report logs the status of each node and the last log lines, for a failed test.
 func (c *cluster) report() {
 	for _, n := range c.nodes {
 		if c.running[n.id] {
@@ -340,7 +340,7 @@ func testLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// recorder is a replica that keeps commands instead of proposing them.
+// recorder is a catalog.Replica that records commands instead of proposing them.
 type recorder struct {
 	catalog.Replica
 	commands []txn.Command
@@ -353,7 +353,8 @@ func (r *recorder) Propose(_ context.Context, cmd txn.Command) ([]byte, error) {
 	return nil, ErrUnavailable
 }
 
-// commandsOf returns the commands that calls proposes. Each call returns ErrUnavailable.
+// commandsOf runs calls and returns the commands that it proposed. Each Catalog method that proposes a command
+// returns ErrUnavailable.
 func commandsOf(calls func(*catalog.Catalog)) []txn.Command {
 	r := &recorder{}
 	calls(catalog.New(r))
@@ -372,7 +373,7 @@ func bucketCommand(name string) txn.Command {
 
 var testScheme = layout.Scheme{Data: 4, Parity: 2}
 
-// testStart registers a node with six stores.
+// testStart returns a request that registers a node with six drives.
 func testStart(node byte) StartNode {
 	s := StartNode{Request: testRequest(uint64(node)), Node: testNodeID(node), Name: "n", Zone: "z"}
 	for i := range byte(6) {
@@ -381,7 +382,7 @@ func testStart(node byte) StartNode {
 	return s
 }
 
-// testGroups are two groups of the stores of node 1.
+// testGroups returns two placement groups on the drives of node 1.
 func testGroups() []layout.Group {
 	ids := []layout.StoreID{{1, 1}, {1, 2}, {1, 3}, {1, 4}, {1, 5}, {1, 6}}
 	return []layout.Group{{ID: 0, Epoch: 1, Slots: ids}, {ID: 1, Epoch: 1, Slots: ids}}

@@ -20,145 +20,146 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Generation counts the copies of the registry a node has had. The first is 1;
-// a node that had to give one up takes the next, durably, before it opens an
-// empty one. A generation that was given up never speaks again: it cannot keep
-// what it promised.
+// Generation numbers the copies of the registry that a node has had, starting at 1. It is part of the Raft server
+// ID. A node that discards its copy durably records the next generation before it opens an empty copy. A discarded
+// generation must never take part in Raft again, because it has lost its votes and the entries that it
+// acknowledged.
 type Generation = codec.Generation
 
-// Peers is how this node's registry calls another node's. Requests and answers
-// are opaque, versioned and bounded by MaxMessageSize; the other end passes
-// them to the Handle method of the same name.
+// Peers sends requests to the registries of other nodes. Requests and responses are opaque, versioned, and at most
+// MaxMessageSize bytes long. The receiving node passes each request to the matching method of Raft: HandlePropose,
+// HandleReadIndex or HandleTerm.
 type Peers interface {
 	Propose(ctx context.Context, to layout.NodeID, request []byte) ([]byte, error)
 	ReadIndex(ctx context.Context, to layout.NodeID, request []byte) ([]byte, error)
 	Term(ctx context.Context, to layout.NodeID, request []byte) ([]byte, error)
 }
 
-// StreamLayer carries Raft's own connections. Close makes Accept return.
+// StreamLayer provides the connections of the Raft library. Close must unblock Accept.
 type StreamLayer interface {
 	Accept() (net.Conn, error)
 	Close() error
 	Dial(node layout.NodeID, timeout time.Duration) (net.Conn, error)
 }
 
-// MaxMessageSize bounds a request or an answer of Peers, in bytes.
+// MaxMessageSize is the maximum size of a request or response of Peers, in bytes.
 const MaxMessageSize = 8 << 20
 
-// Defaults of what operators set.
+// Defaults of the Config fields that operators can set.
 const (
 	DefaultTimeout                 = 5 * time.Second
 	DefaultHeartbeatTimeout        = 400 * time.Millisecond
 	DefaultSnapshotEntries  uint64 = 8192
 )
 
-// Config says how to run one node's registry. The zero value of every optional
-// field is a working default; required fields are marked.
+// Config configures one node's registry. Required fields are marked. The zero value of every other field selects a
+// working default.
 type Config struct {
-	// Dir holds the log, the snapshots and the state. Required; made if absent.
+	// Dir holds the log, the snapshots and the rows. It is created if it does not exist. Required.
 	Dir string
 
-	// Node names this node; its hex form is Raft's server ID and address.
+	// Node is the ID of this node. Raft's server ID and address consist of its hex form and the Generation.
 	// Required.
 	Node layout.NodeID
 
-	// Generation counts the copies of the registry the node has had. A copy
-	// that was lost or given up must never be followed by one of the same
-	// generation. Default 1.
+	// Generation numbers the copies of the registry that the node has had. After a copy was lost or discarded, the
+	// next copy must have a higher generation. Default 1.
 	Generation Generation
 
-	// Existing says that Dir was formatted before: if its registry is gone,
-	// that is ErrLost, and no empty one takes its place.
+	// Existing states that Dir was formatted before. If the registry is missing from Dir, Open then returns
+	// ErrLost instead of creating an empty one.
 	Existing bool
 
-	// Cluster is carried by every message between nodes; a message of another
-	// cluster is refused. Required.
+	// Cluster is the cluster ID. Every message between nodes carries it, and messages from other clusters are
+	// rejected. Required.
 	Cluster layout.ClusterID
 
-	// Peers and Raft reach the other nodes. Required. Close closes Raft.
+	// Peers and Raft connect to the other nodes. Both are required. Closing the registry closes the StreamLayer.
 	Peers Peers
 	Raft  StreamLayer
 
-	// Pledges keeps and asks for pledges. Default: none, and the cluster stays at the
-	// version it has.
+	// Pledges reads and raises the minimum versions of nodes. If it is nil, the cluster version never rises.
 	Pledges Pledges
 
-	// Timeout bounds how long one operation waits for an answer through
-	// elections. Default DefaultTimeout.
+	// Timeout limits how long one operation waits for its result, including any elections. Default DefaultTimeout.
 	Timeout time.Duration
 
-	// Busy, if set, reports whether the node has more work than it can do at once. An operation that times
-	// out then starts its Timeout again, up to six times in all. It must not block.
+	// Busy, if set, reports whether the node is overloaded. While it is, an operation that times out gets another
+	// Timeout, up to six in total. Busy must not block.
 	Busy func() bool
 
-	// HeartbeatTimeout is how long a follower waits for its leader and a leader for a
-	// majority, roughly (patience.go, libraryTimeout), and an election's own patience.
-	// Default DefaultHeartbeatTimeout.
+	// HeartbeatTimeout is the election timeout. It is roughly how long a follower waits for its leader, a leader
+	// for a majority, and a candidate for votes. Raft.libraryTimeout shortens it slightly, and adaptiveTimeout
+	// extends it when messages are delayed. Default DefaultHeartbeatTimeout.
 	HeartbeatTimeout time.Duration
 
-	// CommitTimeout is how late a follower learns of a commit that no other
-	// follows, unless it asks for a read index. Default 5ms.
+	// CommitTimeout is the longest that the leader waits before it tells followers about a commit, if no further
+	// entries carry that information. A follower that requests a read index is told immediately. Default 5ms.
 	CommitTimeout time.Duration
 
-	// SnapshotEntries is how many log entries make a snapshot worth while, and
-	// SnapshotInterval how often that is looked at. A restart reads the entries
-	// behind the last snapshot. Defaults DefaultSnapshotEntries, 5s.
+	// A snapshot is taken when the log has SnapshotEntries new entries, which is checked once per
+	// SnapshotInterval. A restart reads all entries after the last snapshot. Defaults DefaultSnapshotEntries and
+	// 5s.
 	SnapshotEntries  uint64
 	SnapshotInterval time.Duration
 
-	// TrailingEntries stay in the log behind a snapshot, so that a follower
-	// that was away for a moment needs no snapshot, and a node whose newest
-	// snapshot is damaged can start from the one before. Default 10240.
+	// TrailingEntries is how many entries stay in the log after a snapshot has covered them. With these entries, a
+	// follower that was briefly offline needs no snapshot, and a node whose newest snapshot is damaged can start
+	// from the previous one. Default 10240.
 	TrailingEntries uint64
 
 	// CacheBytes limits the memory for rows that were read from disk. Default 64 MiB.
 	CacheBytes int64
 
-	// TickInterval is how often an idle leader records that time has passed, unless it is the
-	// only member. Default 10s.
+	// TickInterval is how often a leader appends an empty entry to advance registry time. The only member of a
+	// cluster does not do so while it is idle. Default 10s.
 	TickInterval time.Duration
 
-	// MembersInterval is how often the leader looks for a member to promote.
+	// MembersInterval is how often the leader checks whether a member should be promoted, demoted or removed.
 	// Default 1s.
 	MembersInterval time.Duration
 
-	// MarksInterval is how often this node writes down how far the other voters
-	// are: what one of them acknowledged since, it may forget unnoticed. Default 10s.
+	// MarksInterval is how often this node saves the progress of the other voters, which is used to detect stale
+	// copies (see marks.go). The saved marks cannot reveal the loss of entries that a voter acknowledged after the
+	// last save. Default 10s.
 	MarksInterval time.Duration
 
-	// LowSpace is how much room in Dir counts as low, in bytes: space.go says
-	// what follows. Default: a twentieth of the file system, 256 MiB at most.
-	// SpaceInterval is how often the room is looked at. Default 1s.
+	// LowSpace is the free space in Dir, in bytes, below which the node counts as low on space; see freespace.go
+	// for the consequences. Default 5% of the file system, but at most 256 MiB. SpaceInterval is how often the
+	// free space is checked. Default 1s.
 	LowSpace      uint64
 	SpaceInterval time.Duration
 
-	// DigestInterval is how often all copies of the registry are audited and compared, at most.
-	// Default 10m.
+	// DigestInterval is the minimum time between two audits, in which all copies of the registry are checked and
+	// compared. Default 10m.
 	DigestInterval time.Duration
 
-	// Mirrors says where on other disks the registry may have a mirror. Default: nowhere.
+	// Mirrors lists the directories on other drives where the registry may keep a mirror. Default: no mirror.
 	Mirrors Mirrors
 
-	// Archive keeps the whole registry in one more file while this node is the only voter, so that
-	// Salvage can open a file copy of the running node. Default: no archive.
+	// Archive keeps the whole registry in one additional file while this node is the only voter. With that file,
+	// Salvage can recover from a copy of the directory that was made while the node was running. Default: no
+	// archive.
 	Archive bool
 
-	// MirrorInterval is how often the mirror is looked after, but when something happens. Default 5s.
+	// MirrorInterval is how often the mirror is checked and updated. Events such as a mirror failure trigger a
+	// check immediately. Default 5s.
 	MirrorInterval time.Duration
 
-	// Observe, if set, hears how long it took to "commit" a command, to confirm a "read",
-	// and to append to this node's "log"; it must not block.
+	// Observe, if set, is called with the duration of each operation. do is "commit" for a command, "read" for the
+	// wait before a linearizable read, or "log" for an append to this node's log. Observe must not block.
 	Observe func(do string, took time.Duration)
 
-	// Displaced, if set, hears of each displaced chunk once this copy has its record. It must
-	// not block.
+	// Displaced, if set, is called for each displaced chunk once this copy has applied the chunk's part record. A chunk is displaced if a new part lacks it, and its slot moved to
+	// another drive during the upload. The function must not block.
 	Displaced func(Displaced)
 
 	// Now is the wall clock that dates versions and ends retention periods. Default: time.Now.
 	Now func() time.Time
 
-	// TrustClock ends a compliance retention at its date by Now, for the commands that this node
-	// proposes, from Version8 on. Default: its whole period must also have passed in registry time.
+	// TrustClock lets a compliance retention end as soon as Now reaches its date. It applies to commands that this
+	// node proposes, from Version8 on. By default, the whole retention period must also have passed in registry
+	// time, which a wrong wall clock cannot advance.
 	TrustClock bool
 
 	// Logger receives all logs of the registry and of Raft. Default: discard.
@@ -167,22 +168,21 @@ type Config struct {
 	// elapsed is the monotonic clock behind registry time; tests replace it.
 	elapsed func() time.Duration
 
-	// fs has the files, and openLog opens that of the log: bbolt maps it into memory and
-	// needs a real one. Tests replace both, for disks that fail or forget.
+	// fs is the file system for all files except the log. openLog opens the log, which needs a real file because
+	// bbolt maps it into memory. Tests replace both to simulate disk failures and lost writes.
 	fs      vfs.FS
 	openLog func(path string, create bool) (journal.File, error)
 
-	// mirrorFS and openMirrorLog are the same of mirrors. Default: fs and openLog.
+	// mirrorFS and openMirrorLog replace fs and openLog for mirrors. Default: fs and openLog.
 	mirrorFS      vfs.FS
 	openMirrorLog func(path string, create bool) (journal.File, error)
 
-	// onStep is called before each step of a change of membership; tests make
-	// the leader fail there.
+	// onStep is called before each step of a membership change. Tests use it to stop the leader at that step.
 	onStep func(memberChange, layout.NodeID)
 }
 
-// Format makes an empty registry in cfg.Dir, which is durable on return. If
-// there is one it does nothing.
+// Format creates an empty registry in cfg.Dir, which is durable on return. It does nothing if a registry already
+// exists there.
 func Format(cfg Config) error {
 	cfg.Existing = false
 	if err := journal.Format(cfg.withDefaults().journal()); err != nil {
@@ -191,32 +191,32 @@ func Format(cfg Config) error {
 	return nil
 }
 
-// owner is whose registry is meant.
+// owner returns the cluster and server that the registry belongs to.
 func (c Config) owner() codec.Owner {
 	return codec.Owner{Cluster: c.Cluster, Server: codec.Server{Node: c.Node, Generation: max(1, c.Generation)}}
 }
 
-// journal says where the log and the vote of this registry are.
+// journal returns the configuration of the journal, which stores the Raft log, term and vote.
 func (c Config) journal() journal.Config {
 	return journal.Config{Dir: c.Dir, Owner: c.owner(), Existing: c.Existing, FS: c.fs, OpenLog: c.openLog, Accept: checkEntry}
 }
 
-// rowsName is the directory of the rows, in that of the registry.
+// rowsName is the subdirectory of Config.Dir that holds the rows, the key-value pairs of the state machine.
 const rowsName = "state"
 
-// observe reports something that began then and ends now.
+// observe reports the time since began to Config.Observe.
 func (r *Raft) observe(do string, began time.Time) {
 	if r.cfg.Observe != nil {
 		r.cfg.Observe(do, time.Since(began))
 	}
 }
 
-// rows says where the rows of this registry are.
+// rows returns the configuration of the database that stores the rows.
 func (c Config) rows(fs vfs.FS, fail func(error)) snapshot.StateConfig {
 	return snapshot.StateConfig{FS: fs, Dir: filepath.Join(c.Dir, rowsName), Log: c.Logger, CacheBytes: c.CacheBytes, Fail: fail, Follows: followsRows}
 }
 
-// snapshots says where its snapshots are.
+// snapshots returns the configuration of the snapshot store.
 func (c Config) snapshots() snapshot.StoreConfig {
 	return snapshot.StoreConfig{FS: c.fs, Dir: filepath.Join(c.Dir, "snapshots"), Log: c.Logger, Patience: link.CallTimeout, Stalled: func() {}}
 }
@@ -258,7 +258,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// validate reports everything wrong with c at once.
+// validate returns an error that lists all missing required fields.
 func (c Config) validate() error {
 	var errs []error
 	need := func(name string, ok bool) {

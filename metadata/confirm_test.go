@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// termCounter counts the questions for terms to each node.
+// termCounter counts the term requests sent to each node.
 type termCounter struct {
 	Peers
 	mu    *sync.Mutex
@@ -24,8 +24,8 @@ func (c termCounter) Term(ctx context.Context, to layout.NodeID, request []byte)
 	return c.Peers.Term(ctx, to, request)
 }
 
-// A leader asks a majority for its term, and the rest only if one of those does
-// not answer; who does not is not waited for again.
+// To confirm a read, a leader asks only a majority of voters for their term. It asks the rest only if one of those
+// does not respond, and later reads avoid the unresponsive voter.
 func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -36,7 +36,7 @@ func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
 		w.within(time.Minute, "five voters", func() bool { return len(w.leaders()[0].voterIDs()) == 5 })
 		lead := w.leaders()[0]
 		ref := newUpload(t, lead, "b", "k")
-		// The promoter asks everybody now and then.
+		// reconcileMembers also asks every server periodically; allow for that many extra requests each.
 		const promoter = 2
 		read := func(times int) (total int) {
 			mu.Lock()
@@ -54,7 +54,7 @@ func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
 			}
 			return total
 		}
-		read(1) // it is known who answers
+		read(1) // lets the leader learn which voters respond
 		if got, most := read(50), 2*50+4*promoter; got < 2*50 || got > most {
 			t.Errorf("50 reads asked %d times, want two voters each time, %d in all at most", got, most)
 		}
@@ -67,7 +67,7 @@ func TestAReadAsksNoMoreVotersThanItNeeds(t *testing.T) {
 		}
 		mu.Unlock()
 		heal := w.net.block(way{lead.node.id, silent}, way{silent, lead.node.id})
-		read(1) // finds out
+		read(1) // lets the leader notice the unresponsive voter
 		if got, most := read(50), 2*50+4*promoter; got < 2*50 || got > most || asked[silent] > promoter {
 			t.Errorf("50 reads asked %d times, %d at most, and the one that is silent %d times", got, most, asked[silent])
 		}

@@ -13,16 +13,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Raft only needs the connections that the leader opens. To serve a client, a follower
-// must also open connections to the leader, for proposals and read indexes. A firewall rule
-// can block those alone, and Raft would keep a leader that nobody can use.
+// This file moves leadership away from a node that other nodes cannot call.
 //
-// Two servers are connected if each can call the other. The leader checks its connections
-// and hands over to a voter that is connected to more servers. The count grows with every
-// such transfer, so leadership does not move back while the fault lasts.
+// Raft only needs the connections that the leader opens. To serve a client, a follower must also open connections
+// to the leader, for proposals and read indexes. If a firewall rule blocks only those connections, Raft keeps a
+// leader that no other node can use.
+//
+// Two servers are connected if each can call the other. The leader checks its connections, and transfers
+// leadership to a voter that is connected to more servers. Each such transfer increases the leader's number of
+// connections, so leadership does not move back while the fault lasts.
 
-// connectivityIntervals is the number of MembersIntervals between two checks, and for
-// which a connection must stay broken before leadership moves.
+// connectivityIntervals is the time between two checks, in units of Config.MembersInterval. A connection must also
+// stay broken for that long before leadership moves.
 const connectivityIntervals = 2
 
 // watchConnectivity runs the checks while this node leads.
@@ -41,7 +43,7 @@ func (r *Raft) watchConnectivity() {
 		lasted := time.Now().Add(interval)
 		counts := r.connectionsOfVoters(all, lost)
 		if len(counts) == 0 {
-			return // those servers are down, or nobody reaches them
+			return // no other voter is connected to those servers either; they are probably down
 		}
 		if tick.Sleep(r.ctx, time.Until(lasted)) != nil {
 			return
@@ -52,8 +54,8 @@ func (r *Raft) watchConnectivity() {
 	})
 }
 
-// connectionsOfVoters returns how many of all servers each other voter is connected to.
-// It leaves out voters that are connected to none of the servers that this leader has lost.
+// connectionsOfVoters returns, for each other voter, how many of the servers in all it is connected to. It omits
+// voters that are not connected to any server in lost.
 func (r *Raft) connectionsOfVoters(all, lost []codec.Server) map[raft.ServerID]int {
 	voters, _ := r.otherVoters()
 	counts := map[raft.ServerID]int{}
@@ -70,8 +72,8 @@ func (r *Raft) connectionsOfVoters(all, lost []codec.Server) map[raft.ServerID]i
 	return counts
 }
 
-// handOverToBetterConnected offers leadership to the voter with the most connections, if
-// it has more than own. It reports whether it made an offer.
+// handOverToBetterConnected transfers leadership to the voter with the most connections, if that voter has more
+// than own, the leader's count. It reports whether it attempted a transfer.
 func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) bool {
 	done, err := r.changeServers(r.ctx)
 	if err != nil {
@@ -95,8 +97,8 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 	return true
 }
 
-// withoutWorseConnected returns the seats with the other voters that have fewer connections
-// than this leader marked as unfit to lead: they would only hand leadership back.
+// withoutWorseConnected returns a copy of servers in which transferBlocked is set for voters that have fewer
+// connections than this leader. Such a voter would only transfer leadership back.
 func (r *Raft) withoutWorseConnected(seats []seat) []seat {
 	if !r.Knows(Version7) {
 		return seats
@@ -118,11 +120,11 @@ func (r *Raft) withoutWorseConnected(seats []seat) []seat {
 	return seats
 }
 
-// probeTimeout bounds the check of one connection.
+// probeTimeout is the timeout for checking one connection.
 func (r *Raft) probeTimeout() time.Duration { return max(callTimeout/2, r.patience.now()) }
 
-// disconnected returns the servers that this one cannot call. With bothWays it also
-// returns those that cannot call this one.
+// disconnected returns the servers that this server cannot call. With bothWays, it also returns those that cannot
+// call this server.
 func (r *Raft) disconnected(ctx context.Context, servers []codec.Server, bothWays bool) (lost []codec.Server) {
 	ctx, cancel := context.WithTimeout(ctx, r.probeTimeout())
 	defer cancel()
@@ -144,8 +146,8 @@ func (r *Raft) disconnected(ctx context.Context, servers []codec.Server, bothWay
 	return lost
 }
 
-// askConnections asks a voter how many of the servers it is connected to, itself
-// included. One that does not answer has none.
+// askConnections asks a voter how many of the given servers it is connected to, counting itself. It returns 0 if
+// the voter does not respond.
 func (r *Raft) askConnections(voter codec.Server, servers []codec.Server) int {
 	ctx, cancel := context.WithTimeout(r.ctx, r.probeTimeout()+callTimeout/2)
 	defer cancel()
@@ -160,7 +162,7 @@ func (r *Raft) answerReach(ctx context.Context, q request) answer {
 	return answer{reached: len(q.servers) - len(r.disconnected(ctx, q.servers, q.bothWays))}
 }
 
-// allServers are those of the latest configuration, with or without a vote.
+// allServers returns the voters and non-voters of the latest configuration.
 func (r *Raft) allServers() (all []codec.Server) {
 	for _, s := range r.servers() {
 		all = append(all, codec.ServerOf(s.ID))
@@ -168,7 +170,7 @@ func (r *Raft) allServers() (all []codec.Server) {
 	return all
 }
 
-// cutOffAfter is how long every call to the leader must have failed before Status says so.
+// cutOffAfter is how long every call to the leader must have failed before Status.CutOff is set.
 const cutOffAfter = 2 * time.Second
 
 // noteCall records the outcome of a call that began at the given time, if it went to the leader.
@@ -187,7 +189,7 @@ func (r *Raft) noteCall(to codec.Server, began time.Time, err error) {
 	}
 }
 
-// cutOff reports whether this node hears from a leader that it cannot call.
+// cutOff reports whether this node receives messages from a leader that it cannot call.
 func (r *Raft) cutOff() bool {
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()

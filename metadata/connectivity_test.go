@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// firewall drops the connections that nodes open in some directions, calls and streams
-// alike. Those opened the other way work.
+// firewall blocks the Peers calls and Raft connections that are opened in certain directions. Connections opened
+// in the opposite direction still work.
 type firewall struct {
 	mu      sync.Mutex
 	rules   []way
@@ -80,7 +80,8 @@ func (n walledNode) Term(ctx context.Context, to layout.NodeID, b []byte) ([]byt
 	return n.call(ctx, to, b, n.peers.Term)
 }
 
-// newWalledWorld is a quiet cluster of the newest version, and its processes, the leader first.
+// newWalledWorld starts an idle simulated cluster at the newest cluster version, behind a firewall. It also
+// returns the cluster's processes, with the leader first.
 func newWalledWorld(t *testing.T, nodes int) (*world, *firewall, []*process) {
 	w, wall := newWorld(t, 1, 1), &firewall{streams: map[net.Conn]way{}}
 	pledges := promisesOf(w)
@@ -99,7 +100,7 @@ func newWalledWorld(t *testing.T, nodes int) (*world, *firewall, []*process) {
 	return w, wall, append([]*process{lead}, slices.DeleteFunc(w.running(), func(p *process) bool { return p == lead })...)
 }
 
-// servesAtOnce reports whether a process writes and reads at the first try.
+// servesAtOnce reports whether a process completes a read and a write within a second.
 func servesAtOnce(t *testing.T, p *process) bool {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -109,13 +110,13 @@ func servesAtOnce(t *testing.T, p *process) bool {
 	return p.CreateBucket(ctx, Bucket{Name: "at-" + time.Now().Format("150405.000000000"), Owner: "me"}) == nil
 }
 
-// Within 10 s of a firewall rule, every node serves that some leader could serve. The
-// others say that they cannot, and leadership then stays where it is.
+// Within 10 s of a firewall change, leadership moves so that as many nodes as possible can serve clients. The
+// remaining nodes report that they are cut off or have no leader. Leadership then stays where it is.
 func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 	for name, tc := range map[string]struct {
 		nodes   int
-		blocked [][2]int // from, to; 0 leads
-		out     []int    // cannot serve
+		blocked [][2]int // pairs of node indexes (from, to); node 0 is the initial leader
+		out     []int    // the nodes that cannot serve clients
 		stays   bool
 	}{
 		"inbound":                     {nodes: 3, blocked: [][2]int{{1, 0}, {2, 0}}, out: []int{0}},
@@ -173,12 +174,12 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 	}
 }
 
-// A slow leader does not hand over to a voter that would hand leadership back.
+// A slow leader does not transfer leadership to a voter with fewer connections, which would only transfer it back.
 func TestASlowLeaderKeepsLeadingIfNobodyIsAsWellConnected(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w, wall, all := newWalledWorld(t, 3)
 		for range 2 * paceAppends {
-			newUpload(t, all[0], "b", "k") // so that the paces are known
+			newUpload(t, all[0], "b", "k") // collect enough samples of the append latency
 		}
 		wall.set(way{all[1].node.id, all[2].node.id})
 		term, p := all[0].raft.CurrentTerm(), all[0].patience

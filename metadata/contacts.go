@@ -9,9 +9,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// contacts are the questions for terms to other nodes: at most maxRounds to each at
-// a time, however many rounds want to know, so that a frozen node holds up a few
-// calls and not thousands. The answers are kept for status pages.
+// contacts tracks the term requests that this node sends to other servers. A term request returns a server's
+// current term, applied index, free space and append latency. Read index rounds, membership checks and marks all
+// use it.
+//
+// Concurrent callers share requests (see rounds), and at most maxRounds requests to each server are in flight. A
+// frozen server therefore blocks a few calls instead of thousands. The latest responses are kept for Status.
 type contacts struct {
 	mu   sync.Mutex
 	peer map[codec.Server]*contact
@@ -19,12 +22,12 @@ type contacts struct {
 
 type contact struct {
 	*rounds[answer]
-	at      time.Time // of the last answer; guarded by contacts.mu
-	applied uint64    // the highest in any answer; guarded by contacts.mu
+	at      time.Time // the time of the last response; guarded by contacts.mu
+	applied uint64    // the highest applied index in any response; guarded by contacts.mu
 }
 
-// asker returns the rounds of questions to a server. Only workers call it, for
-// it may start one.
+// termRounds returns the shared term requests for a server. The first call for a server adds goroutines to
+// r.workers, so termRounds must not be called once Close waits for r.workers, except by one of those workers.
 func (r *Raft) asker(to codec.Server) *contact {
 	r.contacts.mu.Lock()
 	defer r.contacts.mu.Unlock()
@@ -48,15 +51,15 @@ func (r *Raft) askTerm(ctx context.Context, to codec.Server, p *contact) (answer
 	a, err := r.call(ctx, to, request{kind: messageTerm}, r.cfg.Peers.Term)
 	if err == nil {
 		r.contacts.mu.Lock()
-		p.at, p.applied = time.Now(), max(p.applied, a.index) // answers arrive in any order
+		p.at, p.applied = time.Now(), max(p.applied, a.index) // responses may arrive out of order
 		r.contacts.mu.Unlock()
 		r.marks.note(to, a.index, a.term)
 	}
 	return a, err
 }
 
-// latestFirst returns servers in the order of their last answers, so that one
-// that stopped answering is found once.
+// latestFirst sorts servers by their last response, most recent first. A server that has stopped responding moves
+// to the end, so it delays only one read index round.
 func (c *contacts) latestFirst(servers []codec.Server) []codec.Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +72,7 @@ func (c *contacts) latestFirst(servers []codec.Server) []codec.Server {
 	return slices.SortedStableFunc(slices.Values(servers), func(a, b codec.Server) int { return at(b).Compare(at(a)) })
 }
 
-// last returns when a server last answered and what it had applied then.
+// last returns when a server last responded, and the highest applied index that it has reported.
 func (c *contacts) last(of codec.Server) (at time.Time, applied uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

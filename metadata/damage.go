@@ -10,27 +10,26 @@ import (
 )
 
 var (
-	// ErrDamaged reports that this node's copy of the registry holds bytes that are
-	// not those that were written, or misses some: of the log, of the vote, of the
-	// rows or of a snapshot. Waiting or starting again does not help; a copy that
-	// is damaged must never be used again, and neither must the generation whose
-	// copy it is. An I/O error and a full disk are not damage.
+	// ErrDamaged reports that bytes are wrong or missing in this node's copy of the registry: in the log, the
+	// vote, the rows or a snapshot. Waiting or restarting does not help. A damaged copy must never be used again,
+	// and the node must rejoin with a new Generation. An I/O error or a full disk does not count as damage.
 	ErrDamaged = disk.ErrDamaged
 
-	// ErrLost reports that a registry that must be there is gone as a whole. A
-	// drive does not do that.
+	// ErrLost reports that a registry that must exist (see Config.Existing) is missing entirely. This is not
+	// treated as damage, because a failing drive does not remove a whole registry cleanly.
 	ErrLost = disk.ErrLost
 
-	// ErrDiskFault reports that the disk did not do as it was told. Unlike damage
-	// it may pass: once Renew has succeeded, the copy can be opened again.
+	// ErrDiskFault reports that a disk operation failed. Unlike damage, a disk fault may be temporary: the copy
+	// can be opened again once Renew has succeeded.
 	ErrDiskFault = disk.ErrFault
 )
 
-// Renew makes a copy fit to be opened again whose registry went out of service
-// with ErrDiskFault, and was closed. Nothing in dir may be used meanwhile.
+// Renew prepares the registry in dir to be opened again after ErrDiskFault. It rewrites the Raft log and vote,
+// because after a failed sync, data that can be read may not be on the disk. The registry must be closed, and
+// nothing else may use dir during the call.
 //
-// An error that wraps ErrDamaged means that the disk takes writes and a file
-// cannot be read. With any other error, try again later.
+// If the error wraps ErrDamaged, the disk accepts writes but a file cannot be read. After any other error, try
+// again later.
 func Renew(dir string) error {
 	if err := journal.Renew(vfs.Default, dir); err != nil {
 		return fmt.Errorf("renew registry: %w", err)

@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// Property: a term that cannot be saved takes the registry out of service; the
-// process and the other goroutines of Raft go on, and it can be closed.
+// If the term cannot be saved, the registry goes out of service. The process does not panic, and the registry can
+// still be closed.
 func TestATermThatCannotBeSavedEndsTheRegistryOnly(t *testing.T) {
 	t.Parallel()
 	broken := map[layout.NodeID]*atomic.Bool{}
@@ -28,7 +28,7 @@ func TestATermThatCannotBeSavedEndsTheRegistryOnly(t *testing.T) {
 	broken[n.id].Store(true)
 	c.eventually("new term on every node", func() bool {
 		if n.failure() == nil {
-			_ = c.leader().TransferLeadership(t.Context()) // tried again if it was too late
+			_ = c.leader().TransferLeadership(t.Context()) // on failure, the next poll tries again
 		}
 		return n.failure() != nil
 	})
@@ -44,15 +44,14 @@ func TestATermThatCannotBeSavedEndsTheRegistryOnly(t *testing.T) {
 	}
 }
 
-// harmLog flips a bit in both pages of a log that say where everything else is.
+// harmLog flips a bit in both meta pages of the log's bbolt file.
 func harmLog(t testing.TB, path string) {
 	t.Helper()
 	flip(t, path, 76, 1)
 	flip(t, path, 4096+76, 1)
 }
 
-// Property: damage under a running registry takes it out of service; it answers
-// nothing and does not crash.
+// Damage to the log of a running registry takes it out of service. It then serves no requests, and does not crash.
 func TestDamageUnderARunningRegistry(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })
@@ -68,7 +67,7 @@ func TestDamageUnderARunningRegistry(t *testing.T) {
 	}
 }
 
-// Property: a row that Pebble finds corrupt is not answered from.
+// If Pebble finds a corrupt block, the read fails and the registry goes out of service.
 func TestACorruptRowTakesTheNodeOutOfService(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })

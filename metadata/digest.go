@@ -20,48 +20,48 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Equal applied index means equal rows, on every node. That is checked: every
-// DigestInterval or more (see audit.go) the leader proposes a TakeDigest,
-// each copy pins its rows as they are after exactly that log entry,
-// hashes all of them in the background, and compares with what the other members
-// found for the same index. A copy that differs from a majority of the members
-// goes out of service. Without a majority nobody knows who is wrong, and nobody
-// does.
+// This file checks that copies with the same applied index have the same rows (safety rule 5: the state machine is
+// deterministic).
 //
-// A copy that agreed with a majority before, since it was opened, has gone wrong:
-// the others have all it had, and it is damage. One that never did may differ
-// because the others lost what it has.
+// The leader periodically proposes a TakeDigest command (see audit.go). Each copy takes a Pebble snapshot of its
+// rows right after that log entry, hashes the rows in the background, and compares the digest with those of the
+// other members. A copy goes out of service if a majority of the members agree on a different digest. Without such
+// a majority, it is unknown which copy is wrong, so all copies stay in service.
+//
+// If the differing copy has matched a majority at least once since Open, the others have everything that it had,
+// so it counts as damaged. Otherwise the others may have lost data that this copy has, so it reports diverged
+// metadata (ErrOtherHistory).
 
-// errDiffers is why a copy goes out of service that was found wrong.
+// errDiffers reports that this copy's digest differs from the majority's.
 var errDiffers = errors.New("this copy of the registry differs from the majority")
 
-// Digest is the hash of all rows at one applied index, and what came of
-// comparing it.
+// Digest is the hash of all rows at one applied index, together with the result of comparing it with the other
+// members.
 type Digest struct {
 	Index uint64
 	Sum   [32]byte
-	Equal int             // members that found the same, this one included
-	Other []layout.NodeID // members that found another
-	Asked int             // members there were
+	Equal int             // the number of members with the same hash, including this node
+	Other []layout.NodeID // the members with a different hash
+	Asked int             // the total number of members
 }
 
 // digests computes and keeps the digests of one node.
 type digests struct {
 	mu      sync.Mutex
 	stopped bool
-	pending *pinnedRows              // to be hashed next
-	wake    chan struct{}            // room for one
+	pending *pinnedRows              // the rows to hash next, or being hashed
+	wake    chan struct{}            // signals that pending was set
 	known   []Digest                 // oldest first, at most digestsKept
-	agreed  bool                     // with a majority, once; of compareDigest alone
-	heard   map[layout.NodeID]Digest // the last one each other node asked about
+	agreed  bool                     // a digest has matched the majority since Open; used only by compareDigest
+	heard   map[layout.NodeID]Digest // the latest digest that each other node has sent in a request
 
 	audits audits
 }
 
-// digestsKept is how many digests a node remembers for members that are late.
+// digestsKept is how many digests a node remembers, for members that finish hashing later.
 const digestsKept = 8
 
-// pinnedRows are the rows of one index, kept from compactions until released.
+// pinnedRows is a Pebble snapshot of the rows at one index. Compactions keep its data until close is called.
 type pinnedRows struct {
 	index   uint64
 	rows    *pebble.Snapshot
@@ -74,8 +74,8 @@ func (p *pinnedRows) close() error {
 	return err
 }
 
-// pin keeps the rows as they are for a digest, unless the last one is still
-// being computed: then this node has none for this index.
+// pin takes a snapshot of the current rows for a digest. If the previous digest is still being computed, pin does
+// nothing, and this node has no digest for this index.
 func (f *fsm) pin() {
 	d := &f.digests
 	d.mu.Lock()
@@ -91,7 +91,7 @@ func (f *fsm) pin() {
 	tick.Wake(d.wake)
 }
 
-// digestWhileOpen hashes what was pinned and compares it.
+// digestWhileOpen hashes and compares each pinned snapshot, until the registry closes.
 func (r *Raft) digestWhileOpen() {
 	d := &r.fsm.digests
 	defer d.stop()
@@ -115,13 +115,13 @@ func (r *Raft) digestWhileOpen() {
 	}
 }
 
-// stop lets go of what is pinned.
+// stop releases the pinned rows and prevents further pins.
 func (d *digests) stop() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stopped = true
 	if d.pending != nil {
-		_ = d.pending.close() // nothing was written through it
+		_ = d.pending.close() // the snapshot is read-only, so an error loses nothing
 		d.pending = nil
 	}
 }
@@ -158,7 +158,7 @@ func (d *digests) compute(ctx context.Context) (Digest, error) {
 	return digest, nil
 }
 
-// digestShare bounds what hashing takes of one core: one part in so many.
+// digestShare limits hashing to 1/digestShare of one CPU core.
 const digestShare = 8
 
 // find returns the digest of an index.
@@ -172,7 +172,7 @@ func (d *digests) find(index uint64) (Digest, bool) {
 	return d.known[i], true
 }
 
-// newest is the digest of the highest index, zero if there is none.
+// newest returns the digest with the highest index, or the zero Digest.
 func (d *digests) newest() Digest {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -193,8 +193,8 @@ func (d *digests) note(digest Digest) {
 	}
 }
 
-// compareDigest asks the members until all have answered or the next digest is
-// due. A member that was late, or is away, only leaves the question open.
+// compareDigest asks the members for their digests until all have responded or the next digest is due. A member
+// that is slow or offline counts neither as equal nor as different.
 func (r *Raft) compareDigest(mine Digest) {
 	found := map[layout.NodeID][32]byte{r.cfg.Node: mine.Sum}
 	ticker := time.NewTicker(r.cfg.MembersInterval)
@@ -217,7 +217,7 @@ func (r *Raft) compareDigest(mine Digest) {
 		select {
 		case <-ticker.C:
 		case <-r.fsm.digests.wake:
-			tick.Wake(r.fsm.digests.wake) // it is the main loop's to take
+			tick.Wake(r.fsm.digests.wake) // put the signal back for digestWhileOpen
 			return
 		case <-r.ctx.Done():
 			return
@@ -225,7 +225,7 @@ func (r *Raft) compareDigest(mine Digest) {
 	}
 }
 
-// verdict is why a copy goes out of service that differs from a majority.
+// verdict returns the error with which a copy goes out of service if it differs from the majority.
 func (d *digests) verdict(found Digest) error {
 	err := fmt.Errorf("%w: at index %d, %d of %d members", errDiffers, found.Index, len(found.Other), found.Asked)
 	if d.agreed {
@@ -234,8 +234,8 @@ func (d *digests) verdict(found Digest) error {
 	return fmt.Errorf("%w: %w", ErrOtherHistory, err)
 }
 
-// tally counts what the members found. A copy is wrong if a majority of all
-// members, not only of those that answered, agree on another digest.
+// tally compares this node's digest with the hashes in found. The copy is wrong if a majority of all members, not
+// just of those that responded, agree on a different hash.
 func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeID, self layout.NodeID) (d Digest, wrong bool) {
 	d = Digest{Index: mine.Index, Sum: mine.Sum, Equal: 1, Asked: 1}
 	votes := map[[32]byte]int{}
@@ -260,9 +260,9 @@ func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeI
 	return d, wrong
 }
 
-// askDigests asks the members whose digest is not known yet and returns all
-// members. Who is asked learns this node's: one that is wrong may find out and
-// leave before it is asked.
+// askDigests asks the members that are not in found yet, adds their hashes to found, and returns all members. Each
+// request carries this node's digest. The receiver needs it, because this node may find that it is wrong and go
+// out of service before the receiver asks.
 func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (members []layout.NodeID) {
 	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
 	defer cancel()
@@ -275,7 +275,7 @@ func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (member
 		if sum, ok := r.fsm.digests.heardFrom(s.Node, mine.Index); ok {
 			found[s.Node] = sum
 		}
-		unknown = append(unknown, s) // even if it was heard from: it learns ours
+		unknown = append(unknown, s) // ask even if its digest just arrived, so that it learns this node's digest
 	}
 	answers := fanout.Map(unknown, func(s codec.Server) answer {
 		a, err := r.call(ctx, s, request{kind: messageDigest, index: mine.Index, digest: mine.Sum}, r.cfg.Peers.Term)
@@ -292,8 +292,8 @@ func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (member
 	return members
 }
 
-// answerDigest answers with this node's digest of the index the other node
-// asks about, and takes note of that node's; with index 0 if it has none.
+// answerDigest records the sender's digest, and responds with this node's digest for the same index. The response
+// has index 0 if this node has no such digest.
 func (r *Raft) answerDigest(q request) answer {
 	d := &r.fsm.digests
 	d.hear(q.from.Node, Digest{Index: q.index, Sum: q.digest})

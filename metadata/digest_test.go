@@ -18,7 +18,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// TakeDigest has all copies compared now.
+// takeDigest makes all copies hash and compare their rows now.
 func (c *cluster) takeDigest() {
 	c.t.Helper()
 	if _, err := c.leader().propose(c.t.Context(), &catalog.TakeDigest{}); err != nil {
@@ -26,9 +26,8 @@ func (c *cluster) takeDigest() {
 	}
 }
 
-// equalDigests waits until all n members have the same digest. A member that
-// gets the rows after a mark by a snapshot has no digest for it, so there are
-// more marks.
+// equalDigests waits until all n members have the same digest. It proposes TakeDigest repeatedly, because a member
+// that skips that entry by installing a snapshot has no digest for it.
 func (c *cluster) equalDigests(n int) (found Digest) {
 	c.t.Helper()
 	before := c.leader().Status().Digest.Index
@@ -46,8 +45,8 @@ func (c *cluster) equalDigests(n int) (found Digest) {
 	return found
 }
 
-// Equal state gives equal digests: of entries applied one by one or in batches,
-// replayed after a restart, or got by a snapshot.
+// Equal rows have equal digests, whether the entries were applied singly or in batches, replayed after a restart,
+// or received in a snapshot.
 func TestEqualStateHasEqualDigests(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) {
@@ -77,7 +76,7 @@ func TestEqualStateHasEqualDigests(t *testing.T) {
 	}
 }
 
-// tamper changes a row behind the state machine's back.
+// tamper writes a row directly to Pebble, bypassing the state machine.
 func tamper(t *testing.T, n *testNode) {
 	t.Helper()
 	g, ok := n.state.Acquire()
@@ -153,7 +152,7 @@ func TestTallyWantsAMajorityOfAllMembers(t *testing.T) {
 	members := []layout.NodeID{testNodeID(1), testNodeID(2), testNodeID(3), testNodeID(4), testNodeID(5)}
 	tests := []struct {
 		name  string
-		found string // by member; '.' has not answered
+		found string // one letter per member for its hash; '.' if the member has not responded
 		wrong bool
 		equal int
 		other int
@@ -183,8 +182,8 @@ func TestTallyWantsAMajorityOfAllMembers(t *testing.T) {
 	}
 }
 
-// A digest is of the rows after exactly its entry, whatever else was in the
-// batch, and a replay of the batch changes nothing.
+// A digest covers the rows exactly as of its own entry, however Raft groups the entries for ApplyBatch. Replaying
+// entries does not change it.
 func TestADigestCutsItsBatch(t *testing.T) {
 	logs := []*raft.Log{
 		logOf(t, 1, bucketCommand("one")),

@@ -7,17 +7,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft's library holds elections by two time-outs, of which only that of followers
-// can be changed while it runs. A leader that has not heard of a majority for a fixed
-// time steps down, however slow everything is. Nothing but the end of a leader that is
-// cut off depends on that, so both are brought in line with the node's patience: here for
-// followers, in internal/link for the leader. What is left is a leader that stood still itself,
-// and finds its time over when it goes on: it stands for election again.
+// This file tunes the elections of hashicorp/raft.
+//
+// The library has two timeouts. The follower's timeout can be changed at run time. The leader's lease cannot: a
+// leader that has not heard from a majority for a fixed time steps down, however busy the machines are. Safety
+// does not depend on the lease, which only determines how soon a partitioned leader steps down. Both timeouts
+// therefore follow the node's adaptive timeout (see adaptivetimeout.go). This file reloads the follower's timeout,
+// and internal/link in effect extends the lease.
+//
+// One case remains. If the leader's own process stalls, its lease has expired when it resumes, and it steps down.
+// It then starts an election immediately (see campaignWhenDeposed).
 
-// tendElections measures whether this node is awake, keeps the library's time-outs what
-// they should be, and sees when a leader has stepped down.
+// watchElections runs until the registry closes. In each iteration, it lets r.adaptive measure stalls of this
+// process, updates the library's timeouts, and notifies campaignWhenDeposed if this node has stepped down in its
+// own term.
 func (r *Raft) tendElections() {
-	led := uint64(0) // the last term that this node led in
+	led := uint64(0) // the last term in which this node was the leader
 	for r.patience.await(r.ctx) {
 		r.followUp()
 		switch term := r.raft.CurrentTerm(); {
@@ -26,16 +31,21 @@ func (r *Raft) tendElections() {
 		case led == term:
 			select {
 			case r.lead.deposed <- led:
-			default: // it is being dealt with
+			default: // campaignWhenDeposed is still busy with an earlier notification
 			}
 		}
 	}
 }
 
-// followUp gives a follower its patience. A candidate has the configured time-out, and tries
-// again after it; so has a leader that hands over, for it waits that long. Any other leader uses
-// it only to pace its heartbeats, at one to two tenths of it, and gets twice as much.
-// The length of the log is set here too, because the library reloads all settings at once.
+// reloadTimeouts sets the library's heartbeat and election timeouts for this node's role:
+//
+//   - A follower gets the adaptive timeout.
+//   - A candidate gets the configured timeout, after which it starts another election.
+//   - A leader that is transferring leadership also gets the configured timeout, which limits the transfer.
+//   - Any other leader gets twice the configured timeout. The library uses the value only to space heartbeats, at
+//     10% to 20% of it, so this halves their number.
+//
+// It also sets the number of trailing log entries, because the library reloads all these settings together.
 func (r *Raft) followUp() {
 	r.lead.reloading.Lock()
 	defer r.lead.reloading.Unlock()
@@ -57,9 +67,9 @@ func (r *Raft) followUp() {
 	}
 }
 
-// libraryTimeout shortens a timeout by an eighth of the configured one. A follower compares its
-// last contact with the timeout only when a random timer fires, so it notices a dead leader well
-// after the timeout. The margin offsets part of that delay.
+// libraryTimeout shortens d by an eighth of the configured timeout. The library compares a follower's last contact
+// with the timeout only when a random timer fires, so a follower notices a dead leader well after the timeout. The
+// shorter value offsets part of that delay.
 func (r *Raft) libraryTimeout(d time.Duration) time.Duration {
 	return max(d-r.cfg.HeartbeatTimeout/8, min(d, minLibraryTimeout))
 }
@@ -67,20 +77,20 @@ func (r *Raft) libraryTimeout(d time.Duration) time.Duration {
 // minLibraryTimeout is the shortest timeout that the library accepts.
 const minLibraryTimeout = 5 * time.Millisecond
 
-// standAlone has the only voter of a registry stand for election at once: it has nobody
-// to hear of, and would wait for a time-out.
+// campaignIfOnlyVoter starts an election immediately if this node is the only voter. The library would first wait
+// for a timeout, although no other leader can exist.
 func (r *Raft) standAlone() {
 	if r.isOnlyVoter() && r.raft.State() == raft.Follower {
 		r.transport.CallElection()
 	}
 }
 
-// standPause is how long a deposed leader keeps from standing again at once. One
-// that stands still more often than that had better leave it to others.
+// campaignPause is the minimum time between two elections that campaignWhenDeposed starts. A node that stalls more
+// often than that should let another node lead.
 const standPause = 5 * time.Second
 
-// standWhenDeposed has a leader that stepped down stand for election at once, if
-// nobody has taken its place: otherwise all would wait for a time-out first.
+// campaignWhenDeposed starts an election as soon as this node has stepped down, unless another node has become the
+// leader. Otherwise the cluster would have no leader until a follower times out.
 func (r *Raft) standWhenDeposed() {
 	for stood := (time.Time{}); ; {
 		select {
@@ -94,15 +104,17 @@ func (r *Raft) standWhenDeposed() {
 	}
 }
 
-// standAgain asks a majority first whether it is still in the term, so one that is
-// cut off stays down. As the others may still follow this node, it calls for the
-// election as if it had handed over to itself. Without room it had better not lead.
+// campaignAgain starts an election if term, which this node led, has no leader any more. It reports whether it
+// did. It first confirms that a majority is still in that term, so a partitioned node starts no election. The
+// other voters may still consider this node their leader and would refuse a normal vote request, so the election
+// is started like a leadership transfer to this node. A node without free space starts no election.
 //
-// A node that steps down for a candidate of a later term is a follower in the old one
-// until it has stored the new one. Raft's library answers no question meanwhile.
+// A node that steps down because of a candidate with a later term appears as a follower in the old term until it
+// has stored the new term. The library's main loop handles no request during that time. The VerifyLeader call
+// below goes through that loop, so it waits until the new term is visible.
 func (r *Raft) standAgain(term uint64) bool {
 	if r.lead.transferredTerm.Load() == term {
-		return false // the successor may not have reached the other voters yet
+		return false // this node transferred leadership, and the new leader may not have reached the other voters yet
 	}
 	vacant := func() bool {
 		if err := r.await(r.ctx, r.raft.VerifyLeader); !errors.Is(err, raft.ErrNotLeader) {

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// newQuietWorld is a cluster with the time-outs of production on a fast network.
+// newQuietWorld starts a simulated cluster with the production election timeout on a fast network.
 func newQuietWorld(t *testing.T, nodes int) *world {
 	w := newWorld(t, 1, 1)
 	w.tune = func(c *Config) { c.HeartbeatTimeout = 400 * time.Millisecond }
@@ -24,8 +24,8 @@ func newQuietWorld(t *testing.T, nodes int) *world {
 	return w
 }
 
-// Machines that stand still for up to two seconds, again and again, elect a few
-// times an hour. With fixed time-outs it was each time that it hit the leader.
+// Machines that repeatedly stall for up to two seconds cause only a few elections. With a fixed timeout, every
+// stall of the leader would cause one.
 func TestElectionsFollowBusyMachines(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 2))
@@ -45,8 +45,8 @@ func TestElectionsFollowBusyMachines(t *testing.T) {
 	})
 }
 
-// On quiet machines a leader that dies costs what the configured time-out has it
-// cost.
+// Without message delays, the timeout stays at its configured value, so a crashed leader pauses writes only
+// briefly.
 func TestADeadLeaderCostsLittleOnQuietMachines(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 5)
@@ -69,7 +69,7 @@ func TestADeadLeaderCostsLittleOnQuietMachines(t *testing.T) {
 	})
 }
 
-// The margin applies to every election timeout, down to the shortest that the library accepts.
+// libraryTimeout shortens every election timeout, but not below the minimum that the library accepts.
 func TestTheLibraryGetsAShorterTimeout(t *testing.T) {
 	for configured, want := range map[time.Duration]time.Duration{
 		DefaultHeartbeatTimeout: 350 * time.Millisecond,
@@ -83,11 +83,12 @@ func TestTheLibraryGetsAShorterTimeout(t *testing.T) {
 	}
 }
 
-// Heartbeats come no more often than an idle leader can afford, and never count as late.
+// An idle leader sends heartbeats rarely enough to save CPU, but often enough that followers never count them as
+// delayed.
 func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
-		time.Sleep(3 * time.Minute) // delays during the formation are forgotten
+		time.Sleep(3 * time.Minute) // let the delays measured during startup expire
 		lead := w.theLeader()
 		for _, p := range w.running() {
 			if p == lead {
@@ -98,7 +99,8 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 				contacts[p.raft.LastContact()] = true
 			}
-			// About 85 heartbeats and 65 empty appends; without pacing there are 190 heartbeats.
+			// Expect about 85 heartbeats and 65 empty appends. At the library's default rate there would be 190
+			// heartbeats.
 			if len(contacts) > 180 {
 				t.Errorf("%d messages in 10 s", len(contacts))
 			}
@@ -110,7 +112,8 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 	})
 }
 
-// The only voter waits for nobody, when it is new and when it starts again.
+// The only voter becomes the leader without waiting for an election timeout, both after bootstrap and after a
+// restart.
 func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		begun := time.Now()
@@ -129,8 +132,8 @@ func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 	})
 }
 
-// A leader that has stepped down for want of answers, and that the others still
-// follow, does not wait for anybody's time to be up.
+// A leader steps down because it gets no responses, while the other voters still follow it. It starts an election
+// immediately instead of waiting for a timeout.
 func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
@@ -143,10 +146,10 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 				answers = append(answers, way{p.node.id, lead.node.id})
 			}
 		}
-		w.net.callsPass = true // as they would once the leader has woken up
+		w.net.callsPass = true // term requests still succeed, as they would when a stalled leader resumes
 		heal := w.net.block(answers...)
-		// The answers pass again at the very moment that it steps down. It may ask for votes
-		// within a millisecond, and a dial that begins while the way is blocked hangs.
+		// Unblock the responses at the moment that the leader steps down. It may request votes within a
+		// millisecond, and a dial that begins while the connection is blocked would hang.
 		deposed := make(chan raft.Observation, 1)
 		lead.raft.RegisterObserver(raft.NewObserver(deposed, false, func(o *raft.Observation) bool {
 			if state, ok := o.Data.(raft.RaftState); !ok || state != raft.Follower {
@@ -157,7 +160,7 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 		}))
 		<-deposed
 		leads, down := false, time.Now()
-		for ; !leads && time.Since(down) < lead.cfg.HeartbeatTimeout; time.Sleep(time.Millisecond) { // then others stand
+		for ; !leads && time.Since(down) < lead.cfg.HeartbeatTimeout; time.Sleep(time.Millisecond) { // after this time, the other voters would start an election
 			_, leads = lead.leads()
 		}
 		if !leads || lead.raft.CurrentTerm() != term+1 {
@@ -171,7 +174,7 @@ func TestPatience(t *testing.T) {
 	const least = 400 * time.Millisecond
 	testbubble.Run(t, func(t *testing.T) {
 		p := newPatience(least)
-		sleep := func(d time.Duration) { // awake
+		sleep := func(d time.Duration) { // sleeps without counting as a stall
 			for end := time.Now().Add(d); time.Now().Before(end); p.beat() {
 				time.Sleep(min(p.interval(), time.Until(end)))
 			}
@@ -195,7 +198,7 @@ func TestPatience(t *testing.T) {
 		want("after a delay", 800*time.Millisecond)
 		hear(patienceMost*least, 2)
 		want("after an outage", 800*time.Millisecond)
-		time.Sleep(1500 * time.Millisecond) // in which the node did nothing itself
+		time.Sleep(1500 * time.Millisecond) // no call of beat, so this is a local stall
 		p.beat()
 		hear(0, 2)
 		want("after a stall", 800*time.Millisecond)
@@ -229,12 +232,12 @@ func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
 	})
 }
 
-// A node that is slow leaves leadership to another.
+// A leader whose process stalls repeatedly transfers leadership to another node.
 func TestASlowNodeDoesNotLead(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		for range 2 * paceAppends {
-			newUpload(t, w.running()[0], "b", "k") // so that the paces are known
+			newUpload(t, w.running()[0], "b", "k") // collect enough samples of the append latency
 		}
 		slow := w.leaders()[0]
 		p := slow.patience
@@ -279,8 +282,9 @@ func (c delayedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// A leader can learn of its successor's term from the response to a heartbeat, before any voter has
-// been asked. It then looks like a leader that nobody has replaced.
+// During a transfer, the old leader can learn of the new term from the response to a heartbeat, before the
+// candidate has requested any vote. It then steps down and sees no leader, as after a stall. It must not start an
+// election of its own.
 func TestATransferIsNotUndoneByTheOldLeader(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var slow atomic.Pointer[process]

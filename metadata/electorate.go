@@ -11,14 +11,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Who votes follows from what operators wish, who is a member and who answers.
-// This file decides it, without doing anything: nextStep is asked again after
-// every step, by whichever node leads, so a change that was begun by one
-// leader is finished or undone by the next.
+// This file decides which members should be voters. Its inputs are the Raft configuration, the desired roles that
+// operators have set (type Wish), and the state of each server. Its functions have no side effects;
+// voters_reconcile.go carries out the decisions.
+//
+// The leader calls nextStep again after every step and keeps no plan. A change that one leader began is therefore
+// finished or undone by the next. See DESIGN.md, "Choosing voters".
 
-// wantVoters is how many of the members that may vote should: an odd number,
-// so that every vote helps, and no more than are worth their share of each
-// commit.
+// wantVoters returns the target number of voters, given the number of members that may vote. The number is odd,
+// because one more voter would tolerate no additional failure. It is at most five, because every voter adds to the
+// cost of a commit.
 func wantVoters(members int) int {
 	switch {
 	case members >= 5:
@@ -29,32 +31,31 @@ func wantVoters(members int) int {
 	return 1
 }
 
-// seat is one server of Raft's configuration as its leader sees it.
+// serverState is the leader's view of one server in the Raft configuration. Raft.serverStates collects it with a
+// term request to each server.
 type seat struct {
 	server   raft.Server
 	node     layout.NodeID
 	votes    bool
 	wish     Wish
-	leaving  bool          // none of its stores is in; see LeavingNodes
-	answers  bool          // it was asked a moment ago, and has answered
-	applied  uint64        // what it had applied then
-	caughtUp bool          // and that is all the leader had a moment before
-	hangs    bool          // leadership cannot be offered to it; see transfer
-	room     room          // for its copy, as it said then
-	pace     time.Duration // of its log, as it said then; 0: not known
+	leaving  bool          // the node has drives, but all of them are draining, out or dead
+	answers  bool          // the server responded to the term request
+	applied  uint64        // the applied index in the response
+	caughtUp bool          // the server has applied everything that the leader had applied shortly before
+	hangs    bool          // leadership must not be transferred to the server; see Raft.transfer
+	room     room          // the free space for the server's copy of the registry
+	pace     time.Duration // the latency of the server's log appends, or 0 if unknown
 }
 
 func (s seat) mayVote() bool { return s.wish == WishNone || s.wish == WishVote }
 
-// nextStep returns the next change on the way to the wanted voters and the
-// seat it concerns, or changeNone if there is nothing to do, or nothing that
-// the voters who answer could commit.
+// nextStep returns the next change towards the target set of voters, and the index of the server that it affects.
+// It returns changeNone if no change is needed, or if the responsive voters could not commit the change.
 //
-// Votes are given before they are taken, and taken from members that do not
-// answer before others: each step leaves as much of a majority as there can be.
-// The leader's own vote goes last, after it has handed over (changeHandOver,
-// with the seat of its successor). While a member that could vote still
-// catches up, no vote is taken that would leave too few.
+// Promotions come before demotions, and unresponsive voters are demoted first, so that each step keeps the largest
+// possible responsive majority. The leader (self) is demoted last. It must first transfer leadership, so nextStep
+// returns changeHandOver with the index of the new leader. While an eligible member is catching up, no demotion
+// may leave fewer voters than the target.
 func nextStep(seats []seat, self layout.NodeID) (memberChange, int) {
 	wanted := wantedVoters(seats, self)
 	for i, s := range seats {
@@ -84,8 +85,8 @@ func nextStep(seats []seat, self layout.NodeID) (memberChange, int) {
 	return changeNone, 0
 }
 
-// successorIsComing reports whether there are no more voters than there should
-// be, and a member that may vote is about to be able to.
+// replacementCatchingUp reports whether an eligible non-voter is catching up, and the number of voters does not
+// exceed the target.
 func successorIsComing(seats []seat) bool {
 	members, coming := 0, false
 	for _, s := range seats {
@@ -98,11 +99,12 @@ func successorIsComing(seats []seat) bool {
 	return coming && voters <= wantVoters(members)
 }
 
-// wantedVoters says for each seat whether it should vote: as many as there
-// should be, an odd number of those that vote or could at once, but two rather
-// than one where there should be more. A wish comes first, then being here to
-// stay, then having a vote already: a voter that is away keeps it until it is
-// decided that it leaves.
+// wantedVoters reports for each server whether it should be a voter. It chooses among the eligible servers that
+// are voters or have caught up. It chooses the largest odd number of them that does not exceed the target, except
+// that it chooses two instead of one if the target is higher.
+//
+// It prefers servers with the desired role WishVote, then servers that are not leaving, then current voters. An
+// offline voter therefore keeps its vote until its drives are marked out or an operator removes it.
 func wantedVoters(seats []seat, self layout.NodeID) []bool {
 	members, able := 0, 0
 	for _, s := range seats {
@@ -115,7 +117,7 @@ func wantedVoters(seats []seat, self layout.NodeID) []bool {
 	}
 	votes := min(wantVoters(members), able-(able+1)%2)
 	if able == 2 && wantVoters(members) > 2 {
-		votes = 2 // until a third can: with one, one disk would be the registry's whole memory
+		votes = 2 // until a third has caught up; with one voter, commits would be on only one drive
 	}
 	wanted := make([]bool, len(seats))
 	order := inOrder(seats, func(s seat) int { return rank(s.wish == WishVote, !s.leaving, s.votes, s.node == self, s.answers) })
@@ -128,7 +130,8 @@ func wantedVoters(seats []seat, self layout.NodeID) []bool {
 	return wanted
 }
 
-// inOrder returns the indexes of the seats by a key, then by joining.
+// inOrder returns the indexes of servers, sorted by key. Servers with equal keys stay in the order in which they
+// joined.
 func inOrder(seats []seat, key func(seat) int) []int {
 	order := make([]int, len(seats))
 	for i := range order {
@@ -138,7 +141,7 @@ func inOrder(seats []seat, key func(seat) int) []int {
 	return order
 }
 
-// rank is a sort key: what has an earlier property comes first.
+// rank returns a sort key in which true sorts before false. The first property is the most significant.
 func rank(properties ...bool) (key int) {
 	for _, has := range properties {
 		key *= 2
@@ -149,8 +152,7 @@ func rank(properties ...bool) (key int) {
 	return key
 }
 
-// majorityWithout reports whether, once a voter has lost its vote, the voters
-// that answer would be a majority.
+// majorityWithout reports whether the responsive voters would still be a majority after servers[voter] is demoted.
 func majorityWithout(seats []seat, voter int) bool {
 	voters, answering := countVotes(seats)
 	if seats[voter].answers {
@@ -171,7 +173,8 @@ func countVotes(seats []seat) (voters, answering int) {
 	return voters, answering
 }
 
-// heir is the wanted voter that has applied most of those whose log goes on, or -1.
+// transferTarget returns the index of the voter that should receive leadership, or -1 if there is none. Of the
+// wanted, responsive voters that are not blocked, it chooses the one with the highest applied index.
 func heir(seats []seat, wanted []bool) int {
 	best := -1
 	for i, s := range seats {
@@ -182,7 +185,7 @@ func heir(seats []seat, wanted []bool) int {
 	return best
 }
 
-// settle plays all steps through on a copy of the seats.
+// simulateSteps applies all steps of nextStep to a copy of servers and returns the result.
 func settle(seats []seat, self layout.NodeID) []seat {
 	seats = slices.Clone(seats)
 	for {
@@ -202,8 +205,8 @@ func settle(seats []seat, self layout.NodeID) []seat {
 	}
 }
 
-// vet refuses, as ErrMembersUnsafe or ErrInvalid, a wish that could not be
-// followed or would leave too few votes.
+// validateChange simulates an operator's change. It returns ErrInvalid or ErrMembersUnsafe if the change cannot be
+// carried out, or would leave too few voters.
 func vet(seats []seat, self layout.NodeID, c MembersChange) error {
 	at := func(n layout.NodeID) int { return slices.IndexFunc(seats, func(s seat) bool { return s.node == n }) }
 	takes := c.takesOver()

@@ -12,16 +12,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// kinds are the states a member can be in besides its wish and its vote.
+// serverKinds are the states that a member can be in, apart from its desired role and its vote: offline, lagging
+// and caught up.
 var seatKinds = []seat{
 	{},
 	{answers: true},
 	{answers: true, caughtUp: true, applied: 9},
 }
 
-// eachElectorate calls f with every registry of a leader and up to others
-// members that its leader could lead: the voters that answer are a majority. Of
-// smaller ones, some members are leaving.
+// eachConfiguration calls f with every combination of a leader and up to others other members in which the
+// responsive voters are a majority. For configurations with up to others-2 other members, it also varies which
+// members are leaving.
 func eachElectorate(others int, f func(seats []seat)) {
 	electorates(others, seatKinds, f)
 	kinds := slices.Clone(seatKinds)
@@ -77,10 +78,9 @@ func describe(seats []seat) string {
 	return b.String()
 }
 
-// Whatever the members' state, and so also from the middle of any change whose
-// leader was lost: the steps come to an end, after each of them the voters that
-// answer are a majority, and an even number of voters remains only where taking
-// one more vote would lose that majority.
+// The test starts from every combination of member states, which includes every state in which a leader can fail
+// during a change. The steps must terminate, and the responsive voters must be a majority after each step. An even
+// number of voters may remain only if one more demotion would lose that majority.
 func TestEveryStepKeepsAMajorityAndLeadsToAnOddNumber(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -153,7 +153,7 @@ func checkAtRest(t *testing.T, start, seats []seat) {
 		t.Fatalf("%s: rests at one voter of %d members: %s", describe(start), members, describe(seats))
 	}
 	if answering < voters || !slices.ContainsFunc(seats, mayVote) {
-		return // a vote may be needed that nobody wants there
+		return // a member may have to keep its vote against its desired role
 	}
 	for _, s := range seats {
 		if s.wish == WishGone || s.votes && s.wish == WishNoVote {
@@ -172,8 +172,8 @@ func membersOf(seats []seat) (members []RaftMember) {
 	return members
 }
 
-// A voter is replaced only once the member that replaces it can vote, also if
-// that one fell behind after the wish was recorded.
+// A voter is demoted only once its replacement has been promoted, even if the replacement fell behind after the
+// request was recorded.
 func TestAVoterIsReplacedNotOnlyRemoved(t *testing.T) {
 	voter := seat{votes: true, answers: true, caughtUp: true, applied: 9}
 	gone, spare := voter, seat{answers: true}
@@ -195,7 +195,7 @@ func TestAVoterIsReplacedNotOnlyRemoved(t *testing.T) {
 	}
 }
 
-// A voter that is away keeps its vote until it is decided that it leaves.
+// An offline voter keeps its vote unless an operator sets a desired role or its node is leaving.
 func TestNothingTakesAVoteByItself(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -217,22 +217,22 @@ func TestNothingTakesAVoteByItself(t *testing.T) {
 	})
 }
 
-// A member that stays and could vote takes the vote of one that leaves, whether
-// that one is there or not, and the leader's last.
+// The vote of a leaving member, whose drives are all draining or out, moves to a member that stays and has caught
+// up. That holds whether the leaving member is online, offline or the leader.
 func TestVotesLeaveWithTheirNodes(t *testing.T) {
 	for _, tc := range []struct {
 		members string
-		leaves  []int // by their numbers, from 1
-		want    []int // the voters then
+		leaves  []int // the positions of the leaving members, counted from 1
+		want    []int // the positions of the voters afterwards
 	}{
 		{"VVVVVN", []int{2}, []int{1, 3, 4, 5, 6}},
 		{"VVVVvN", []int{5}, []int{1, 2, 3, 4, 6}},
 		{"VVVVVN", []int{1}, []int{2, 3, 4, 5, 6}},
 		{"VVVvvNN", []int{4, 5}, []int{1, 2, 3, 6, 7}},
 		{"VVVVVNN", []int{5, 6}, []int{1, 2, 3, 4, 7}},
-		{"VVVVVL", []int{5}, []int{1, 2, 3, 4, 5}},   // nobody can take it yet
-		{"VVVVVn", []int{5}, []int{1, 2, 3, 4, 5}},   // nor can one that is away
-		{"VVVvv", []int{4, 5}, []int{1, 2, 3, 4, 5}}, // votes move, their number stays
+		{"VVVVVL", []int{5}, []int{1, 2, 3, 4, 5}},   // the only non-voter has not caught up
+		{"VVVVVn", []int{5}, []int{1, 2, 3, 4, 5}},   // the only non-voter is offline
+		{"VVVvv", []int{4, 5}, []int{1, 2, 3, 4, 5}}, // there is no replacement, and the number of voters does not shrink
 		{"VVVVVN", []int{6}, []int{1, 2, 3, 4, 5}},
 	} {
 		seats := electorate(tc.members)
@@ -251,8 +251,8 @@ func TestVotesLeaveWithTheirNodes(t *testing.T) {
 	}
 }
 
-// electorate makes seats of letters: V a voter, N a member that has caught up,
-// L one that has not; small letters do not answer. The first one leads.
+// parseServers builds server states from letters: V is a voter, N a non-voter that has caught up, and L a lagging
+// non-voter. Lowercase letters are unresponsive servers. The first server is the leader.
 func electorate(s string) (seats []seat) {
 	for i, c := range s {
 		upper := strings.ToUpper(string(c))
@@ -271,7 +271,7 @@ func TestUnsafeDecisionsAreRefused(t *testing.T) {
 		members string
 		change  MembersChange
 		want    error
-		forced  error // with Force
+		forced  error // the expected error with Force
 	}{
 		{"one of five", "VVVVV", MembersChange{Verb: MembersRemove, Node: node(2)}, nil, nil},
 		{"the leader of five", "VVVVV", MembersChange{Verb: MembersRemove, Node: node(1)}, nil, nil},

@@ -12,22 +12,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Where one server alone decides what is committed, as of two nodes, what only its drive has
-// would be lost with that. So an answer waits until another server has stored the entry too.
-// Of several voters, the majority that commits an entry has seen to that.
+// This file makes sure that an acknowledged write is stored in two places.
+//
+// With a single voter, as in a two-node cluster, Raft commits an entry as soon as the leader has stored it. The
+// entry would be lost with the leader's drive. The leader therefore delays its response until another server has
+// stored the entry too. With several voters, a commit already implies that. See DESIGN.md, "Two nodes".
 
-// elsewhere is what some other server has stored of the log of this leader.
+// secondCopy tracks how much of the leader's log at least one other server has stored.
 type elsewhere struct {
 	mu      sync.Mutex
-	term    uint64        // of the leader
-	index   uint64        // up to here
-	changed chan struct{} // made by the first waiter, closed when index grows
-	lacks   uint64        // an entry that was waited for in vain, and still is; 0: none
-	since   time.Time     // when that was given up
+	term    uint64        // the leader's term in which index was acknowledged
+	index   uint64        // the highest index that another server has stored
+	changed chan struct{} // created by the first waiter, closed when index grows
+	lacks   uint64        // an entry whose wait timed out and that still has no second copy, or 0
+	since   time.Time     // when that wait timed out
 }
 
-// note hears of each acknowledgement. That of an earlier term may be of entries that
-// others have replaced since.
+// note records that another server has stored the log up to index. It ignores acknowledgements of earlier terms,
+// because those entries may have been overwritten since.
 func (e *elsewhere) note(index, term uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -44,7 +46,8 @@ func (e *elsewhere) note(index, term uint64) {
 	}
 }
 
-// has reports whether an entry is there, and if not, what is closed when there is more.
+// has reports whether another server has stored the entry. If not, it also returns a channel that is closed at the
+// next progress.
 func (e *elsewhere) has(index, term uint64) (bool, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -57,7 +60,7 @@ func (e *elsewhere) has(index, term uint64) (bool, <-chan struct{}) {
 	return false, e.changed
 }
 
-// miss notes that an entry was waited for in vain.
+// miss records that the wait for an entry has timed out.
 func (e *elsewhere) miss(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -66,17 +69,19 @@ func (e *elsewhere) miss(index uint64) {
 	}
 }
 
-// missing reports for how long nobody else has had all entries, if that is so.
+// missing reports whether an entry still lacks a second copy after its wait timed out, and how long ago that
+// timeout was.
 func (e *elsewhere) missing() (time.Duration, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return time.Since(e.since), e.lacks != 0
 }
 
-// backers are the other servers that should have what is answered for: those whose nodes
-// have drives that are in. A new node has them once it has caught up, and one that is lost
-// has none as soon as the cluster, or an operator, says so. Under scheme 1+0 there are none:
-// the operator has chosen to depend on one node.
+// secondCopyServers returns the other servers that are expected to store acknowledged entries: those whose nodes
+// have a drive in the state "in". A new node registers its drives only after it has caught up, so its first sync
+// delays no write. A lost node stops counting as soon as its drives are marked out, automatically or by an
+// operator. With the erasure coding scheme 1+0 the list is empty, because the operator has chosen to store data
+// without redundancy.
 func (r *Raft) backers() (backers []codec.Server) {
 	top, _ := r.LocalTopology()
 	if top.Scheme() == layout.SingleCopy {
@@ -92,14 +97,17 @@ func (r *Raft) backers() (backers []codec.Server) {
 	return backers
 }
 
-// awaitOther returns once another server has what this leader has applied, or none should.
-// It gives up after a while, and at once if somebody has just done so: then the mirror will
-// do, and without one it is ErrOneCopy.
+// awaitSecondCopy waits until another server has stored everything that this leader has applied. It returns nil
+// immediately if no server is expected to.
+//
+// It stops waiting after half of Config.Timeout, and does not wait at all if an earlier wait has timed out and
+// that entry is still missing. It then returns nil if the registry has a mirror on another local drive, and
+// ErrOneCopy otherwise.
 func (r *Raft) awaitOther(ctx context.Context) error {
 	return r.awaitOtherAt(ctx, r.fsm.applied.load())
 }
 
-// awaitOtherAt is awaitOther for the log up to an index.
+// awaitSecondCopyAt is like awaitSecondCopy, but waits only for the entries up to index.
 func (r *Raft) awaitOtherAt(ctx context.Context, index uint64) error {
 	patience := time.NewTimer(r.cfg.Timeout / 2)
 	defer patience.Stop()
@@ -119,7 +127,7 @@ func (r *Raft) awaitOtherAt(ctx context.Context, index uint64) error {
 		}
 		select {
 		case <-more:
-		case <-time.After(r.cfg.HeartbeatTimeout): // the term, or the backers, may be others
+		case <-time.After(r.cfg.HeartbeatTimeout): // check again, because the term or the expected servers may have changed
 		case <-patience.C:
 			r.lead.elsewhere.miss(index)
 		case <-ctx.Done():
@@ -130,8 +138,8 @@ func (r *Raft) awaitOtherAt(ctx context.Context, index uint64) error {
 	}
 }
 
-// alone reports whether other servers should have what this leader has, none does, and it is
-// on one disk here.
+// lacksSecondCopy reports whether this node leads and has entries on only one drive, although other servers are
+// expected to store them.
 func (r *Raft) alone() bool {
 	_, missing := r.lead.elsewhere.missing()
 	return missing && r.Leads() && len(r.backers()) > 0 && !r.isMirrored()
@@ -142,8 +150,8 @@ func (r *Raft) isMirrored() bool {
 	return dir != ""
 }
 
-// refuseAlone answers the commands that are not to be in one copy only, while there is no
-// other, and returns the others.
+// refuseWithoutSecondCopy fails commands with ErrOneCopy while lacksSecondCopy is true, and returns the remaining
+// commands. Commands that an operator needs to repair the cluster, such as marking a drive out, are never refused.
 func (r *Raft) refuseAlone(commands []*waiting) []*waiting {
 	if !r.alone() {
 		return commands
@@ -156,15 +164,16 @@ func (r *Raft) refuseAlone(commands []*waiting) []*waiting {
 	})
 }
 
-// hopeless reports whether nobody should wait for another copy any more: it has been
-// missing for longer than any operation lasts.
+// secondCopyOverdue reports whether the second copy has been missing for longer than Config.Timeout. Commands then
+// fail immediately instead of being retried.
 func (r *Raft) hopeless() bool {
 	since, missing := r.lead.elsewhere.missing()
 	return missing && since > r.cfg.Timeout
 }
 
-// freeable returns nil if chunks may be deleted for what the rows of this copy say: they
-// are not those of a leader alone, whose drive may yet be lost, and they have not failed an audit.
+// freeable returns nil if chunks may be deleted on the basis of this copy's rows. The rows must have passed their
+// audit. On the leader, another server must also have the applied entries. Otherwise the leader's drive could be
+// lost, and the surviving copy would still reference the deleted chunks.
 func (r *Raft) freeable(ctx context.Context) error {
 	if err := r.auditAllowsFreeing(); err != nil {
 		return err

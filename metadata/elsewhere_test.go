@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// pair makes a world of two nodes that have a drive each, of which one votes.
+// pair starts a simulated cluster of two nodes with one drive each. Only one of the nodes is a voter.
 func pair(t *testing.T, seed uint64) (w *world, voter, other *process) {
 	t.Helper()
 	w = newWorld(t, seed, 1)
@@ -28,10 +28,10 @@ func pair(t *testing.T, seed uint64) (w *world, voter, other *process) {
 	return w, voter, other
 }
 
-// equip registers a drive of a node.
+// registerDrive registers one drive for a node.
 func (w *world) equip(p *process) {
 	w.t.Helper()
-	w.within(time.Minute, "incarnation", func() bool { return p.incarnation.Load() != 0 }) // so that none takes this one away
+	w.within(time.Minute, "incarnation", func() bool { return p.incarnation.Load() != 0 }) // wait for the node's own StartNode, which would otherwise supersede the one below
 	s := StartNode{Request: layout.NewRequestID(), Node: p.node.id, Stores: []Store{{ID: layout.StoreID(p.node.id), CapacityBytes: 1}}}
 	inc, err := p.StartNode(w.t.Context(), s)
 	if err != nil {
@@ -40,7 +40,7 @@ func (w *world) equip(p *process) {
 	p.incarnation.Store(uint32(inc))
 }
 
-// succeed starts a registry made of the copy on the disk of a node that is down, alone.
+// recoverFrom recovers the registry on the disk of a stopped node, and starts it as a new single-node cluster.
 func (w *world) succeed(n *virtualNode) (*world, *process) {
 	w.t.Helper()
 	config := func(w *world, n *virtualNode) Config { return w.config(n, w.net.host(n.id)) }
@@ -61,8 +61,8 @@ func (w *world) succeed(n *virtualNode) (*world, *process) {
 	return next, next.theLeader()
 }
 
-// Of two nodes one votes. If its drive is lost at any moment, and the power of the other
-// fails, the copy on the other has all that was acknowledged.
+// In a two-node cluster, the voter's drive is lost at a random moment and the other node loses power. The other
+// node's copy must have every acknowledged write.
 func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 	rng := testrand.New(t)
 	for range 8 {
@@ -79,7 +79,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 				w.working.Go(func() {
 					for ctx.Err() == nil {
 						ref := UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
-						time.Sleep(time.Millisecond) // else no time passes: a registry that ended answers at once
+						time.Sleep(time.Millisecond) // advance virtual time, because a closed registry fails calls instantly
 						if through.CreateUpload(ctx, Upload{UploadRef: ref, Created: time.Unix(1, 0)}) != nil {
 							continue
 						}
@@ -90,7 +90,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 							continue
 						}
 						mu.Lock()
-						delete(open, ref) // it may be gone from now on
+						delete(open, ref) // the abort may take effect even if it returns an error
 						mu.Unlock()
 						if through.AbortUpload(ctx, ref) == nil {
 							mu.Lock()
@@ -100,7 +100,7 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 					}
 				})
 			}
-			time.Sleep(time.Duration(200+rng.IntN(1000)) * time.Millisecond) // some have ended by then
+			time.Sleep(time.Duration(200+rng.IntN(1000)) * time.Millisecond) // long enough for some aborts to finish
 			w.crash(voter, rng.IntN(20), 0, time.Second)
 			w.crash(other, 0, 0, 0)
 			stop()
@@ -125,9 +125,9 @@ func TestTheOtherCopyHasAllThatWasAcknowledged(t *testing.T) {
 	}
 }
 
-// While one of two nodes is away, clients write nothing, and hear why at once after a
-// while. They read, and all that may be needed to go on without the node is done. When it is
-// back, or does not count any more, clients write.
+// While the non-voter of a two-node cluster is offline, client writes fail with ErrOneCopy: at first after a
+// timeout, and later immediately. Reads still work, and so do the commands needed to continue without that node.
+// Writes resume when the node returns, is removed, or has its drive marked out.
 func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 	for _, way := range []string{"back", "removed", "given up"} {
 		t.Run(way, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestWithoutTheOtherCopyClientsWriteNothing(t *testing.T) {
 	}
 }
 
-// A registry that has a mirror is on two disks while the other node is away.
+// With a mirror, the registry is still on two drives while the other node is offline, so writes continue.
 func TestWithAMirrorTheOtherCopyMayBeAway(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) {
@@ -183,7 +183,7 @@ func TestWithAMirrorTheOtherCopyMayBeAway(t *testing.T) {
 		mirrorIn(cfg, cfg.Dir+"-mirror")
 	})
 	voter, other := c.leader(), c.add()
-	do := func(what string, do func() error) { // however long that takes
+	do := func(what string, do func() error) { // retries until the call succeeds
 		t.Helper()
 		c.eventually(what, func() bool { return do() == nil })
 	}
@@ -204,7 +204,7 @@ func TestWithAMirrorTheOtherCopyMayBeAway(t *testing.T) {
 	}
 }
 
-// A node that joins has no drives yet, and nobody waits for it.
+// A joining node has no registered drives yet, so writes do not wait for it.
 func TestNobodyWaitsForANewcomer(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)

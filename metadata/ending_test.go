@@ -10,14 +10,15 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// willing pledges whatever is asked.
+// acceptAllVersions implements Pledges for nodes that accept every minimum version.
 type willing struct{}
 
 func (willing) Own() Version                                      { return Known }
 func (willing) Ask(context.Context, layout.NodeID, Version) error { return nil }
 
-// The leader finds the groups that may end by itself: no earlier than a day after the class
-// got its scheme, unless all members know how to close it.
+// After a change of the erasure coding scheme, EndGroups retires the empty placement groups of the old scheme.
+// Below Version4 it waits for a day, until no upload can still use them. From Version4 on it retires them
+// immediately.
 func TestTheLeaderEndsEmptyGroups(t *testing.T) {
 	t.Run("a day later", func(t *testing.T) { endEmptyGroups(t, false) })
 	t.Run("at once", func(t *testing.T) { endEmptyGroups(t, true) })
@@ -58,7 +59,8 @@ func endEmptyGroups(t *testing.T, atOnce bool) {
 	}
 }
 
-// A scheme change adds groups and then sets the class. The leader may end the groups in between.
+// A scheme change first adds placement groups, and then sets the storage class to the new scheme. The leader may
+// retire the new, still unused groups between the two steps.
 func TestSetClassReportsEndedGroupsAsAConflict(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
 	r, ctx := c.leader(), t.Context()

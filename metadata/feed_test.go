@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// abortOne makes one change in bucket "b".
+// abortOne creates and aborts an upload in bucket "b", which adds one entry to the bucket's change feed.
 func abortOne(t *testing.T, r *Raft, origin Origin) {
 	t.Helper()
 	if err := r.AbortUpload(WithOrigin(t.Context(), origin), newUpload(t, r, "b", "k")); err != nil {
@@ -20,7 +20,7 @@ func abortOne(t *testing.T, r *Raft, origin Origin) {
 	}
 }
 
-// raiseUnasked raises the cluster version without asking the members.
+// raiseUnasked raises the cluster version without first raising the members' minimum versions.
 func raiseUnasked(t *testing.T, r *Raft, v Version) {
 	t.Helper()
 	members, err := r.Members(t.Context())
@@ -31,8 +31,9 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 	}
 }
 
-// An entry that only the voter of two nodes has would be lost with its drive, and its change number
-// used again. After such a loss, the recovered registry has paused its consumers.
+// In a two-node cluster, a feed entry is not delivered until both nodes have it. An entry that only the voter has
+// would be lost with its drive, and its sequence number would be used again. After such a loss, the recovered
+// registry has paused its feed consumers.
 func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w, voter, other := pair(t, 1)
@@ -75,7 +76,8 @@ func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
 	})
 }
 
-// A snapshot skips changes, so listeners must start again. New ones must work.
+// A node that installs a snapshot skips changes, so it closes its listeners. Listeners that are created afterwards
+// must work.
 func TestASnapshotClosesListeners(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) {

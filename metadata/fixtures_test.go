@@ -32,7 +32,8 @@ func testPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part {
 	return p
 }
 
-// narrowPart is a part that was written while two stores of its group were down.
+// narrowPart returns a part that was written with a smaller scheme, because two drives of its placement group were
+// offline.
 func narrowPart(n layout.PartNumber, size int64, attempt layout.AttemptID) Part {
 	p := testPart(n, size, attempt)
 	if size > 0 {

@@ -14,26 +14,33 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Marks are collected at intervals, so a recent copy of a directory can pass them. This file
-// adds what is never out of date: what the other servers have themselves.
+// floor is the minimum log position that a starting server requires of any candidate, including itself. It keeps a
+// stale copy (a registry directory that was rolled back) from being elected.
 //
-//   - Whatever any server has applied is committed, and Raft elects no leader that lacks it
-//     unless a voter has lost data. So a server that starts neither gives nor asks for a vote
-//     for a log that ends below that floor. A voter that has the entries is elected instead.
-//   - The last entries of a log may be committed without its server knowing. So for a short
-//     time a server that starts also holds out for the voter with the latest log.
-//   - An only voter has stored, and committed, every entry that any other server has.
+// The first check for stale copies uses the progress that other servers have saved about this server (see
+// marks.go). That is saved only periodically, so a recent stale copy can pass. The floor instead uses the other
+// servers' own current progress:
+//
+//   - An entry that any server has applied is committed. Raft elects no leader that lacks it, unless a voter has
+//     lost data. A starting server therefore neither grants nor requests a vote for a log that ends before such an
+//     entry, and a voter that has the entry is elected instead.
+//   - The last entries of a voter's log may be committed although no surviving server knows that. For a short
+//     time, a starting server therefore also refuses candidates whose log is behind the most recent log of any
+//     voter.
+//   - If there is only one voter, every entry on any other server came from that voter's log. The voter is stale
+//     if it lacks one of them.
 type floor struct {
 	mu      sync.Mutex
-	applied map[codec.Server]mark // what each said of itself since this registry was opened
-	latest  logEnd                // of the voters that were asked at the start
-	until   time.Time             // when latest stops counting: that voter may be unable to win
+	applied map[codec.Server]mark // the progress that each server has reported since Open
+	latest  logEnd                // the most recent log end among the voters that were asked at startup
+	until   time.Time             // when latest stops applying, because that voter may be unable to win an election
 }
 
-// latestTimeouts is for how many election timeouts a server holds out for the latest log.
+// latestTimeouts is for how many election timeouts a starting server refuses candidates that are behind
+// floor.latest.
 const latestTimeouts = 8
 
-// logEnd is the last entry of a log.
+// logEnd identifies the last entry of a log.
 type logEnd struct{ index, term uint64 }
 
 func (e logEnd) before(other logEnd) bool {
@@ -56,9 +63,9 @@ func (f *floor) heardFrom(s codec.Server) bool {
 	return ok
 }
 
-// above returns a server that has applied entries beyond a log that ends at the given index
-// and term. A log of a later term than that server's was written by a later leader, which
-// either had those entries or has begun another history already.
+// above returns a server that has applied entries beyond a log that ends at the given index and term. It ignores
+// servers whose term is lower than the log's. Such a log was written by a later leader, which either had those
+// entries or has already diverged from them.
 func (f *floor) above(index, term uint64) (codec.Server, mark, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -84,7 +91,8 @@ func (f *floor) awaitsLaterThan(end logEnd) bool {
 	return end.before(f.latest) && time.Now().Before(f.until)
 }
 
-// askLogEnd notes where the log of another server ends, if that is a voter.
+// askLogEnd asks another server where its log ends and records the result. It does nothing if that server is not a
+// voter.
 func (r *Raft) askLogEnd(ctx context.Context, other codec.Server) error {
 	if voters, _ := r.otherVoters(); !slices.Contains(voters, other) || !r.Knows(Version7) {
 		return nil
@@ -96,7 +104,8 @@ func (r *Raft) askLogEnd(ctx context.Context, other codec.Server) error {
 	return err
 }
 
-// answerLogEnd names no entry if the log is empty or changes meanwhile.
+// answerLogEnd responds with the last entry of this node's log. The response is zero if the log is empty or the
+// entry was just removed.
 func (r *Raft) answerLogEnd() answer {
 	var last raft.Log
 	if index := r.journal.Log.Last(); index == 0 || r.entries.GetLog(index, &last) != nil {
@@ -105,7 +114,8 @@ func (r *Raft) answerLogEnd() answer {
 	return answer{index: last.Index, term: last.Term}
 }
 
-// expectedOf is the answer to a server that starts and asks how far it was.
+// expectedOf returns the progress that the starting server s must have at least. That is its saved mark. If s is
+// the only voter, it must also have every entry in this node's log.
 func (r *Raft) expectedOf(s codec.Server) mark {
 	m := r.markOf(s.Node)
 	if voters, self := r.otherVoters(); !self && len(voters) == 1 && voters[0] == s && m.generation == s.Generation {
@@ -114,8 +124,8 @@ func (r *Raft) expectedOf(s codec.Server) mark {
 	return m
 }
 
-// checkCandidate refuses the election of a log that ends below the floor. Once there has
-// been a leader it is too late for that; see judge.
+// checkCandidate returns an error if a candidate's log ends below the floor. It accepts every candidate once a
+// leader has been elected, because any divergence has then already happened (see checkNotStale).
 func (r *Raft) checkCandidate(lastIndex, lastTerm uint64) error {
 	if by, m, below := r.floor.above(lastIndex, lastTerm); below && !r.wentOn() {
 		return fmt.Errorf("the candidate's log ends at entry %d, and server %s has applied entry %d", lastIndex, by, m.index)
@@ -128,8 +138,8 @@ func (r *Raft) checkCandidate(lastIndex, lastTerm uint64) error {
 
 var errLaterLog = errors.New("another voter has a later log than the candidate")
 
-// checkOnlyVoter is checkCandidate for a server that needs no vote but its own. Nobody else
-// can be elected, so if it is below the floor it is out of service.
+// checkOnlyVoter is like checkCandidate, for the only voter, which needs no vote but its own. No other server can
+// be elected instead, so a log below the floor results in ErrEarlierCopy.
 func (r *Raft) checkOnlyVoter() error {
 	last := max(r.journal.Log.Last(), r.fsm.applied.load())
 	by, m, below := r.floor.above(last, 0)
@@ -141,20 +151,22 @@ func (r *Raft) checkOnlyVoter() error {
 
 func (r *Raft) isOnlyVoter() bool { return onlyVoter(r.servers(), r.self) }
 
-// admittedVotes keeps Raft from beginning a term before the server is admitted. The transport
-// cannot do that for an only voter, which is elected without sending a message.
+// admittedVotes wraps Raft's stable store so that Raft cannot begin a term before the checks for a stale copy have
+// passed (see admission). The transport holds back messages until then, but that does not stop the only voter,
+// which is elected without sending any.
 type admittedVotes struct {
 	raft.StableStore
 	registry *Raft
 }
 
-// SetUint64 implements raft.StableStore. The only value above the stored term is a new term.
+// SetUint64 implements raft.StableStore. Raft stores the current term and the term of its last vote with it, so a
+// value above the stored term is always a new term.
 func (v admittedVotes) SetUint64(key []byte, value uint64) error {
 	if r := v.registry; value > r.journal.Votes.Term() && !r.admission.given() {
 		select {
 		case <-r.admission.open:
 		case <-r.ctx.Done():
-			runtime.Goexit() // Raft would panic on an error; its deferred calls let Shutdown end
+			runtime.Goexit() // Raft would panic on an error; Goexit runs its deferred calls, so that Shutdown can finish
 		}
 	}
 	return v.StableStore.SetUint64(key, value)

@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// newForgetfulWorld is a cluster whose marks are never collected, and its nodes, the leader first.
+// newWorldWithoutMarks starts a simulated cluster that never saves marks (see marks.go) periodically. It also
+// returns the nodes, with the leader first.
 func newForgetfulWorld(t *testing.T, nodes int) (*world, []*virtualNode) {
 	w := newWorld(t, 1, 1)
 	w.solid, w.forked = true, true
@@ -30,13 +31,14 @@ func newForgetfulWorld(t *testing.T, nodes int) (*world, []*virtualNode) {
 	return w, all
 }
 
-// Some nodes come back from copies that are a moment old, too new for any mark. As long as a
-// node with the newer history runs, or starts with them, nobody denies what was acknowledged.
+// Some nodes restart from copies of their disks that are too recent for the marks to reveal them as stale. As long
+// as a node with the newer entries is running, or starts together with them, no node may report an acknowledged
+// bucket as not found.
 func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 	for name, tc := range map[string]struct {
 		nodes    int
-		copied   []int // 0 leads
-		restarts []int // with all they had
+		copied   []int // the nodes that restart from a stale copy; node 0 is the leader
+		restarts []int // the nodes that restart with all their data
 		gone     []int
 		serves   bool
 	}{
@@ -60,7 +62,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 				if err := all[0].up().CreateBucket(t.Context(), Bucket{Name: "acknowledged", Owner: "me"}); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(200 * time.Millisecond) // for every node to apply it
+				time.Sleep(200 * time.Millisecond) // let every node apply the entry
 				for _, group := range [][]int{tc.copied, tc.restarts, tc.gone} {
 					for _, i := range group {
 						w.crash(all[i].up(), 0, 0, 0)
@@ -87,7 +89,7 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 					t.Errorf("served: %t, want %t; %d nodes have another history\n%s", served, tc.serves, w.others.Load(), w.describe())
 				}
 				w.done.Store(true)
-				for _, n := range all { // wait for those that ask for a new generation
+				for _, n := range all { // wait for the nodes that are rejoining as a new generation
 					w.take(n)
 					n.busy.Unlock()
 				}
@@ -97,10 +99,11 @@ func TestARecentCopyDeniesNothingWhileANodeKnowsBetter(t *testing.T) {
 	}
 }
 
-// The leader is lost right after an acknowledgement, before anybody else knows of the commit,
-// and comes back as a copy of before. The one log that has the entry is enough.
+// The leader crashes right after it has acknowledged a write, before any other node knows that the entry is
+// committed. It restarts from a copy that lacks the entry. One other log with the entry must be enough to prevent
+// a silent loss.
 func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
-	for _, nodes := range []int{2, 3, 3, 3, 3} { // who stands for election first is chance
+	for _, nodes := range []int{2, 3, 3, 3, 3} { // repeated, because it is random which node starts an election first
 		testbubble.Run(t, func(t *testing.T) {
 			w, all := newForgetfulWorld(t, nodes)
 			lead, heal := all[0], func() {}
@@ -133,8 +136,8 @@ func TestAnEntryCountsThatNobodyKnewToBeCommitted(t *testing.T) {
 	}
 }
 
-// An only voter is elected without sending a message. It must still wait for the other node, which
-// may know that it is a stale copy, and it must be possible to close it meanwhile.
+// The only voter is elected without sending a message. It must still wait for the other node, which may know that
+// the voter is a stale copy. Close must work during that wait.
 func TestAnOnlyVoterStoresNoTermBeforeAdmission(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 2)
@@ -144,7 +147,7 @@ func TestAnOnlyVoterStoresNoTermBeforeAdmission(t *testing.T) {
 			w.crash(p, 0, 0, 0)
 		}
 		w.start(voter.node)
-		time.Sleep(3 * voter.cfg.HeartbeatTimeout) // the library has started an election
+		time.Sleep(3 * voter.cfg.HeartbeatTimeout) // by now the library has started an election
 		if got := voter.node.up().journal.Votes.Term(); got != term {
 			t.Errorf("the stored term is %d before admission, want %d", got, term)
 		}

@@ -22,32 +22,33 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// fsm feeds the log to the state machine and publishes how far it got. Raft
-// calls it from one goroutine; the published values may be read by anybody.
+// fsm implements raft.FSM. It passes committed entries to the state machine, which stores its state as rows
+// (key-value pairs) in Pebble, and publishes the resulting index, time and topology. Raft calls it from one
+// goroutine. The published values may be read from any goroutine.
 type fsm struct {
-	ctx       context.Context //nolint:containedctx // of the registry; ends snapshots that cannot
+	ctx       context.Context //nolint:containedctx // the registry's context; cancels a snapshot in progress
 	state     *snapshot.State
 	machine   *catalog.Machine
-	fail      func(error) // takes the registry out of service; the first call counts
+	fail      func(error) // takes the registry out of service; only the first error is kept
 	failed    bool
-	stopped   func() bool              // true once the registry is out of service; nil: never
-	note      func(index, term uint64) // hears what was applied before anybody sees it; nil: nobody does
-	displaced func(Displaced)          // see Config
-	hub       *objects.Hub             // gets the changes for listeners; nil: nobody does
-	archiver  *archiver                // nil: the registry keeps no archive
+	stopped   func() bool              // if set, reports whether the registry is out of service
+	note      func(index, term uint64) // if set, is called with the last applied entry before readers can see it
+	displaced func(Displaced)          // see Config.Displaced
+	hub       *objects.Hub             // if set, passes changes to listeners
+	archiver  *archiver                // nil if the registry keeps no archive
 
 	changes   atomic.Uint64 // see Raft.Changes
-	unflushed atomic.Int64  // bytes of rows that were written since they were last flushed, at most
+	unflushed atomic.Int64  // an upper bound on the bytes of rows written since the last flush
 
 	generations txn.Generations
 
 	applied  progress
-	time     atomic.Uint64 // registry time of the applied state
-	version  atomic.Uint32 // Version of the cluster there
+	time     atomic.Uint64 // the registry time of the applied state
+	version  atomic.Uint32 // the cluster version of the applied state
 	expiring atomic.Bool   // see Machine.ExpiryBacklog
 	topology topologyWatch
 	digests  digests
-	// membersChanged holds a token after wishes or Raft's configuration changed.
+	// membersChanged signals that the desired roles or the Raft configuration have changed.
 	membersChanged chan struct{}
 	cluster        layout.ClusterID
 }
@@ -60,7 +61,7 @@ func openFSM(ctx context.Context, s *snapshot.State, cluster layout.ClusterID, f
 	return f, f.reload()
 }
 
-// reload takes over the rows the state now has.
+// reload opens the state machine on the current database, at startup and after a snapshot was restored.
 func (f *fsm) reload() error {
 	m, err := catalog.OpenMachine(f.state.DB())
 	if err != nil {
@@ -73,12 +74,14 @@ func (f *fsm) reload() error {
 	return nil
 }
 
-// publish lets readers see what was committed.
+// publish makes the applied state visible to readers.
 func (f *fsm) publish() {
 	at := f.machine.Position()
 	changed, membersChanged, displaced := f.machine.TakeChanges()
 	f.topology.set(f.cluster, f.machine)
-	f.time.Store(uint64(at.Time)) // after the topology: see internal/catalog/topology/DESIGN.md, "Reassigned slots"
+	// after the topology, so that a reader that sees this time also sees all earlier slot moves; see
+	// internal/catalog/topology/DESIGN.md, "Reassigned slots"
+	f.time.Store(uint64(at.Time))
 	f.version.Store(uint32(at.Version))
 	f.expiring.Store(f.machine.ExpiryBacklog())
 	if f.note != nil {
@@ -87,7 +90,7 @@ func (f *fsm) publish() {
 	if changed {
 		f.changes.Add(1)
 	}
-	f.machine.Publish(&f.generations) // before the index: a read that waited for it must miss the caches
+	f.machine.Publish(&f.generations) // invalidate cached queries first, so that a read that waits for the index gets no stale result
 	f.applied.advance(at.Index)
 	if f.displaced != nil {
 		for _, d := range displaced {
@@ -102,12 +105,12 @@ func (f *fsm) publish() {
 // Apply implements raft.FSM; Raft uses ApplyBatch instead.
 func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies committed entries in order, all or none of those between
-// two digests. An entry that is already in the rows (the log is replayed after a restart) is skipped. The
-// answer to an entry is its []result, or an error.
+// ApplyBatch applies committed entries in order. It writes them to the rows atomically, except that a TakeDigest
+// command ends one atomic write and begins the next. It skips entries that the rows already include, because Raft
+// replays the log after a restart. The response for each entry is a []txn.Result or an error.
 //
-// An entry that cannot be decoded or a state that cannot be written stops this
-// copy for good: going on would make it differ from the others.
+// If an entry cannot be decoded or the rows cannot be written, the registry goes out of service. Continuing would
+// make this copy differ from the others.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
 	if f.failed || f.stopped != nil && f.stopped() {
@@ -131,8 +134,8 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return answers
 }
 
-// applyGuarded is applyAll without the panics by which Pebble says that a file
-// could not be written.
+// applyGuarded calls applyAll. Pebble panics if it cannot write a file, and applyGuarded converts that panic into
+// ErrDiskFault.
 func (f *fsm) applyGuarded(logs []*raft.Log, answers []any) (err error) {
 	defer func() {
 		p := recover()
@@ -166,11 +169,11 @@ func (f *fsm) applyAll(logs []*raft.Log, answers []any) error {
 		if err := f.commit(index, term); err != nil {
 			return err
 		}
-		f.pin() // the rows of exactly this index, whatever the batches of the others
+		f.pin() // every copy hashes the rows at exactly this index, however Raft grouped its entries
 		f.machine.Begin()
 	}
 	if index == f.machine.Position().Index {
-		return f.machine.Abandon() // nothing is left, or it was a replay of what the rows already have
+		return f.machine.Abandon() // no entries follow the digest, or the rows already included all entries
 	}
 	return f.commit(index, term)
 }
@@ -181,16 +184,17 @@ func (f *fsm) commit(index, term uint64) error {
 	return f.machine.Commit(index, term)
 }
 
-// What is only in memory takes a process that was killed as long again as it took before: it is
-// decided anew from the log. So rows go to disk flushInterval after they were written, unless
-// they are few.
+// After a crash, rows that were only in memory must be computed again from the log, which takes as long as it did
+// the first time. To keep restarts short, rows are flushed to disk once per flushInterval, if at least flushLeast
+// bytes were written.
 const (
 	flushInterval = 10 * time.Second
 	flushLeast    = 1 << 20
 )
 
-// flushRows begins at a time of its own. Copies have the same rows, and those that were started
-// together would all compact them at once, so that no majority is spared.
+// flushRows flushes the rows periodically, starting after a random delay. All copies have the same rows. Without
+// the delay, nodes that were started together would all flush and compact at the same time, which would slow down
+// every majority.
 func (r *Raft) flushRows() {
 	for pause := rand.N(flushInterval); tick.Sleep(r.ctx, pause) == nil; pause = flushInterval {
 		if r.fsm.unflushed.Load() >= flushLeast {
@@ -210,9 +214,9 @@ func (f *fsm) applyOne(l *raft.Log) ([]txn.Result, error) {
 	return nil, fmt.Errorf("%w: log entry type %d", codec.ErrMalformed, l.Type)
 }
 
-// Snapshot implements raft.FSM. Nothing is done before Persist: a snapshot may
-// have later rows than those of this moment, for what is applied is committed,
-// and whoever starts from it skips what it has.
+// Snapshot implements raft.FSM. It only acquires the database, and Persist does the work. The snapshot may
+// therefore include entries that are applied after this call. That is safe, because applied entries are committed,
+// and a node that starts from the snapshot skips the entries that its rows include.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.failed {
 		return nil, ErrUnavailable
@@ -224,18 +228,18 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	return &pinned{fsm: f, rows: g}, nil
 }
 
-// pinned are the rows of a snapshot that is yet to be made.
+// pinned implements raft.FSMSnapshot. It keeps the database open until Raft releases it.
 type pinned struct {
 	fsm  *fsm
 	rows *snapshot.Database
 }
 
-// Persist implements raft.FSMSnapshot. The sink is one of our store.
+// Persist implements raft.FSMSnapshot. The sink always comes from snapshot.Store.
 func (s *pinned) Persist(to raft.SnapshotSink) error {
 	sink := to.(*snapshot.Sink)
 	err := sink.Checkpoint(s.fsm.ctx, s.rows)
 	if errors.Is(err, ErrDamaged) {
-		s.fsm.fail(err) // the tables are those of the rows
+		s.fsm.fail(err) // a snapshot shares its tables with the live rows, so those are damaged too
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("write snapshot: %w", err), sink.Cancel())
@@ -246,8 +250,8 @@ func (s *pinned) Persist(to raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (s *pinned) Release() { s.fsm.state.Release(s.rows) }
 
-// Restore implements raft.FSM. A snapshot that is older than the rows is left
-// alone: the rows already include it.
+// Restore implements raft.FSM. It ignores a snapshot that is not newer than the rows, because they already include
+// it.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	for {
@@ -268,24 +272,24 @@ func (f *fsm) restore(from *snapshot.Reader) error {
 	if err := f.state.Restore(from); err != nil {
 		err = txn.NewerError(err)
 		if errors.Is(err, ErrNewer) {
-			f.fail(err) // the leader has no other
+			f.fail(err) // the snapshot needs a newer release, and a retry would bring the same format
 		}
 		if errors.Is(err, ErrOtherHistory) {
-			from.Forget() // or the next start would begin with it
+			from.Forget() // otherwise the next start would restore this snapshot
 			f.failed = true
 			f.fail(err)
 		}
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if err := f.reload(); err != nil {
-		f.failed = true // the machine is still that of the old rows
+		f.failed = true // f.machine still refers to the old database
 		f.fail(err)
 		return err
 	}
 	return nil
 }
 
-// checkEntry refuses damaged packs.
+// checkEntry returns an error if a command entry is not an intact batch of commands.
 func checkEntry(l *raft.Log) error {
 	if l.Type != raft.LogCommand {
 		return nil

@@ -31,10 +31,10 @@ func (d *fillingDisk) MaybeError(op errorfs.Op) error {
 	return &fs.PathError{Op: "write", Path: op.Path, Err: syscall.ENOSPC}
 }
 
-// Whichever write of a start or a stop finds the disk full, Open and Close return, a failed
-// Open names the cause, and the next start has everything.
+// The disk fills up at each write of a start or a stop in turn. Open and Close must return, a failed Open must
+// report the full disk, and the next start must have all data.
 func TestStartAndStopReturnWhenTheDiskFillsUp(t *testing.T) {
-	if !inChild(t) { // a database that gave up leaves goroutines behind
+	if !inChild(t) { // Pebble leaks goroutines after a fatal error, so use a child process
 		return
 	}
 	const plenty = 1 << 40
@@ -62,7 +62,7 @@ func TestStartAndStopReturnWhenTheDiskFillsUp(t *testing.T) {
 
 		space.left.Store(writes)
 		if err := returns("Open", func() error { return c.tryStart(n) }); err == nil {
-			_ = returns("Close", n.Close) // it may say that the disk is full
+			_ = returns("Close", n.Close) // Close may report the full disk
 		} else if refused++; !disk.IsFull(err) {
 			t.Errorf("after %d writes: %v, want a full disk", writes, err)
 		}

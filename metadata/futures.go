@@ -8,13 +8,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// futures counts the answers this node still expects from Raft. A future that
-// is open when Raft shuts down may never be answered, so nobody waits for one
-// without another way out, and Close lets them come in first.
+// futures counts the Raft futures that have not completed yet. A future that is pending when Raft shuts down may
+// never complete. Every wait for a future can therefore be cancelled (see Raft.await), and Close lets pending
+// futures complete before it shuts Raft down.
 type futures struct {
 	mu   sync.Mutex
 	open int
-	idle chan struct{} // closed when the last one is answered; nil: nobody asked
+	idle chan struct{} // created by drain, closed when open reaches 0
 }
 
 func (f *futures) add(n int) {
@@ -26,7 +26,7 @@ func (f *futures) add(n int) {
 	}
 }
 
-// drain waits for the answers, or until patience ends.
+// drain waits until no future is pending, or until the timeout expires.
 func (f *futures) drain(patience time.Duration) {
 	f.mu.Lock()
 	if f.open == 0 {
@@ -46,9 +46,9 @@ func (f *futures) drain(patience time.Duration) {
 	}
 }
 
-// await makes a request to Raft and returns what its future says, or why the caller or the
-// registry ended before. An ended registry makes no request: Raft may already be shut down,
-// and would queue some requests without ever answering them.
+// await makes a request to Raft and returns the error of its future. It returns early if ctx ends or the registry
+// stops. It makes no request if the registry has already stopped, because Raft may be shut down and would queue
+// some requests without ever completing them.
 func (r *Raft) await(ctx context.Context, request func() raft.Future) error {
 	r.futures.add(1) // before the check, so that drain cannot miss the request
 	if r.ctx.Err() != nil {
@@ -56,7 +56,7 @@ func (r *Raft) await(ctx context.Context, request func() raft.Future) error {
 		return context.Cause(r.ctx)
 	}
 	f, answer := request(), make(chan error, 1)
-	go func() { // ends with the future; drain waits for it
+	go func() { // ends when the future completes; drain waits for that
 		answer <- f.Error()
 		r.futures.add(-1)
 	}()

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// After its shutdown, Raft can queue a request and never answer it.
+// After its shutdown, Raft can queue a request and never complete its future.
 func TestAClosedRegistryMakesNoRequestToRaft(t *testing.T) {
 	t.Parallel()
 	n := newCluster(t, 1, nil).leader()

@@ -2,19 +2,23 @@ package metadata
 
 import "time"
 
-// On a slow drive, concurrent writers settle into small groups that take turns, and each group pays
-// for its own seeks. A short wait for the writers that were just answered merges the groups.
+// This file lets a batcher wait briefly for more commands on a slow drive.
+//
+// Each batch costs one log append. Without a wait, concurrent writers form small groups that take turns: one
+// group's commands are queued while the other group's batch is written. Waiting for the next commands of the
+// writers that just got their responses merges the groups, so fewer appends are needed. See DESIGN.md, "Sharing
+// appends".
 
 const (
 	// A drive is slow if none of its recent appends was faster than slowDriveAppend.
 	slowDriveAppend = 4 * time.Millisecond
 
-	// A batch waits for at most gatherAppends times the fastest of them, and at most maxGather.
+	// A batch waits for at most gatherAppends times the fastest recent append, and at most maxGather.
 	gatherAppends = 3
 	maxGather     = 50 * time.Millisecond
 )
 
-// gatherTime is how long after one batch the next may wait for more commands.
+// gatherTime returns how long the next batch may wait for more commands after the previous batch has finished.
 func (p *pace) gatherTime() time.Duration {
 	fastest := p.fastest()
 	if fastest < slowDriveAppend {
@@ -43,7 +47,7 @@ func (p *packer) gather(deadline time.Time) {
 	}
 }
 
-// enoughCommands share an append so well that more are not worth waiting for.
+// enoughCommands is the batch size above which waiting for more commands saves too little.
 const enoughCommands = 64
 
 func (p *packer) expectsMore() bool {

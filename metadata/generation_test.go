@@ -26,9 +26,9 @@ func (c *cluster) restart(n *testNode, gen Generation) {
 	c.start(n)
 }
 
-// Property: a voter that lost its directory cannot make anything vanish that
-// was acknowledged, for it comes back as another server. As the same one it
-// does: that half of the test shows that the other can fail.
+// A voter that has lost its directory cannot cause the loss of an acknowledged write, because it rejoins as a new
+// generation, which is a different Raft server. As a control, the test also shows that the write is lost if the
+// voter returns as the same generation.
 func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
 	t.Parallel()
 	for _, gen := range []Generation{1, 2} {
@@ -61,7 +61,7 @@ func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
 			c.net.isolate(behind.id, cutNothing)
 
 			if gen == 1 {
-				c.leader() // of an empty node and one that has missed the write
+				c.leader() // elected by the empty node and the node that missed the write
 				if _, err := behind.Bucket(t.Context(), "acknowledged"); !errors.Is(err, ErrBucketNotFound) {
 					t.Errorf("Bucket with a voter that forgot = %v; this half must show the loss", err)
 				}
@@ -74,7 +74,7 @@ func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
 				t.Errorf("Bucket without a quorum = %v, want ErrUnavailable", err)
 			}
 			c.start(a)
-			c.net.isolate(behind.id, cutNothing) // and from this one
+			c.net.isolate(behind.id, cutNothing) // also reconnect it to the restarted node
 			c.eventually("the new generation as a member", func() bool {
 				return c.leader().AddMember(t.Context(), n.id, gen) == nil
 			})
@@ -90,8 +90,8 @@ func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
 	}
 }
 
-// Property: an earlier generation is never added, a later one takes its place once
-// the earlier one is gone.
+// AddMember never adds an earlier generation of a member. A later generation replaces the current one, but only
+// once the current one has stopped.
 func TestAddMemberOfGenerations(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) { cfg.MembersInterval = time.Hour })
@@ -111,10 +111,10 @@ func TestAddMemberOfGenerations(t *testing.T) {
 		want  error
 		is    Generation
 		voter bool
-		stop  bool // the follower, before
+		stop  bool // stop the follower before this step
 	}{
 		{1, nil, 1, true, false},
-		{3, ErrInvalid, 1, true, false}, // asked by a copy of the follower's directory
+		{3, ErrInvalid, 1, true, false}, // the follower is still running, as if a clone of it had asked
 		{3, nil, 3, false, true},
 		{2, ErrInvalid, 3, false, false},
 		{1, ErrInvalid, 3, false, false},
@@ -137,7 +137,7 @@ func TestAddMemberOfGenerations(t *testing.T) {
 	}
 }
 
-// Property: the answer of one generation never counts as that of another.
+// A response from one generation of a node never counts as a response from another.
 func TestAGenerationAnswersForItselfOnly(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) { cfg.MembersInterval, cfg.Timeout = time.Hour, time.Second })
@@ -161,7 +161,7 @@ func TestAGenerationAnswersForItselfOnly(t *testing.T) {
 	if _, err := lead.call(t.Context(), other.self, request{kind: messageTerm}, liar); !errors.Is(err, codec.ErrMalformed) {
 		t.Errorf("answer of another generation = %v, want ErrMalformed", err)
 	}
-	// The next generation of the follower answers no connection for this one.
+	// The follower's next generation refuses calls and connections that are meant for the previous one.
 	c.stop(third)
 	c.stop(other)
 	c.restart(other, 2)

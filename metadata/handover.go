@@ -12,33 +12,31 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Leadership moves off a node that has less room than another voter, or whose
-// disk is much slower: every write waits for the leader's disk, but only for
-// the faster half of the others.
+// This file transfers leadership, at an operator's request or automatically. Leadership moves away from a node
+// that is low on free space, or whose disk is much slower than another voter's. Every write waits for the leader's
+// disk, but only for the faster half of the followers.
 
 const (
-	// handOverPause is how long a leader keeps from trying again to hand over.
+	// handOverPause is the minimum time between two automatic transfer attempts.
 	handOverPause = 10 * time.Second
 
-	// A leader is slow if its appends take at least slowAppend, and slowFactor
-	// times as long as another voter's, each time it looked slowLooks times in
-	// succession. To give leadership back, the paces of the two would have to
-	// change by the square of slowFactor.
+	// A leader is slow if, in slowChecks consecutive checks, its log appends take at least slowAppend and at least
+	// slowFactor times as long as another voter's. Leadership moves back only if the ratio of the two latencies
+	// changes by slowFactor squared.
 	slowAppend = 50 * time.Millisecond
 	slowFactor = 4
 	slowLooks  = 3
 
-	// busyLooks replaces slowLooks if the other voter is slow too. The latencies of equal drives
-	// under a saturating load can differ by slowFactor for several seconds.
+	// busyChecks replaces slowChecks if the other voter is slow too. Under a saturating load, the latencies of
+	// identical drives can differ by slowFactor for several seconds.
 	busyLooks = 60
 
-	// stuckTimeouts is how many HeartbeatTimeouts an append may take before
-	// its leader falls silent; see transport.
+	// stuckTimeouts is how many election timeouts an append may take before the disk counts as stuck. A leader
+	// with a stuck disk stops sending heartbeats (see internal/link), so that another node is elected.
 	stuckTimeouts = 5
 )
 
-// handOverIfBetter moves leadership to a voter that serves better, if there is
-// one that has caught up.
+// handOverIfBetter transfers leadership if this node is slow or low on space and a better voter has caught up.
 func (r *Raft) handOverIfBetter(seats []seat) {
 	self := slices.IndexFunc(seats, func(s seat) bool { return s.node == r.cfg.Node })
 	if self < 0 {
@@ -59,12 +57,13 @@ func (r *Raft) handOverIfBetter(seats []seat) {
 	r.log.Warn("transferred leadership because this node's drive is slow or almost full", "peer", seats[to].node, "because", why)
 }
 
-// betterLeader looks for a voter to lead instead of this node.
+// betterLeader decides whether another voter should lead instead of this node.
 type betterLeader struct {
-	slow int // how many times in succession this node was slow
+	slow int // the number of consecutive checks in which this node was slow
 }
 
-// look returns the voter to lead instead of the seat self, and why; or -1.
+// choose returns the index of the voter that should lead instead of servers[self], and the reason. The index is -1
+// if leadership should stay.
 func (b *betterLeader) look(seats []seat, self int) (to int, why string) {
 	own := seats[self]
 	to = heirWithRoom(seats, self)
@@ -81,8 +80,9 @@ func (b *betterLeader) look(seats []seat, self int) (to int, why string) {
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.pace, seats[to].pace)
 }
 
-// heirWithRoom is the voter that would serve best of those that have room and
-// have caught up: the fastest whose pace is known, or the one that is furthest; or -1.
+// bestCandidate returns the index of the best new leader, or -1 if there is none. It considers the other voters
+// that have caught up and have enough free space. It prefers the lowest known append latency, and then the highest
+// applied index.
 func heirWithRoom(seats []seat, self int) (to int) {
 	to = -1
 	for i, s := range seats {
@@ -106,11 +106,12 @@ func (s seat) servesBetterThan(other seat) bool {
 	return s.pace < other.pace
 }
 
-// ErrCannotLead reports that leadership stays where it is, and why.
+// ErrCannotLead reports that the requested node cannot become the leader. The error that wraps it gives the
+// reason.
 var ErrCannotLead = errors.New("cannot become the leader")
 
-// HandOverTo gives leadership to a node, or to the voter that serves best if that is zero.
-// It is for the node that leads, and returns once it does no more.
+// HandOverTo transfers leadership to the given node, or to the best other voter if node is zero. It must be called
+// on the leader, and returns when the transfer has finished. It does nothing if node is the leader itself.
 func (r *Raft) HandOverTo(ctx context.Context, node layout.NodeID) error {
 	ctx, cancel := r.bound(ctx)
 	defer cancel()
@@ -140,7 +141,8 @@ func (r *Raft) HandOverTo(ctx context.Context, node layout.NodeID) error {
 	return nil
 }
 
-// chosenHeir returns the seat that HandOverTo means, or what keeps it from leading.
+// chooseTransferTarget returns the index of the server that HandOverTo should transfer leadership to, or the
+// reason why that server cannot lead.
 func chosenHeir(seats []seat, self int, node layout.NodeID) (to int, obstacle string) {
 	if node.IsZero() {
 		if to = heirWithRoom(seats, self); to < 0 {
@@ -161,12 +163,12 @@ func chosenHeir(seats []seat, self int, node layout.NodeID) (to int, obstacle st
 	return to, obstacle
 }
 
-// transfer gives leadership to a voter, which takes at most an election timeout.
+// transfer transfers leadership to a voter, which takes at most an election timeout.
 //
-// Raft brings the voter's log up first, and waits for that without a limit when
-// it is asked a second time while the entries of the first are still on their
-// way; until they have arrived it takes no command. So a voter that did not get
-// leadership is not offered it again before it has all that the log held then.
+// Raft first brings the voter's log up to date, and accepts no commands while it does. If a second transfer starts
+// while the entries of a failed transfer are still in flight, Raft waits for them without a time limit. After a
+// failure, transfer therefore records the last log index in r.lead.failedTransfers, and the voter is skipped until
+// it has applied that index.
 func (r *Raft) transfer(ctx context.Context, s seat) error {
 	r.lead.transfers.Store(true)
 	defer r.lead.transfers.Store(false)
@@ -186,8 +188,8 @@ func (r *Raft) transfer(ctx context.Context, s seat) error {
 	return err
 }
 
-// hangs reports whether a server that has applied the log up to an index may
-// not be offered leadership.
+// transferBlocked reports whether a server with the given applied index must still be skipped because a transfer
+// to it has failed.
 func (r *Raft) hangs(id raft.ServerID, applied uint64) bool {
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()
@@ -198,11 +200,11 @@ func (r *Raft) hangs(id raft.ServerID, applied uint64) bool {
 	return false
 }
 
-// slowness is how long appends to the log take here; or, on a node that stands still
-// again and again, how long that takes: for those who wait for it, it is the same.
+// slowness returns the latency that this node reports to the leader. That is the latency of its log appends or, if
+// the process stalls repeatedly and for longer, the length of those stalls. Both delay writes in the same way.
 func (r *Raft) slowness() time.Duration { return max(r.pace.now(), r.patience.slow()) }
 
-// stuck reports whether this node's log has gone nowhere for too long.
+// stuck reports whether the current log append has taken so long that the disk counts as stuck.
 func (r *Raft) stuck() bool {
 	return r.pace.stuck(r.stretch(stuckTimeouts*r.cfg.HeartbeatTimeout, stuckAppends))
 }

@@ -58,8 +58,8 @@ func TestBetterLeader(t *testing.T) {
 	cramped := change(voter(9, 2*ms), func(s *seat) { s.room = roomLow })
 	tests := []struct {
 		name  string
-		seats []seat // the first leads
-		want  int    // after slowLooks looks
+		seats []seat // the first server is the leader
+		want  int    // the index of the new leader after slowChecks checks, or -1
 	}{
 		{"all are fast", []seat{voter(9, 2*ms), voter(9, 2*ms), voter(9, 1*ms)}, -1},
 		{"all are slow", []seat{slow, voter(9, 300*ms), voter(9, 101*ms)}, -1},
@@ -92,7 +92,7 @@ func TestBetterLeader(t *testing.T) {
 	}
 }
 
-// A disk that is slow for a moment costs no leadership.
+// A disk that is slow only briefly does not cause a leadership transfer.
 func TestSlownessMustLast(t *testing.T) {
 	var b betterLeader
 	for round := range 10 {
@@ -105,15 +105,15 @@ func TestSlownessMustLast(t *testing.T) {
 	}
 }
 
-// slowLog is a log on a disk that takes its time, or does not answer at all.
+// slowLog is a log on a disk that is slow or stuck.
 type slowLog struct {
 	journal.File
 	disk *slowDisk
 }
 
 type slowDisk struct {
-	takes atomic.Int64 // nanoseconds more for each append
-	stuck sync.RWMutex // held for writing: nothing goes on
+	takes atomic.Int64 // the extra delay of each append, in nanoseconds
+	stuck sync.RWMutex // while it is locked for writing, all appends block
 }
 
 func (l slowLog) StoreLogs(logs []*raft.Log) error {
@@ -123,8 +123,8 @@ func (l slowLog) StoreLogs(logs []*raft.Log) error {
 	return l.File.StoreLogs(logs)
 }
 
-// newSlowCluster returns a cluster, the disk of each node, and who was given
-// leadership how often.
+// newSlowCluster returns a cluster of three nodes, the disk of each node, and a function that counts the automatic
+// leadership transfers to a node.
 func newSlowCluster(t *testing.T, change ...func(*Config)) (c *cluster, disks map[layout.NodeID]*slowDisk, given func(layout.NodeID) int) {
 	disks = map[layout.NodeID]*slowDisk{}
 	var mu sync.Mutex
@@ -154,8 +154,8 @@ func newSlowCluster(t *testing.T, change ...func(*Config)) (c *cluster, disks ma
 	}
 }
 
-// Leadership leaves a node whose disk gets slow, and is not given back to it
-// while it is, although its log is as long as that of the others.
+// Leadership moves away from a node whose disk becomes slow. It does not move back while the disk is slow, even
+// though that node's log is up to date.
 func TestLeadershipMovesOffASlowDisk(t *testing.T) {
 	t.Parallel()
 	c, disks, given := newSlowCluster(t)
@@ -188,8 +188,8 @@ func TestLeadershipMovesOffASlowDisk(t *testing.T) {
 	c.sameState()
 }
 
-// A leader whose disk does not answer at all falls silent, and the others go on
-// without it. Nothing it was busy with is lost or done twice.
+// A leader whose disk is stuck stops sending heartbeats, and the other nodes elect a new leader. The command that
+// was in progress is neither lost nor applied twice.
 func TestStuckDiskOfTheLeaderDoesNotStopTheOthers(t *testing.T) {
 	t.Parallel()
 	c, disks, _ := newSlowCluster(t)
@@ -197,7 +197,7 @@ func TestStuckDiskOfTheLeaderDoesNotStopTheOthers(t *testing.T) {
 	stuck := c.leader()
 	disks[stuck.id].stuck.Lock()
 	release := sync.OnceFunc(disks[stuck.id].stuck.Unlock)
-	defer release() // or closing would wait for it
+	defer release() // otherwise Close would wait for the stuck append
 	held := make(chan error, 1)
 	go func() { held <- stuck.CreateBucket(context.WithoutCancel(t.Context()), Bucket{Name: "held"}) }()
 	other := c.leader(stuck)
@@ -216,25 +216,25 @@ func TestStuckDiskOfTheLeaderDoesNotStopTheOthers(t *testing.T) {
 	}
 }
 
-// A voter whose log does not answer is offered leadership once. Asked twice,
-// Raft would take no command for as long as that log hangs.
+// Leadership is offered only once to a voter whose log is stuck. After a second attempt, Raft would accept no
+// commands until that log recovers.
 func TestAHandOverThatHangsStopsNoWrites(t *testing.T) {
 	t.Parallel()
-	// Only the test hands over: on a busy machine the leader would, too.
+	// Disable automatic transfers, which a busy test machine could trigger.
 	c, disks, _ := newSlowCluster(t, func(cfg *Config) { cfg.MembersInterval = time.Hour })
 	stock(t, c.nodes[0])
 	lead := c.leader()
 	hung := c.follower()
 	disks[hung.id].stuck.Lock()
 	release := sync.OnceFunc(disks[hung.id].stuck.Unlock)
-	defer release() // or closing would wait for it
+	defer release() // otherwise Close would wait for the stuck append
 	create := func(name string) {
 		t.Helper()
 		if err := lead.CreateBucket(t.Context(), Bucket{Name: name}); err != nil {
 			t.Fatalf("CreateBucket %s: %v", name, err)
 		}
 	}
-	for i := range 200 { // more than may be on their way to it
+	for i := range 200 { // more entries than Raft keeps in flight to one follower
 		create(fmt.Sprint("waits-", i))
 	}
 	offer := func() error {

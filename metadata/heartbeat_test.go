@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/link"
 )
 
-// slowVote is a disk on which the next writing of the vote takes a second.
+// slowVote is a file system on which the first write to the vote file takes a second.
 type slowVote struct{ vfs.FS }
 
 func (s slowVote) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
@@ -40,8 +40,8 @@ func (f *slowFile) WriteAt(b []byte, at int64) (int, error) {
 	return f.File.WriteAt(b, at)
 }
 
-// While a heartbeat makes a node store the term of its leader, the leader of the
-// term before still sends: its term is not what the node ends with.
+// A heartbeat makes a node store a new term. During that slow write, the leader of the previous term sends
+// entries. The node must end up in the new term.
 func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -70,8 +70,8 @@ func TestAHeartbeatsTermIsNotTakenBack(t *testing.T) {
 	})
 }
 
-// A leader that has lost its office sends what the next one wrote into its log.
-// A node that has not heard of the next one does not store that.
+// A deposed leader can send entries that its successor wrote into its log, in a request of its own older term. A
+// node that has not heard from the new leader must not store them.
 func TestEntriesOfALaterTermAreNotStored(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -98,7 +98,7 @@ func TestEntriesOfALaterTermAreNotStored(t *testing.T) {
 	})
 }
 
-// putIntoEnvelopes does to entries what the log of their leader does.
+// putIntoEnvelopes adds the checksum envelopes that a leader's journal adds when it stores entries.
 func putIntoEnvelopes(t *testing.T, entries ...*raft.Log) {
 	t.Helper()
 	d := newVirtualDisk(rand.New(rand.NewPCG(1, 1)))
@@ -116,8 +116,8 @@ func putIntoEnvelopes(t *testing.T, entries ...*raft.Log) {
 	}
 }
 
-// outsider returns the transport of a host that is no member, but that a node has met,
-// and the header of what it sends.
+// outsider returns the transport of a host that is not a member, and the header for its requests. The node met
+// accepts its messages without first asking it for marks.
 func (w *world) outsider(met *virtualNode) (*link.Transport, raft.RPCHeader) {
 	h := w.net.host(layout.NewNodeID())
 	self := codec.Server{Node: h.node, Generation: 1}

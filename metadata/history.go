@@ -13,28 +13,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// ErrOtherHistory reports that the others go on without something that this copy
-// of the registry has applied, and that was acknowledged therefore. Raft rules
-// that out as long as voters remember what they stored; a directory that was
-// taken back to an earlier copy does not.
+// ErrOtherHistory reports diverged metadata: the other members have continued without an entry that this copy has
+// applied, and that may have been acknowledged. Raft rules this out as long as voters keep what they have stored.
+// It can happen if a voter's directory was rolled back to a stale copy.
 //
-// The copy may be the last to know. So it is no damage: the copy stays as it is,
-// answers nothing, and an operator decides which history counts.
+// This copy may be the only one that still has the entry, so it does not count as damaged. It goes out of service
+// and is not modified, and an operator decides which side to keep.
 var ErrOtherHistory = journal.ErrOtherHistory
 
-// What a sound history never does, and what therefore shows another one:
+// Divergence is detected through events that never happen in a correct Raft cluster:
 //
-//   - an entry that was applied is removed from the log (journal: keepsApplied)
-//   - the read index is below what the asker had applied (checkReadIndex)
-//   - a snapshot lacks what the rows have that it replaces (followsRows)
-//   - one term has two entries of an index (journal: CheckTwins)
+//   - The leader overwrites an entry that this node has applied (detected in internal/journal).
+//   - A read index is lower than the index that this node had applied when it asked (checkReadIndex).
+//   - A snapshot from the leader lacks rows that it must have in common with the local rows (checkSnapshotRows).
+//   - Two different entries have the same index and term (Raft.checkConflictingEntries).
 //
-// Each is found with what every program writes, so it does not matter what the
-// others run.
+// These checks use only data that every release writes, so they work whichever releases the other members run. See
+// DESIGN.md, "Diverged metadata".
 
-// catchUp applies what had been applied before a crash took it from the rows.
-// Raft would wait for a leader to say that it may; and should that leader send a
-// snapshot of another history instead, nobody would miss it.
+// catchUp applies the log entries that this node had applied before a crash, but whose changes to the rows were
+// not flushed. Raft would wait until a leader confirms that they are committed. If that leader sent a diverged
+// snapshot instead, checkSnapshotRows could not notice that the snapshot lacks those changes.
 func (f *fsm) catchUp(log *journal.Log) error {
 	const batch = 256
 	applied, err := log.Applied()
@@ -57,8 +56,8 @@ func (f *fsm) catchUp(log *journal.Log) error {
 	return nil
 }
 
-// checkReadIndex compares the read index with what this node had applied before
-// it asked. DESIGN.md, "The path of a read", shows that it is no less.
+// checkReadIndex returns ErrOtherHistory if the read index is lower than had, the index that this node had applied
+// before it asked. DESIGN.md, "Why reads are linearizable", shows that this cannot happen in a correct cluster.
 func checkReadIndex(index, had uint64) error {
 	if index >= had {
 		return nil
@@ -66,7 +65,9 @@ func checkReadIndex(index, had uint64) error {
 	return journal.OtherHistoryf("the other members have committed entries up to %d, but this node had applied entry %d", index, had)
 }
 
-// followsRows is what rows must be to take the place of those of now.
+// checkSnapshotRows checks that next, the rows of a snapshot with the given index, may replace now, the current
+// rows. The snapshot must reach that index. It must also contain the recent command results and ended uploads of
+// the current rows, unless they have expired.
 func followsRows(now, next pebble.Reader, index uint64) error {
 	at, err := txn.ReadPosition(next)
 	if err != nil {

@@ -8,16 +8,18 @@ import (
 )
 
 const (
-	// indexCheckInterval is how often the leader looks whether the index needs building.
+	// indexCheckInterval is how often the leader checks whether the index needs to be built.
 	indexCheckInterval = time.Second
 
-	// indexStepPause leaves most of the state machine's time to clients. It does not grow under
-	// load, or the build could fall behind the rows that they add.
+	// indexStepPause is the pause between two build steps, which leaves most of the state machine's time to
+	// clients. It does not grow under load, because the build could then fall behind the rows that clients add.
 	indexStepPause = 40 * time.Millisecond
 )
 
-// keepIndex builds the index while this node leads: after an upgrade, the restore of an old backup
-// or Reindex. The cursor is in the rows, so a new leader continues where the last one stopped.
+// keepIndex builds the registry index while this node leads. The index consists of rows that are derived from the
+// other (primary) rows to speed up lookups; it is unrelated to Raft's log index. It must be built after an
+// upgrade, after an old backup was restored, and after Reindex. The progress is stored in the rows, so a new
+// leader continues where the previous one stopped.
 func (r *Raft) keepIndex() {
 	tick.WhileLeading(r.ctx, indexCheckInterval, r.Leads, func(ctx context.Context) {
 		for ctx.Err() == nil && r.stepIndex() {
@@ -26,7 +28,7 @@ func (r *Raft) keepIndex() {
 	})
 }
 
-// stepIndex takes one step if one is due, and reports whether the next one is.
+// stepIndex runs one build step if the index is incomplete, and reports whether another step should follow.
 func (r *Raft) stepIndex() (more bool) {
 	if _, leads := r.leads(); !leads || !r.Knows(Version7) {
 		return false
@@ -36,7 +38,7 @@ func (r *Raft) stepIndex() (more bool) {
 		return false
 	}
 	complete, err := r.BuildIndex(r.ctx)
-	if err != nil { // no quorum or a full registry, which health reports
+	if err != nil { // no quorum or a full registry; the health checks report both
 		r.log.Debug("cannot continue building the registry index", "rows", status.Rows, "err", err)
 		return false
 	}
@@ -48,8 +50,8 @@ func (r *Raft) stepIndex() (more bool) {
 	return !complete
 }
 
-// recount corrects reference counts, if the audit has stopped garbage collection because of primary
-// rows. Collection resumes only if the next audit passes.
+// recount corrects the reference counts of uploads, if the audit (see audit.go) has stopped garbage collection
+// because primary rows are inconsistent. Garbage collection resumes only if the next audit passes.
 func (r *Raft) recount() {
 	if audit := r.fsm.digests.audits.status(); !audit.Unsafe || len(audit.Problems) == 0 {
 		return

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// A full registry can still drop a damaged index and delete. The leader builds the index again once
-// there is space.
+// A full registry can still drop its lookup index and delete data. The leader rebuilds the index once there is
+// free space.
 func TestIndexWaitsForSpace(t *testing.T) {
 	t.Parallel()
 	var free atomic.Uint64

@@ -20,52 +20,52 @@ var (
 	errNoLeader  = errors.New("no leader known")
 )
 
-// leadership is what a node knows about leading: whether it may, and who does.
+// leadership holds this node's state as a leader, and its knowledge of the current leader.
 type leadership struct {
-	// readyTerm is the term in which this node applied a fence of its own. Only
-	// then does it know the true commit index and the registry time of its
-	// predecessors; before, it takes neither commands nor read indexes.
+	// readyTerm is the last term in which this node, as the leader, applied its fence. The fence is an empty batch
+	// that a leader proposes after its election. Only when it is applied does the leader know the commit index and
+	// registry time that earlier leaders reached. Until then, the leader rejects commands and read index requests.
 	readyTerm atomic.Uint64
 
-	// recent is what this node had applied one or two MembersIntervals ago.
-	// Whoever has that has caught up: under load everybody is a few entries
-	// behind.
+	// recent is the index that this node had applied one or two MembersIntervals ago. A member that has reached it
+	// counts as caught up. The current index would be too strict, because under load every follower is a few
+	// entries behind.
 	recent atomic.Uint64
 
-	// transferredTerm is the last term that this node ended, or is ending, with a transfer.
+	// transferredTerm is the last term that this node ended, or is ending, with a leadership transfer.
 	transferredTerm atomic.Uint64
 
-	transfers  atomic.Bool // it is handing over
-	reloading  sync.Mutex  // held by followUp
-	full       atomic.Bool // nothing that grows the registry is taken; see noteRoom
-	handedOver time.Time   // when this node last tried; of tendMembers alone
+	transfers  atomic.Bool // a leadership transfer is in progress
+	reloading  sync.Mutex  // serializes reloadTimeouts
+	full       atomic.Bool // commands that grow the registry are refused; see updateFull
+	handedOver time.Time   // the last automatic transfer attempt; used only by reconcileMembers
 	better     betterLeader
-	allWell    bool // with the members, when tendMembers last looked
+	allWell    bool // all members were healthy at the last check of reconcileMembers
 	elsewhere  elsewhere
 
-	changing chan struct{} // has room for one: who changes Raft's configuration
-	deposed  chan uint64   // a term that this node led in, after it stepped down
+	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
+	deposed  chan uint64   // receives the term in which this node led, after it has stepped down
 
 	mu    sync.Mutex
-	base  layout.RegistryTime // registry time when the fence was applied
-	since time.Duration       // reading of the monotonic clock then
+	base  layout.RegistryTime // the registry time when the fence was applied
+	since time.Duration       // the value of Config.elapsed at that moment
 	known knownLeader
-	hung  map[raft.ServerID]uint64 // see transfer
+	hung  map[raft.ServerID]uint64 // the index that each server must reach after a failed transfer; see Raft.transfer
 }
 
-// knownLeader is who this node believes leads. Its context ends when the
-// belief does, and with it every call to that leader: a frozen leader costs one
-// election, not the time-out of a call.
+// knownLeader is the server that this node believes to be the leader. ctx is cancelled when that belief changes,
+// which cancels all calls to that server. A frozen leader therefore delays callers only until the next election,
+// not until their calls time out.
 type knownLeader struct {
-	server codec.Server // zero: none
+	server codec.Server // zero if no leader is known
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	failsSince time.Time // every call to it has failed since then; zero: the last one did not
-	cutOff     bool      // for cutOffAfter or longer
+	failsSince time.Time // every call to the leader has failed since this time; zero if the last call succeeded
+	cutOff     bool      // the calls have been failing for at least cutOffAfter
 }
 
-// leads reports whether this node may act as leader of term.
+// leads returns the current term, and reports whether this node is its leader and is ready (see readyTerm).
 func (r *Raft) leads() (term uint64, ok bool) {
 	term = r.raft.CurrentTerm()
 	return term, r.raft.State() == raft.Leader && r.lead.readyTerm.Load() == term
@@ -80,22 +80,23 @@ func (r *Raft) whileLeading(interval time.Duration, pass func()) {
 	tick.WhileLeading(r.ctx, interval, ready, func(context.Context) { pass() })
 }
 
-// clock is registry time as this leader measures it.
+// clock returns the current registry time on the leader. Registry time is a monotonic cluster-wide clock: each
+// leader continues from the last time in the log, and adds the time that has elapsed locally.
 func (r *Raft) clock() layout.RegistryTime {
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()
-	// A clock that goes back must not wrap around: nothing would ever be in time
-	// again.
+	// If the local clock goes backwards, the negative difference must not wrap around. Registry time would jump
+	// far ahead, and every deadline would have passed permanently.
 	return r.lead.base + layout.RegistryTime(max(0, r.cfg.elapsed()-r.lead.since).Milliseconds())
 }
 
-// leadWhileElected makes this node ready whenever it is elected, and while it
-// leads, keeps registry time moving.
+// leadWhileElected calls becomeReady whenever this node is elected. While the node leads, it also appends empty
+// entries (ticks) that advance registry time.
 func (r *Raft) leadWhileElected() {
 	ticker := time.NewTicker(r.cfg.TickInterval)
 	defer ticker.Stop()
-	var retry <-chan time.Time // while this node leads and is not ready
-	var again <-chan time.Time // while expired rows are left
+	var retry <-chan time.Time // set while this node leads but is not ready
+	var again <-chan time.Time // set while expired rows remain, which each tick deletes some of
 	for {
 		if _, ready := r.leads(); !ready && r.raft.State() == raft.Leader {
 			retry = time.After(r.cfg.HeartbeatTimeout)
@@ -103,7 +104,7 @@ func (r *Raft) leadWhileElected() {
 		select {
 		case <-r.ctx.Done():
 			return
-		case <-r.raft.LeaderCh(): // keeps only the latest edge; we look at the state
+		case <-r.raft.LeaderCh(): // the channel keeps only the latest change, so becomeReady checks the state itself
 			r.patience.lookNow()
 			r.becomeReady()
 		case <-retry:
@@ -118,8 +119,8 @@ func (r *Raft) leadWhileElected() {
 	}
 }
 
-// spreadCommits has all servers hear of what is committed within CommitTimeout. Under load
-// they do by the next entries.
+// spreadCommits tells all servers about each commit within Config.CommitTimeout. This matters on an idle cluster;
+// under load, the next entries carry the commit index.
 func (r *Raft) spreadCommits() {
 	for index := uint64(0); r.fsm.applied.wait(r.ctx, index+1) == nil; {
 		index = r.fsm.applied.load()
@@ -151,9 +152,9 @@ func (r *Raft) becomeReady() {
 	r.log.Info("this node is now the registry leader", "term", term, "index", r.fsm.applied.load())
 }
 
-// watchLeader keeps the belief about the leader up to date.
+// watchLeader keeps r.lead.known up to date.
 func (r *Raft) watchLeader() {
-	changes := make(chan raft.Observation, 16) // level, not edges: a full one loses nothing
+	changes := make(chan raft.Observation, 16) // dropped observations are harmless, because learnLeader reads the current state
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
@@ -185,8 +186,9 @@ func (r *Raft) learnLeader() {
 	r.lead.known = knownLeader{server: leader, ctx: ctx, cancel: cancel}
 }
 
-// otherLeader returns the leader if it is known and another node, and a context
-// that ends with that belief, or after callTimeout.
+// otherLeader returns the leader, or an error if the leader is unknown or is this node. The returned context is
+// for one call to the leader. It ends when the leader changes, or after callTimeout, which is extended on a slow
+// drive or a busy node.
 func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc, error) {
 	r.learnLeader()
 	r.lead.mu.Lock()
@@ -196,7 +198,7 @@ func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc,
 	case codec.Server{}:
 		return codec.Server{}, nil, nil, errNoLeader
 	case r.self:
-		return codec.Server{}, nil, nil, errNotLeader // we lead; the caller looks again
+		return codec.Server{}, nil, nil, errNotLeader // this node has become the leader; the caller retries locally
 	}
 	timeout := r.stretch(callTimeout, commitAppends)
 	if r.busy() {

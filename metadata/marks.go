@@ -17,12 +17,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A mark is how far a node's registry once was, as it said itself: what it had
-// applied, and its term. Both were on its disk before it said so, and neither goes back:
-// no leader takes away what was committed, and terms only grow. So it stays true that the
-// node had that much, and one that has less has lost something.
+// A mark records the progress that another server has reported: its applied index and its term. Marks detect a
+// stale copy, a registry directory that was rolled back (see stalecopy.go).
+//
+// The server had stored the entries and the term on disk before it reported them. Neither value can decrease,
+// because no leader removes committed entries and terms only grow. A server that later has less than its mark has
+// therefore lost data.
 type mark struct {
-	generation Generation // the latest that is known
+	generation Generation // the latest known generation of the node
 	index      uint64
 	term       uint64
 }
@@ -33,7 +35,8 @@ func (m *mark) code(c *codec.Coder) {
 	c.Uint(&m.term)
 }
 
-// marks are those of the other voters. They are kept in the file "marks", a sector:
+// marks holds this node's marks of other servers. They are saved in the file "marks", which is a single sector
+// (see disk.Sector):
 //
 //	offset  size  field
 //	0       4     magic "PSRN"
@@ -42,13 +45,13 @@ func (m *mark) code(c *codec.Coder) {
 //	21      1     number of marks
 //	22      36    each: node (16), generation (4), index (8), term (8)
 //
-// Numbers are little-endian. Without the file, or if it is damaged, nothing is
-// known. Old marks are true still, so it may be behind.
+// Numbers are little-endian. A missing or damaged file is treated as empty. The file may be out of date, because
+// an old mark is still a valid lower bound.
 type marks struct {
 	cluster layout.ClusterID
 	path    string
 	fs      vfs.FS
-	file    *disk.Sector // of save alone; nil: none yet
+	file    *disk.Sector // nil until the file exists; used only by save and close
 
 	mu      sync.Mutex
 	of      map[layout.NodeID]mark
@@ -84,7 +87,7 @@ func openMarks(fs vfs.FS, dir string, cluster layout.ClusterID) (*marks, error) 
 	return m, nil
 }
 
-// decodeMarks returns none if b does not hold those of the cluster.
+// decodeMarks decodes the file. It returns an empty map if b is malformed or belongs to another cluster.
 func decodeMarks(b []byte, cluster layout.ClusterID) map[layout.NodeID]mark {
 	of := map[layout.NodeID]mark{}
 	if disk.CheckKind(b, marksMagic, marksVersion) != nil || len(b) < marksAt || layout.ClusterID(b[5:21]) != cluster {
@@ -112,7 +115,7 @@ func encodeMarks(of map[layout.NodeID]mark, cluster layout.ClusterID) []byte {
 	return b
 }
 
-// note remembers what a server said of itself.
+// note records the progress that a server has reported.
 func (m *marks) note(s codec.Server, index, term uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +137,8 @@ func (m *marks) get(node layout.NodeID) mark {
 	return m.of[node]
 }
 
-// save makes the marks durable: if there is no room for all, those of voters.
+// save writes the marks durably if they have changed. If they do not all fit into the sector, it drops marks of
+// nodes that are not in voters.
 func (m *marks) save(voters []codec.Server) error {
 	m.mu.Lock()
 	for node := range m.of {
@@ -165,16 +169,17 @@ func (m *marks) close() error {
 	return m.file.Close()
 }
 
-// keepMarks asks the other voters how far they are, and writes it down.
+// keepMarks periodically asks the other voters for their progress and saves it.
 func (r *Raft) keepMarks() {
 	r.every(r.cfg.MarksInterval, func() {
 		voters, _ := r.otherVoters()
-		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.asker(v).join(r.ctx) }) // askTerm notes the answer
+		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.asker(v).join(r.ctx) }) // askTerm records the response as a mark
 		r.saveMarks(voters)
 	})
 }
 
-// saveMarks does nothing on a copy that is out of service: it stays as it is.
+// saveMarks saves the marks, unless the registry is out of service. The files of such a registry must not be
+// modified.
 func (r *Raft) saveMarks(voters []codec.Server) {
 	if r.failure() != nil {
 		return
@@ -184,7 +189,8 @@ func (r *Raft) saveMarks(voters []codec.Server) {
 	}
 }
 
-// markOf is the answer to a node that asks how far it was.
+// markOf returns the mark of a node. If the Raft configuration has a later generation of that node, the result
+// contains only that generation.
 func (r *Raft) markOf(node layout.NodeID) mark {
 	m := r.marks.get(node)
 	for _, s := range r.latestServers() {

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Property: marks only grow, outlive a crash, and count in their own cluster alone.
+// Marks never decrease, survive a crash, and are ignored in another cluster.
 func TestMarksAreKept(t *testing.T) {
 	fs, ours := vfs.NewCrashableMem(), layout.ClusterID{1}
 	open := func(cluster layout.ClusterID) *marks {
@@ -29,7 +29,7 @@ func TestMarksAreKept(t *testing.T) {
 		m.note(codec.Server{Node: voter.Node, Generation: said.generation}, said.index, said.term)
 	}
 	want := map[layout.NodeID]mark{voter.Node: {2, 100, 8}}
-	for i := range 3 { // the first makes the file, the others write into it
+	for i := range 3 { // the first save creates the file, and the others overwrite it
 		m.note(codec.Server{Node: testNodeID(byte(10 + i)), Generation: 1}, 5, 5)
 		want[testNodeID(byte(10+i))] = mark{1, 5, 5}
 		if err := m.save(nil); err != nil {
@@ -55,8 +55,8 @@ func TestMarksAreKept(t *testing.T) {
 	}
 }
 
-// A voter that comes back as an earlier copy of itself is told before it has a say,
-// comes back as a generation that nobody has heard of, and is filled.
+// A voter that restarts from a stale copy goes out of service before it takes part in Raft. It then rejoins as a
+// generation that was never used, and resyncs.
 func TestAnEarlierCopyHasNoSay(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -76,8 +76,8 @@ func TestAnEarlierCopyHasNoSay(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.within(time.Minute, "equal copies", w.copiesAreEqual)
-		for _, next := range []Generation{2, 3} { // the second time there is a later one already
-			time.Sleep(2 * victim.up().cfg.MarksInterval) // marks may be behind until then
+		for _, next := range []Generation{2, 3} { // in the second pass, generation 2 is already a member
+			time.Sleep(2 * victim.up().cfg.MarksInterval) // wait until the other nodes' marks are up to date
 			w.crash(victim.up(), 0, 0, 0)
 			victim.disk, victim.generation = old.copy(), 1
 			w.start(victim)

@@ -16,36 +16,37 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MembersVerb is what an operator has done to the membership.
+// MembersVerb is the kind of membership change that an operator requests.
 type MembersVerb uint8
 
 // The values of MembersVerb. They are part of the peer protocol.
 const (
-	MembersPromote MembersVerb = 1 // Node gets a vote
-	MembersDemote  MembersVerb = 2 // Node loses its vote for good
-	MembersRemove  MembersVerb = 3 // Node loses vote and membership for good
-	MembersReplace MembersVerb = 4 // By, or whoever has caught up, gets a vote; Node is removed
-	MembersUnwish  MembersVerb = 5 // what was wished of Node is taken back; if it was removed, it may come back
+	MembersPromote MembersVerb = 1 // Node becomes a voter
+	MembersDemote  MembersVerb = 2 // Node becomes a non-voter and is not promoted automatically
+	MembersRemove  MembersVerb = 3 // Node is removed and may not rejoin
+	MembersReplace MembersVerb = 4 // Node is removed, and By or any member that has caught up becomes a voter
+	MembersUnwish  MembersVerb = 5 // the desired role of Node is cleared; a removed node may then rejoin
 )
 
 func (v MembersVerb) String() string {
 	return [...]string{"none", "promote", "demote", "remove", "replace", "unwish"}[min(v, MembersUnwish)]
 }
 
-// MembersChange is one decision of an operator.
+// MembersChange is an operator's request to change the membership. It is stored as the desired roles (type Wish)
+// of the affected nodes, and the leader then changes the Raft configuration to match.
 type MembersChange struct {
 	Verb MembersVerb
 	Node layout.NodeID
-	By   layout.NodeID // of MembersReplace; zero: any
+	By   layout.NodeID // the replacement, for MembersReplace only; zero means any member
 
-	// Version is that of the Members the decision was made on.
+	// Version is the Members.Version that the request is based on.
 	Version uint64
 
-	// Force accepts an outcome that leaves fewer voters than survive a loss.
+	// Force accepts the change even if the remaining voters could not tolerate a failure.
 	Force bool
 }
 
-// takesOver is the member that must have a vote afterwards, or zero.
+// takesOver returns the node that must be a voter after the change, or zero.
 func (c MembersChange) takesOver() layout.NodeID {
 	switch c.Verb {
 	case MembersPromote:
@@ -74,14 +75,13 @@ func (c MembersChange) wishes() []topology.MemberWish {
 
 // Members is the membership of the registry at one instant.
 type Members struct {
-	// Version grows with every wish and every change of Raft's configuration.
+	// Version increases with every change of the desired roles or of the Raft configuration.
 	Version uint64
-	// Settled is false while the leader still has steps to take, or waits for
-	// members to answer before it takes them.
+	// Settled is false while the leader still has to change the configuration to match the desired roles. That
+	// includes the time in which it waits for members to respond.
 	Settled bool
 	Members []RaftMember // in the order they joined
-	// Removed are the nodes that are no members any more and may not become
-	// members again, by ID.
+	// Removed lists the nodes that were removed and may not rejoin, sorted by ID.
 	Removed []layout.NodeID
 }
 
@@ -92,7 +92,7 @@ type RaftMember struct {
 	Wish  Wish
 }
 
-// Members is linearizable like every read.
+// Members returns the current membership. The read is linearizable.
 func (r *Raft) Members(ctx context.Context) (m Members, err error) {
 	if err := (replica{r}).Sync(ctx); err != nil {
 		return m, err
@@ -142,9 +142,9 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	return m, nil
 }
 
-// atRest reports whether all wishes are followed, as far as they can be: more
-// members may be wished to vote than there should be voters, once others have
-// lost their votes.
+// rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
+// After other members have been demoted or removed, more members may have the role WishVote than there should be
+// voters. The surplus members then remain non-voters.
 func atRest(members []RaftMember) bool {
 	mayVote, voters, wished, waits := 0, 0, 0, false
 	for _, m := range members {
@@ -166,10 +166,9 @@ func atRest(members []RaftMember) bool {
 	return voters%2 == 1 && (!waits || wished >= wantVoters(mayVote))
 }
 
-// Bootstrap makes the first generations of the given nodes the voters of a new
-// registry. One of them
-// calls it, on an empty directory; the others wait for it with empty ones. A
-// repeated call with the same voters has no effect.
+// Bootstrap creates a new registry whose voters are generation 1 of the given nodes. One of those nodes calls it
+// on an empty directory. The others open empty directories and wait to be contacted. A repeated call with the same
+// voters has no effect.
 func (r *Raft) Bootstrap(voters []layout.NodeID) error {
 	var c raft.Configuration
 	for _, v := range voters {
@@ -197,21 +196,23 @@ func (r *Raft) hasServers(nodes []layout.NodeID) bool {
 	return len(nodes) > 0
 }
 
-// AddMember makes a generation of a node a member without a vote, unless it is
-// one already. An earlier generation, which has given up its copy, is removed;
-// if there is a later one, ErrInvalid. The member receives a copy of the registry; the leader gives it a vote when one is
-// needed. Any node may be asked. It returns once that is committed; what a leader
-// has only begun may be lost with it, also if the new node has heard of it. A node
-// that an operator removed is refused with ErrRemoved.
+// AddMember adds a generation of a node as a non-voter, unless it is already a member. The new member receives a
+// copy of the registry, and the leader promotes it when a voter is needed. AddMember may be called on any node.
+//
+// An earlier generation of the same node is removed first. If a later generation is a member, or the earlier one
+// is still running, AddMember returns ErrInvalid. If an operator has removed the node, it returns ErrRemoved.
+//
+// AddMember returns once the change is committed. Until then, the change may be lost if the leader fails, even if
+// the new node has already received it.
 func (r *Raft) AddMember(ctx context.Context, node layout.NodeID, generation Generation) error {
 	return r.changeMembers(ctx, membersRequest{node: node, generation: generation})
 }
 
-// ChangeMembers records what an operator wants and returns; the leader then
-// does it, and Members tells when it is done. Any node may be asked. Of several
-// decisions on the same version one is recorded; the others get
-// ErrMembersChanged. ErrMembersUnsafe and ErrInvalid say why a decision is
-// refused.
+// ChangeMembers records an operator's request and returns. The leader then carries it out, and Members reports
+// Settled when it is done. ChangeMembers may be called on any node.
+//
+// If several requests are based on the same version, one is recorded and the others fail with ErrMembersChanged. A
+// request that is refused fails with ErrMembersUnsafe or ErrInvalid.
 func (r *Raft) ChangeMembers(ctx context.Context, c MembersChange) error {
 	if c.Verb < MembersPromote || c.Verb > MembersUnwish || c.Node.IsZero() || c.Verb != MembersReplace && !c.By.IsZero() {
 		return fmt.Errorf("%w: change of membership %+v", ErrInvalid, c)
@@ -221,7 +222,7 @@ func (r *Raft) ChangeMembers(ctx context.Context, c MembersChange) error {
 	})
 }
 
-// changeMembers asks the leader until the outcome is known.
+// changeMembers sends the request to the leader, and retries until the outcome is known or the timeout expires.
 func (r *Raft) changeMembers(ctx context.Context, q membersRequest) error {
 	ctx, cancel := r.bound(ctx)
 	defer cancel()
@@ -241,8 +242,8 @@ func (r *Raft) changeMembers(ctx context.Context, q membersRequest) error {
 	}
 }
 
-// membersRequest is what a messageMembers asks of the leader: to decide a
-// MembersChange, or without a verb to add the node.
+// membersRequest is the body of a messageMembers. It holds a MembersChange or, if verb is 0, the arguments of
+// AddMember.
 type membersRequest struct {
 	id      layout.RequestID
 	verb    MembersVerb
@@ -251,7 +252,7 @@ type membersRequest struct {
 	version uint64
 	force   bool
 
-	generation Generation // of the node that is to be added
+	generation Generation // the generation of the node to add
 }
 
 func (q *membersRequest) code(c *codec.Coder) {
@@ -268,7 +269,7 @@ func (q *membersRequest) change() MembersChange {
 	return MembersChange{Verb: q.verb, Node: q.node, By: q.by, Version: q.version, Force: q.force}
 }
 
-// membersErrors are the refusals that are final, and their statuses on the wire.
+// membersErrors maps the errors that are not retried to their statuses on the wire.
 var membersErrors = []struct {
 	status status
 	err    error
@@ -279,7 +280,7 @@ var membersErrors = []struct {
 	{statusRemoved, ErrRemoved},
 }
 
-// refusedMembers is the status of a refusal; statusNotLeader: ask again.
+// refusedMembers returns the wire status for err. It returns statusNotLeader if the request should be retried.
 func refusedMembers(err error) status {
 	for _, row := range membersErrors {
 		if errors.Is(err, row.err) {
@@ -304,8 +305,8 @@ func (r *Raft) forwardMembers(q membersRequest) error {
 	return err
 }
 
-// answerMembers says what the leader decided. The reason is what follows the
-// sentinel in the text of the error.
+// answerMembers handles a forwarded request on the leader. For a refusal, the response carries the status of the
+// sentinel error and the rest of the error text.
 func (r *Raft) answerMembers(ctx context.Context, q membersRequest) answer {
 	err := r.decideMembers(ctx, q)
 	if err == nil {
@@ -320,8 +321,7 @@ func (r *Raft) answerMembers(ctx context.Context, q membersRequest) answer {
 	return a
 }
 
-// reasonAfter returns the text of err without that of the sentinel it begins
-// with.
+// reasonAfter returns the text of err after the sentinel's text, or "" if it does not begin with that text.
 func reasonAfter(err, sentinel error) string {
 	text, begins := err.Error(), sentinel.Error()
 	if len(text) <= len(begins) || text[:len(begins)] != begins {
@@ -330,8 +330,9 @@ func reasonAfter(err, sentinel error) string {
 	return text[len(begins):min(len(text), len(begins)+maxReasonSize)]
 }
 
-// decideMembers decides on the leader. A request that was decided before is
-// answered by the state machine, whatever has become of the members since.
+// decideMembers validates and carries out a request on the leader. A retry of a request that was already applied
+// is not validated again, because the membership may have changed since. The state machine returns the stored
+// result instead.
 func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	if _, ok := r.leads(); !ok {
 		return errNotLeader
@@ -354,7 +355,7 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		return ErrMembersChanged
 	case !repeated && q.verb == MembersUnwish && wishes.Of[q.node] == WishNone:
 		return fmt.Errorf("%w: node %s has no desired role to clear", ErrInvalid, q.node)
-	case !repeated && q.verb != MembersUnwish: // that cannot take a vote
+	case !repeated && q.verb != MembersUnwish: // clearing a desired role needs no safety check
 		seats, err := r.seats(ctx)
 		if err != nil {
 			return err
@@ -371,7 +372,8 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	return err
 }
 
-// refusal is err, unless it comes of a change that was faster.
+// refusal returns err, or ErrMembersChanged if the membership version has changed in the meantime. The concurrent
+// change may be the cause of err.
 func (r *Raft) refusal(err error, version uint64) error {
 	var now topology.WishList
 	look := r.view(func(rows pebble.Reader) (err error) {
@@ -398,10 +400,10 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes topology.Wi
 	}
 	defer done()
 	if r.space.now() == roomNone {
-		return ErrFull // an earlier one may have been added, or removed
+		return ErrFull // a kind of ErrUnavailable, because a previous attempt may have changed the configuration
 	}
 	if r.cfg.Pledges.Own() != pledged {
-		return errNotLeader // of a cluster for which the node has pledged enough: ask again
+		return errNotLeader // the minimum version rose after askNewcomer; this error makes the caller retry
 	}
 	servers := r.servers()
 	at := slices.IndexFunc(servers, func(other raft.Server) bool { return codec.NodeOf(other.ID) == s.Node })
@@ -409,8 +411,8 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes topology.Wi
 	case s.Node.IsZero() || s.Generation == 0:
 		return fmt.Errorf("%w: no node named", ErrInvalid)
 	case at >= 0 && codec.ServerOf(servers[at].ID) == s:
-		// Another entry would raise the version of the membership, so add the
-		// member again only if the entry in the log may not be committed.
+		// Another entry would raise the membership version, so add the member again only if the existing entry may
+		// not be committed.
 		if committed, err := r.hasCommittedServer(s); committed || err != nil {
 			return err
 		}
@@ -437,9 +439,8 @@ func (r *Raft) hasCommittedServer(s codec.Server) (found bool, err error) {
 	return found, err
 }
 
-// removeEarlier removes the generation of a node that comes before s. Its vote,
-// if it had one, counts for nothing any more, so a majority is no further away
-// without it.
+// removeEarlier removes the previous generation of the node s from the configuration. That generation has
+// discarded its copy and will never vote again, so removing it cannot make a majority harder to reach.
 func (r *Raft) removeEarlier(ctx context.Context, s codec.Server, earlier raft.Server) error {
 	switch was := codec.ServerOf(earlier.ID); {
 	case was.Generation > s.Generation:
@@ -457,10 +458,9 @@ func (r *Raft) removeEarlier(ctx context.Context, s codec.Server, earlier raft.S
 	return nil
 }
 
-// TransferLeadership hands leadership to the most advanced other voter that
-// answers, and tries again until ctx ends; call it before a planned stop, which
-// is then a pause of milliseconds for the cluster. On a node that does not lead
-// it does nothing.
+// TransferLeadership transfers leadership to the responsive voter with the highest applied index, and retries
+// until ctx ends. Call it before a planned stop, so that the cluster pauses for milliseconds instead of an
+// election timeout. It does nothing if this node is not the leader or is the only voter.
 func (r *Raft) TransferLeadership(ctx context.Context) error {
 	for {
 		if others, _ := r.otherVoters(); r.raft.State() != raft.Leader || len(others) == 0 {
@@ -476,8 +476,8 @@ func (r *Raft) TransferLeadership(ctx context.Context) error {
 	}
 }
 
-// handOver tries once. Raft's own choice would be a voter to which much was
-// sent, which need not be there any more.
+// handOver makes one attempt to transfer leadership. It chooses the target itself, because Raft would choose the
+// voter to which it has sent the most entries, even if that voter is now offline.
 func (r *Raft) handOver(ctx context.Context) error {
 	seats, err := r.seats(ctx)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// change makes a decision on the newest version, through the given node, again
-// if the leader was faster.
+// change requests a membership change through the given node, based on the current membership version. It retries
+// if the version has changed in the meantime.
 func (c *cluster) change(through *testNode, change MembersChange) error {
 	c.t.Helper()
 	for {
@@ -33,7 +33,7 @@ func (c *cluster) change(through *testNode, change MembersChange) error {
 	}
 }
 
-// settled waits until every wish has been followed and returns the members.
+// settled waits until the configuration matches the desired roles, and returns the members.
 func (c *cluster) settled() (m Members) {
 	c.t.Helper()
 	c.eventually("settled membership", func() (ok bool) {
@@ -58,14 +58,14 @@ func (m Members) has(n layout.NodeID) bool {
 	return slices.ContainsFunc(m.Members, func(o RaftMember) bool { return o.Node == n })
 }
 
-// join adds a node and waits until it could vote.
+// join adds a node and waits until it has caught up.
 func (c *cluster) join() *testNode {
 	c.t.Helper()
 	n := c.add()
 	if err := c.leader().AddMember(c.t.Context(), n.id, 1); err != nil {
 		c.t.Fatalf("AddMember: %v", err)
 	}
-	has := c.leader().fsm.applied.load() // so that it stays caught up
+	has := c.leader().fsm.applied.load() // wait for this index too, so that the member still counts as caught up later
 	c.eventually("a member that has caught up", func() bool {
 		seats, err := c.leader().seats(c.t.Context())
 		return err == nil && slices.ContainsFunc(seats, func(s seat) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
@@ -121,12 +121,12 @@ func TestDemotedMemberStaysDemoted(t *testing.T) {
 		if err := c.change(spare, MembersChange{Verb: MembersDemote, Node: victim.id}); err != nil {
 			t.Fatalf("demote: %v", err)
 		}
-		for range 3 { // of the leader's own looks
+		for range 3 { // the leader's periodic checks must not promote the member again
 			m := c.settled()
 			if v := m.voters(); len(v) != 3 || slices.Contains(v, victim.id) || !m.has(victim.id) {
 				t.Fatalf("after demote of %s: %+v", victim.id, m)
 			}
-			c.leader().fsm.membersChanged <- struct{}{} // look again
+			c.leader().fsm.membersChanged <- struct{}{} // trigger another check
 		}
 		if err := c.change(victim, MembersChange{Verb: MembersPromote, Node: victim.id}); err != nil {
 			t.Fatalf("promote: %v", err)
@@ -150,8 +150,8 @@ func TestDemotedMemberStaysDemoted(t *testing.T) {
 	}
 }
 
-// A node whose stores are all out loses its vote to another, also if it is not
-// there any more: the registry survives as many losses then as before.
+// If all drives of a node are marked out, its vote moves to another member, even if the node is offline. The
+// registry then tolerates as many failures as before.
 func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -172,7 +172,7 @@ func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 		voters := m.voters()
 		return err == nil && len(voters) == 3 && slices.Contains(voters, spare.id) && !slices.Contains(voters, lost.id) && m.has(lost.id)
 	})
-	c.stop(c.follower()) // with the lost node it would be the majority's end
+	c.stop(c.follower()) // this would lose the quorum if the lost node were still a voter
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "b", Owner: "me"}); err != nil {
 		t.Errorf("a write after one more is lost: %v", err)
 	}
@@ -194,7 +194,7 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 			t.Errorf("node %d: AddMember of a removed node = %v, want ErrRemoved", i, err)
 		}
 	}
-	// What was written since has not reached it, and it must not call that absent.
+	// The removed node does not receive later writes, so it must not report them as not found.
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "since"}); err != nil {
 		t.Fatalf("CreateBucket: %v", err)
 	}
@@ -205,8 +205,8 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 	}
 }
 
-// A wish that is taken back leaves no trace: a demoted member votes when a voter
-// is needed, and a removed one may become a member again, with the copy it has.
+// Clearing a desired role undoes its effect. A demoted member can be promoted when a voter is needed, and a
+// removed node can rejoin with its existing copy.
 func TestAWishIsTakenBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -250,8 +250,8 @@ func TestAWishIsTakenBack(t *testing.T) {
 	c.sameState()
 }
 
-// Every voter of five is replaced in turn, the leader too, while clients write
-// and read through the nodes that stay. None of them sees an error.
+// Each of five voters, including the leader, is replaced in turn, while clients write and read through the
+// remaining nodes. No client sees an error.
 func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
@@ -313,9 +313,9 @@ func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 	c.sameState()
 }
 
-// A change of membership is finished by the next leader, whichever step the
-// last one was lost at: cut off and back again, or crashed and started again. The
-// steps of a promotion and a demotion are among these.
+// The next leader finishes a membership change, at whichever step the previous leader failed. That leader is
+// either partitioned and reconnected, or crashed and restarted. The two changes tested include promotion and
+// demotion steps.
 func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
 	type verb struct {
 		name   string
@@ -341,7 +341,7 @@ func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
 	}
 }
 
-// voterExcept is a voter that is none of the given nodes.
+// voterExcept returns a voter other than the given nodes.
 func (c *cluster) voterExcept(except ...*testNode) *testNode {
 	c.t.Helper()
 	for _, s := range c.leader().servers() {
@@ -355,8 +355,8 @@ func (c *cluster) voterExcept(except ...*testNode) *testNode {
 	return nil
 }
 
-// Three voters of four are a majority also while one of the three is about to
-// lose its vote, and wherever that got to before the leader was lost.
+// The leader of four voters fails while it demotes one of the other three, and only that voter receives the
+// demotion. The three must still be able to elect a leader.
 func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 	t.Parallel()
 	demoting := make(chan layout.NodeID, 1)
@@ -376,7 +376,7 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 		t.Fatalf("change: %v", err)
 	}
 	demoted := <-demoting
-	for _, n := range c.nodes { // from now on only the demoted voter hears the leader
+	for _, n := range c.nodes { // from now on, only the demoted voter hears from the leader
 		if n != lead && n.id != demoted {
 			c.net.separate(lead.id, n.id, cutAll)
 		}
@@ -389,8 +389,8 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 	}
 }
 
-// A voter that was away while others were given and lost votes elects the next
-// leader, though by what it knows that one has no vote, or is no member.
+// A voter misses a membership change. It must still vote for the next leader, although in its outdated
+// configuration that candidate is a non-voter or not a member.
 func TestAVoterThatWasAwayElectsWhomItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	for _, knows := range []string{"a member without a vote", "no member"} {
@@ -432,8 +432,8 @@ func loseLeaderAtStep(t *testing.T, decide func(*cluster, *testNode) MembersChan
 	held := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *Config) {
 		node := cfg.Node
-		// Three voters of four are left at times, and must all agree, on a
-		// machine that runs other tests too.
+		// At times only three of four voters are running, so an election needs all three. Use a long timeout,
+		// because the machine also runs other tests.
 		cfg.HeartbeatTimeout = time.Second
 		cfg.onStep = func(memberChange, layout.NodeID) {
 			if armed.Load() == 1 && int(step.Add(1)) == at+1 {

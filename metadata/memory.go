@@ -6,7 +6,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/memory"
 )
 
-// Memory is a registry without Raft or files, for simulations. It has the same state machine.
+// Memory is a registry without Raft or files, for simulations. It runs the same state machine as the type Raft.
 type Memory = memory.Registry
 
 // OpenMemory returns an empty registry of a cluster at version v. The caller must close it.

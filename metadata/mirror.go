@@ -16,47 +16,48 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Mirrors says where a registry may have a mirror: a second log, vote and snapshots on
-// another disk of the node, from which RestoreMirror makes the registry again.
+// Mirrors configures where the registry may keep a mirror. A mirror is a second copy of the Raft log, vote and
+// snapshots on another drive of the same node. RestoreMirror rebuilds the registry from it.
 //
-// While the registry has one voter, what it acknowledges is in the mirror too. If that
-// cannot be written, the registry goes on alone, and brings it up to date later, or makes
-// another. With three voters it has none: others have what this node has.
+// While the registry has one voter, every acknowledged entry is also in the mirror. If the mirror cannot be
+// written, the registry continues on one drive, and later updates the mirror or creates another. With three or
+// more voters the mirror is removed, because other nodes have the same entries. See DESIGN.md, "The mirror".
 type Mirrors struct {
-	// Dirs returns a directory for a mirror on each other disk that is there, best first.
+	// Dirs returns one candidate directory on each other available drive, best first.
 	Dirs func() []string
 
-	// Begun is called with the directory of a mirror before that counts, for what else has
-	// to be there. Drop says that this could not be kept.
+	// Begun, if set, is called before the mirror in dir is put into use, so that the caller can store its own
+	// files there. If the caller later fails to keep those files up to date, it calls drop, and the registry stops
+	// using the mirror.
 	Begun func(dir string, drop func(error)) error
 
 	// Stalled, if set, is called when a write stops waiting for the mirror in dir. It must not block.
 	Stalled func(dir string, err error)
 }
 
-// ErrOlder reports a registry that is older than its mirror: an earlier copy of the
-// directory may be in its place.
+// ErrOlder reports that the registry is older than its mirror. The registry's directory may have been replaced
+// with a stale copy.
 var ErrOlder = journal.ErrOlder
 
-// mirroring is the mirror of a registry, if it has one.
+// mirroring holds the registry's current mirror and its state.
 type mirroring struct {
-	look chan struct{} // has a token when the mirror should be looked after now
+	look chan struct{} // signals that keepMirror should run now
 
 	mu    sync.Mutex
-	now   *mirror // nil: none
-	fault error   // why now is not one any more, or why none could be made
+	now   *mirror // the current mirror, or nil
+	fault error   // why the current mirror is not usable, or why none could be created
 }
 
-// mirror is a directory that is one, or is to be.
+// mirror is an open mirror directory. It may still be catching up with the registry.
 type mirror struct {
 	dir       string
 	journal   *journal.Journal
 	snapshots *snapshot.Store
-	end       func()      // returns when nothing is written any more
+	end       func()      // stops mirroring, and returns when no write is in progress
 	verify    atomic.Bool // VerifyMirror was called
 }
 
-// openMirror opens the mirror in dir. With create, it makes an empty one if there is none.
+// openMirror opens the mirror in dir. If create is set and dir has no mirror, it creates an empty one.
 func (r *Raft) openMirror(dir string, create bool) (m *mirror, err error) {
 	cfg := r.cfg
 	cfg.Dir, cfg.fs, cfg.openLog, cfg.Existing = dir, cfg.mirrorFS, cfg.openMirrorLog, false
@@ -71,7 +72,7 @@ func (r *Raft) openMirror(dir string, create bool) (m *mirror, err error) {
 	if m.snapshots, err = snapshot.OpenStore(cfg.snapshots()); err != nil {
 		return nil, err
 	}
-	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // who stores hears of it
+	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // write errors are also returned to the writer, which handles them
 	m.journal, err = journal.Open(files)
 	return m, err
 }
@@ -81,13 +82,14 @@ func (m *mirror) close() error {
 	return m.journal.Close()
 }
 
-// mirrorPatience bounds the wait for the disk of a mirror that is given up.
+// mirrorCloseTimeout limits how long closeOrAbandon waits for the mirror's drive.
 const mirrorPatience = time.Second
 
-// closeSoon leaves a mirror behind whose disk does not answer.
+// closeOrAbandon closes a mirror. If the drive does not respond in time, it returns and lets the close continue in
+// the background.
 func (r *Raft) closeSoon(m *mirror) {
 	closed := make(chan error, 1)
-	go func() { closed <- m.close() }() // ends with what the disk was asked for
+	go func() { closed <- m.close() }() // ends when the drive completes its pending operations
 	select {
 	case err := <-closed:
 		if err != nil {
@@ -105,14 +107,15 @@ func (r *Raft) mirrorDirs() []string {
 	return r.cfg.Mirrors.Dirs()
 }
 
-// isMirror reports whether a mirror was made in dir. Its vote is made last, and removed first.
+// isMirror reports whether dir contains a mirror. It checks the vote file, which is created last and removed
+// first.
 func (r *Raft) isMirror(dir string) bool {
 	_, err := r.cfg.mirrorFS.Stat(filepath.Join(dir, journal.VoteName))
 	return err == nil
 }
 
-// learnFromMirrors takes over what a crash left in a mirror alone, before Raft is there,
-// and goes on with a mirror that lacks little.
+// learnFromMirrors runs before Raft starts. It copies into the registry any entries and vote that only a mirror
+// has, as after a crash between the two writes. It then resumes the first mirror that can catch up from the log.
 func (r *Raft) learnFromMirrors() error {
 	for _, dir := range r.mirrorDirs() {
 		if !r.isMirror(dir) {
@@ -133,7 +136,7 @@ func (r *Raft) learnFromMirrors() error {
 	return nil
 }
 
-// beginMirror makes m the mirror once it has all.
+// beginMirror brings m up to date and makes it the current mirror.
 func (r *Raft) beginMirror(m *mirror) error {
 	r.setMirror(m, errBeginning)
 	lost := func(err error) {
@@ -155,16 +158,16 @@ func (r *Raft) beginMirror(m *mirror) error {
 	}
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()
-	if r.mirroring.fault == errBeginning { //nolint:errorlint // it is this very one, unless the mirror was lost since
+	if r.mirroring.fault == errBeginning { //nolint:errorlint // compare by identity: loseMirror replaces the value if the mirror has failed since
 		r.mirroring.fault = nil
 		r.log.Info("the registry is mirrored on a second drive", "dir", m.dir)
 	}
 	return nil
 }
 
-// mirrorTimeout is how long a write waits for the mirror before it continues without. A single node
-// has no other copy, so it lets a sleeping drive spin up, within driveTimeout. A drive that
-// was written in the last minute cannot be asleep.
+// mirrorTimeout returns how long a write waits for the mirror before it continues on one drive. idle is the time
+// since the mirror was last written. A single node has no other copy, so it waits long enough for a sleeping drive
+// to spin up, but less than driveTimeout. A drive that was written in the last minute cannot be asleep.
 func (r *Raft) mirrorTimeout(idle time.Duration) time.Duration {
 	if idle > time.Minute && r.isOnlyServer() {
 		return max((maxStretch-2)*r.cfg.Timeout, DefaultTimeout)
@@ -180,7 +183,8 @@ func (r *Raft) setMirror(m *mirror, fault error) {
 	r.mirroring.now, r.mirroring.fault = m, fault
 }
 
-// loseMirror notes that m is the mirror no more. The registry may be waiting.
+// loseMirror records that m has failed, if it is the current mirror. It must not block, because a write to the log
+// may be waiting for it.
 func (r *Raft) loseMirror(m *mirror, err error) {
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()
@@ -192,10 +196,11 @@ func (r *Raft) loseMirror(m *mirror, err error) {
 	r.lookAfterMirror()
 }
 
-// lookAfterMirror does not wait.
+// wakeMirrorWorker makes keepMirror check the mirror now. It does not block.
 func (r *Raft) lookAfterMirror() { tick.Wake(r.mirroring.look) }
 
-// mirrored returns where the mirror is, or why there is none; neither if there is no place for one.
+// mirrored returns the directory of the working mirror, or the reason why there is none. Both results are zero if
+// no mirror is needed or no drive is available for one.
 func (r *Raft) mirrored() (dir string, fault error) {
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()
@@ -205,10 +210,10 @@ func (r *Raft) mirrored() (dir string, fault error) {
 	return r.mirroring.now.dir, nil
 }
 
-// maxMirrorPause is how long the registry waits at most before it tries to make a mirror again.
+// maxMirrorPause is the longest pause between two attempts to create a mirror.
 const maxMirrorPause = time.Minute
 
-// keepMirror sees to it that there is a mirror while one is needed.
+// keepMirror creates, updates and removes the mirror as needed, until the registry closes.
 func (r *Raft) keepMirror() {
 	if r.cfg.Mirrors.Dirs == nil {
 		return
@@ -263,7 +268,7 @@ func (r *Raft) tendMirror() error {
 	return nil
 }
 
-// removeMirrors removes what would only get old.
+// removeMirrors deletes any mirrors in dirs. They are no longer updated and would become stale.
 func (r *Raft) removeMirrors(dirs []string) (err error) {
 	for _, dir := range dirs {
 		if r.isMirror(dir) {
@@ -284,8 +289,7 @@ func (r *Raft) removeMirror(dir string) error {
 	return fs.RemoveAll(dir)
 }
 
-// makeMirror makes one in the first directory that will do, or brings that up to date
-// which is there.
+// makeMirror starts a mirror in the first of dirs that works. It reuses an existing mirror in that directory.
 func (r *Raft) makeMirror(dirs []string) error {
 	var errs []error
 	for _, dir := range dirs {
@@ -302,7 +306,7 @@ func (r *Raft) makeMirror(dirs []string) error {
 
 func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
-	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) { // damaged, or of an earlier registry
+	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) { // the mirror is damaged, or belongs to a previous registry
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err
@@ -316,7 +320,7 @@ func (r *Raft) mirrorTo(dir string) error {
 		r.closeSoon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
-	for range 3 { // the log may have been shortened meanwhile
+	for range 3 { // retry, because the log may be compacted again while the snapshot is copied
 		if err = r.beginMirror(m); !errors.Is(err, journal.ErrGap) {
 			break
 		}
@@ -330,7 +334,8 @@ func (r *Raft) mirrorTo(dir string) error {
 	return err
 }
 
-// upgradeMirror converts the mirror's log once no earlier release can need it.
+// upgradeMirror converts the mirror's log to the segment format, once the cluster version rules out a downgrade to
+// a release that cannot read it.
 func (r *Raft) upgradeMirror(m *mirror) error {
 	if !r.Knows(Version8) {
 		return nil
@@ -341,7 +346,7 @@ func (r *Raft) upgradeMirror(m *mirror) error {
 	return nil
 }
 
-// refresh gives the mirror the newest snapshot, and shortens its log.
+// refresh copies the newest snapshot to the mirror, and removes the log entries that the mirror no longer needs.
 func (r *Raft) refresh(m *mirror) error {
 	if err := m.snapshots.Mirror(r.ctx, r.snapshots); err != nil {
 		return fmt.Errorf("%s: %w", m.dir, err)

@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// VerifyMirror has the mirror in dir, if there is one, read in the background and rebuilt if it
-// is damaged.
+// VerifyMirror schedules a background check of the mirror in dir, which is rebuilt if it is damaged. It does
+// nothing unless dir holds the current mirror. A mirror is a copy of the Raft log and snapshots on another local
+// drive; see Mirrors.
 func (r *Raft) VerifyMirror(dir string) {
 	if m := r.mirrorAt(dir); m != nil {
 		m.verify.Store(true)
@@ -17,7 +18,7 @@ func (r *Raft) VerifyMirror(dir string) {
 	}
 }
 
-// AbandonMirror stops waiting for the mirror in dir, if there is one, because its drive hangs.
+// AbandonMirror makes writes stop waiting for the mirror in dir, if there is one. Call it when that drive hangs.
 func (r *Raft) AbandonMirror(dir string) {
 	if m := r.mirrorAt(dir); m != nil {
 		r.loseMirror(m, journal.ErrMirrorLate)
@@ -25,8 +26,8 @@ func (r *Raft) AbandonMirror(dir string) {
 	}
 }
 
-// CloseMirror closes the mirror in dir, if there is one, because its drive was closed. Another is
-// made if there is a place for it.
+// CloseMirror stops using the mirror in dir, if there is one. Call it when that drive is closed. The registry
+// creates another mirror if another drive is available.
 func (r *Raft) CloseMirror(dir string) {
 	if m := r.mirrorAt(dir); m != nil {
 		r.loseMirror(m, errDriveClosed)
@@ -35,11 +36,11 @@ func (r *Raft) CloseMirror(dir string) {
 	r.lookAfterMirror()
 }
 
-// PlaceMirror has a mirror made now if one is needed, because a drive was opened.
+// PlaceMirror makes the registry check now whether it needs to create a mirror. Call it when a drive is opened.
 func (r *Raft) PlaceMirror() { r.lookAfterMirror() }
 
-// RemoveStaleMirror deletes a mirror in dir, on a drive that is no longer used, so that no recovery
-// takes it for the current one. It does nothing until there is a mirror elsewhere.
+// RemoveStaleMirror deletes the mirror in dir, on a drive that is no longer used, so that a recovery cannot
+// mistake it for the current mirror. It does nothing unless a working mirror exists in another directory.
 func (r *Raft) RemoveStaleMirror(dir string) error {
 	if current, _ := r.mirrored(); current == "" || current == dir {
 		return nil
@@ -58,7 +59,9 @@ func (r *Raft) mirrorAt(dir string) *mirror {
 	return nil
 }
 
-// checkMirror returns why m must be rebuilt, or nil. It reads the drive only after VerifyMirror.
+// checkMirror returns the reason why m must be rebuilt, or nil. Normally it only checks that the files still
+// exist, which needs no disk access. It reads their contents only if VerifyMirror has been called since the last
+// check.
 func (r *Raft) checkMirror(m *mirror) error {
 	if err := m.journal.Present(); errors.Is(err, os.ErrNotExist) {
 		return err
@@ -70,7 +73,7 @@ func (r *Raft) checkMirror(m *mirror) error {
 	if r.ctx.Err() == nil && !disk.IsOutOfFiles(err) {
 		return err
 	}
-	m.verify.Store(true) // the result says nothing about the mirror
+	m.verify.Store(true) // the check was cancelled or ran out of file descriptors, so repeat it later
 	return nil
 }
 

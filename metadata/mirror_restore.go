@@ -13,17 +13,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// MirrorInfo is what a mirror says of itself.
+// MirrorInfo describes a mirror: a copy of the registry's Raft log, vote and snapshots on another local drive (see
+// Mirrors).
 type MirrorInfo struct {
 	Cluster    layout.ClusterID
 	Node       layout.NodeID
 	Generation Generation
-	Term       uint64    // the latest it knows
-	Last       uint64    // its last log entry
-	Written    time.Time // when it was last written to, by the node's clock
+	Term       uint64    // the latest term in the mirror
+	Last       uint64    // the index of its last log entry
+	Written    time.Time // the time of the last write, by the node's wall clock
 }
 
-// LookAtMirror reads whose mirror is in dir, and how far it goes. It changes nothing.
+// LookAtMirror returns the owner and the log position of the mirror in dir. It modifies nothing.
 func LookAtMirror(dir string) (MirrorInfo, error) {
 	fs := Config{}.withDefaults().fs
 	seen, err := journal.Look(fs, dir)
@@ -38,15 +39,15 @@ func LookAtMirror(dir string) (MirrorInfo, error) {
 	return MirrorInfo{of.Cluster, of.Server.Node, of.Server.Generation, seen.Term, seen.Last, info.ModTime()}, nil
 }
 
-// RestoreMirror makes the registry in cfg.Dir, which must be absent or empty, of its mirror in
-// dir, which stays as it is. Nobody may use either. The registry is durable on return, but for
-// the name of cfg.Dir.
+// RestoreMirror rebuilds the registry in cfg.Dir from the mirror in dir. cfg.Dir must be absent or empty, and
+// neither directory may be in use. The mirror is not modified. The registry is durable on return, except that the
+// caller must sync the parent directory of cfg.Dir.
 //
-// It goes on as the same server of the same cluster, but in a term that the lost registry
-// never had: should that come back, it shows which of the two was used last.
+// The restored registry is the same server of the same cluster, but starts with a much higher term than the lost
+// registry had. If the lost drive returns, the terms show that its registry is the older one.
 func RestoreMirror(ctx context.Context, dir string, cfg Config) (report SurvivorReport, err error) {
 	cfg = cfg.withDefaults()
-	cfg.Mirrors = Mirrors{} // nothing is written there
+	cfg.Mirrors = Mirrors{} // do not write to any mirror during the restore
 	if names, err := cfg.fs.List(cfg.Dir); err == nil && len(names) > 0 {
 		return report, fmt.Errorf("%w: directory %s is not empty", ErrInvalid, cfg.Dir)
 	}
@@ -66,14 +67,15 @@ func RestoreMirror(ctx context.Context, dir string, cfg Config) (report Survivor
 		return report, err
 	}
 	if s.r.fsm.machine.Position().Index > s.r.journal.Log.Last() {
-		// A snapshot may have later rows than its index says, and the entries of these
-		// are missing: others would get their numbers, and be taken for applied.
+		// A snapshot's rows may include entries beyond the snapshot's index, and the mirror's log lacks those
+		// entries. Raft would assign their indexes to new entries, which would be skipped as already applied. A
+		// new snapshot at the rows' index prevents that.
 		err = s.r.snapshotRows()
 	}
 	return s.Report(), errors.Join(err, s.Close())
 }
 
-// restore makes snapshots and journal.
+// restore copies the mirror's snapshots, log and vote to cfg.Dir.
 func (m *mirror) restore(ctx context.Context, cfg Config) error {
 	snapshots, err := snapshot.OpenStore(cfg.snapshots())
 	if err == nil {

@@ -19,14 +19,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// mirrorIn lets a registry have a mirror in a directory.
+// mirrorIn configures a registry to keep its mirror in dir.
 func mirrorIn(cfg *Config, dir string) {
 	cfg.Mirrors = Mirrors{Dirs: func() []string { return []string{dir} }}
 	cfg.MirrorInterval = 5 * time.Millisecond
 	cfg.Pledges = anyVersion{}
 }
 
-// anyVersion lets a cluster raise its version.
+// anyVersion implements Pledges so that a cluster can raise its version.
 type anyVersion struct{ noPledges }
 
 func (anyVersion) Ask(context.Context, layout.NodeID, Version) error { return nil }
@@ -43,8 +43,8 @@ func (c *cluster) mirrored(n *testNode) {
 	c.eventually("a mirror", func() bool { return n.Status().Mirror != "" })
 }
 
-// What was acknowledged is in the mirror, whatever snapshots were taken and entries removed
-// meanwhile, and the registry that is made of it is the same server.
+// The mirror has every acknowledged write, even after snapshots and log compaction. The registry that is restored
+// from it is the same server.
 func TestARegistryIsMadeOfItsMirror(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
@@ -96,7 +96,7 @@ func TestARegistryIsMadeOfItsMirror(t *testing.T) {
 	}
 }
 
-// lone is a registry with one voter whose disk and whose mirror's disk lose power together.
+// lone is a registry with one voter, whose main disk and mirror disk lose power together.
 type lone struct {
 	*testing.T
 	c            *cluster
@@ -115,8 +115,8 @@ func (l *lone) use(cfg *Config) {
 	cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 5, 5*time.Millisecond
 }
 
-// crash has the power fail at the n-th change of one disk from now on. It returns how much
-// was acknowledged before, and whether the registry had a mirror then.
+// crash cuts the power of both disks at the n-th change to first from now on. It returns how many uploads had been
+// acknowledged, and whether the registry reported a mirror at that moment.
 func (l *lone) crash(first, second *virtualDisk, n int) (acked int, mirrored bool) {
 	done := make(chan struct{})
 	first.crashAfter(n, func() {
@@ -150,9 +150,9 @@ func (l *lone) check(acked int, when string) {
 	}
 }
 
-// Whenever the power fails, while a mirror is made, brought up to date or kept: with both
-// disks, all that was acknowledged is there; and if the registry said that it has a mirror, also with
-// that alone.
+// The power fails at random points while a mirror is being created, catching up or in use. With both disks, every
+// acknowledged write survives. If the registry reported a mirror, every acknowledged write also survives with the
+// mirror alone.
 func TestNoCrashTakesWhatTheMirrorHas(t *testing.T) {
 	t.Parallel()
 	for _, v := range []Version{Version7, Version8} {
@@ -181,7 +181,7 @@ func crashWithMirror(t *testing.T, v Version) {
 		l.disk, _ = l.disk.after()
 		l.mirror, _ = l.mirror.after()
 		switch {
-		case mirrored && round%2 == 0: // the disk is lost
+		case mirrored && round%2 == 0: // the main disk is lost
 			alone++
 			l.disk = newVirtualDisk(rng)
 			if _, err := RestoreMirror(t.Context(), "mirror", l.c.config(l.n)); err != nil {
@@ -199,8 +199,8 @@ func crashWithMirror(t *testing.T, v Version) {
 	}
 }
 
-// A disk that fails, or is full, costs the registry its mirror and no more. Once it works, or
-// another is there, there is a mirror again.
+// If the mirror's disk fails or fills up, the registry continues without a mirror. It has a mirror again once that
+// disk works or another is available.
 func TestARegistryGoesOnWithoutItsMirror(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
@@ -251,7 +251,7 @@ func TestARegistryGoesOnWithoutItsMirror(t *testing.T) {
 	}
 }
 
-// brokenLog is a log on a disk that may be broken.
+// brokenLog is a log whose appends fail while broken returns true.
 type brokenLog struct {
 	journal.File
 	fault  error
@@ -265,8 +265,8 @@ func (l brokenLog) StoreLogs(entries []*raft.Log) error {
 	return l.File.StoreLogs(entries)
 }
 
-// An earlier copy of the registry's directory is brought up to date by the mirror, or, if the
-// mirror does not reach back to it, is not used.
+// A stale copy of the registry's directory is brought up to date from the mirror. If the mirror's log does not
+// reach back to the stale copy, Open refuses the copy.
 func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
 	t.Parallel()
 	for _, reaches := range []bool{true, false} {
@@ -321,7 +321,8 @@ func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
 	}
 }
 
-// A mirror that has more than the registry is kept, also if its disk comes only when the registry runs.
+// A mirror that is ahead of the registry is not overwritten, even if its disk appears only after the registry has
+// started.
 func TestAMirrorThatHasMoreIsKept(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
@@ -363,8 +364,8 @@ func TestAMirrorThatHasMoreIsKept(t *testing.T) {
 	}
 }
 
-// A registry that three servers have needs no mirror, and leaves none to get old. What another cluster
-// left in its place goes.
+// A mirror that another cluster left behind is replaced. Once there are three voters, the mirror is removed, so
+// that it cannot become stale.
 func TestAMirrorIsForTheLonely(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
@@ -400,8 +401,8 @@ func TestAMirrorIsForTheLonely(t *testing.T) {
 	})
 }
 
-// A mirror may have a snapshot with later rows than its log has entries, if the disk was lost while
-// it was made. The entries that follow get numbers of their own.
+// If the main disk is lost during a snapshot, the mirror's snapshot may include entries that its log lacks. After
+// a restore, new entries must not reuse the indexes of those entries.
 func TestAMirrorWhoseRowsAreAheadOfItsLog(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")

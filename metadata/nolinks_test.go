@@ -12,7 +12,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// fatFS has no links, as FAT has none.
+// fatFS is a file system without hard links, like FAT.
 type fatFS struct{ vfs.FS }
 
 func (fatFS) Link(from, to string) error {
@@ -20,8 +20,7 @@ func (fatFS) Link(from, to string) error {
 }
 func (f fatFS) Unwrap() vfs.FS { return f.FS }
 
-// Where files cannot be linked, snapshots are made, sent and started from all the
-// same.
+// Snapshots can be created, sent and restored on a file system without hard links.
 func TestSnapshotsWithoutLinks(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)

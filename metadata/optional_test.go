@@ -15,8 +15,8 @@ func crc32Of(text string) Checksum {
 	return Checksum{Algorithm: checksum.CRC32, Sum: h.Sum(nil)}
 }
 
-// Before all members know the optional fields, what is only good to have is left out, and
-// what somebody relies on is refused.
+// Until the cluster version supports optional fields, informational fields such as checksums are dropped. Writes
+// with fields that the client depends on, such as tags or an encryption key, are refused.
 func TestOptionalFieldsWaitForTheirVersion(t *testing.T) {
 	t.Parallel()
 	r := newCluster(t, 1, nil).nodes[0]

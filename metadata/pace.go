@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// pace is how long appends to the log take, sync included. Every voter appends
-// every entry, so their paces can be compared.
+// appendLatency measures how long appends to the Raft log take, including the sync. Every voter appends every
+// entry, so the latencies of voters can be compared to choose a leader.
 type pace struct {
 	mu      sync.Mutex
-	took    [paceAppends]time.Duration // of the last appends
-	appends int                        // so far
-	began   time.Time                  // of the one under way; zero: none
-	ended   time.Time                  // of the last one that succeeded
+	took    [paceAppends]time.Duration // the durations of the last successful appends, in a ring
+	appends int                        // the total number of successful appends
+	began   time.Time                  // when the current append began; zero if none is in progress
+	ended   time.Time                  // when the last successful append ended
 }
 
 const (
 	paceAppends = 16
-	paceIgnores = 3 // of those: a disk that is slow now and then is not a slow disk
+	paceIgnores = 3 // now ignores this many of the slowest samples, so that occasional slow syncs do not count
 )
 
-// measure makes an append. Those that fail say nothing about the pace.
+// measure calls append and records its duration, unless it fails.
 func (p *pace) measure(append func() error) error {
 	began := time.Now()
 	p.mu.Lock()
@@ -39,8 +39,8 @@ func (p *pace) measure(append func() error) error {
 	return err
 }
 
-// now is what appends took lately, but for the slowest paceIgnores; 0: there
-// were too few to know.
+// now returns the longest recent append, ignoring the slowest latencyOutliers. It returns 0 if there are too few
+// samples.
 func (p *pace) now() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -52,15 +52,15 @@ func (p *pace) now() time.Duration {
 	return took[paceAppends-1-paceIgnores]
 }
 
-// fastest is the shortest of the recent appends, which a busy CPU affects least; 0: there were
-// too few to know.
+// fastest returns the shortest recent append, which is the sample least affected by a busy CPU. It returns 0 if
+// there are too few samples.
 func (p *pace) fastest() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Min(p.took[:])
 }
 
-// slowest is the longest of the recent appends; 0: none has succeeded for a minute.
+// slowest returns the longest recent append. It returns 0 if no append has succeeded in the last minute.
 func (p *pace) slowest() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,7 +70,7 @@ func (p *pace) slowest() time.Duration {
 	return slices.Max(p.took[:])
 }
 
-// stuck reports whether an append has been under way for longer than patience.
+// stuck reports whether an append has been in progress for longer than timeout.
 func (p *pace) stuck(patience time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

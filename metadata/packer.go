@@ -12,29 +12,28 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// packsInFlight is how many packs a node has on their way at once. While they
-// are, newcomers collect into the next ones: packs grow with load, and an idle
-// registry waits for nobody.
+// batchesInFlight is how many batches a batcher flushes concurrently. Commands that arrive in the meantime form
+// the next batch. Batches therefore grow with the load, and a command on an idle registry is sent immediately.
 const packsInFlight = 2
 
-// maxQueued bounds the commands that wait for a pack. Every one of them has a
-// caller, so this is a bound on callers.
+// maxQueued limits the number of commands that wait for a batch. Each command has a blocked caller, so this also
+// limits the number of such callers.
 const maxQueued = 64 << 10
 
 var errBusy = errors.New("too many commands are waiting")
 
-// outcome is what became of a command. With err the result is not known: the
-// command may or may not have been, or still be, applied.
+// outcome is the result of a command. If err is set, the result is unknown: the command may have been applied, or
+// may still be applied later.
 type outcome struct {
 	result txn.Result
 	err    error
 }
 
-// waiting is a command that waits for its outcome.
+// waiting is a submitted command whose caller waits for the outcome.
 type waiting struct {
 	catalog.Proposal
-	ctx  context.Context //nolint:containedctx // of the one caller who waits for this value
-	done chan outcome    // room for one
+	ctx  context.Context //nolint:containedctx // the context of the caller that submitted the command
+	done chan outcome    // has capacity 1, so sending the outcome never blocks
 }
 
 func answerAll(pack []*waiting, err error) {
@@ -43,25 +42,26 @@ func answerAll(pack []*waiting, err error) {
 	}
 }
 
-// packer collects commands of many callers into packs.
+// batcher collects the commands of concurrent callers into batches. Each registry has two: Raft.local appends each
+// batch to the log as one entry, and Raft.remote forwards each batch to the leader.
 type packer struct {
-	ctx   context.Context //nolint:containedctx // its life, not a call's
+	ctx   context.Context //nolint:containedctx // limits the lifetime of the batcher, not of one call
 	flush func(pack []*waiting)
 	wake  chan struct{}
 
-	serial  func() bool    // reports whether to have only one pack in flight
-	turn    chan time.Time // taken for that pack; holds the time until which it may gather commands
+	serial  func() bool    // reports whether only one batch may be in flight
+	turn    chan time.Time // a lock for that batch; its value is the deadline for gather, which waits for more commands
 	pace    *pace
-	arrived chan struct{} // wakes gather
+	arrived chan struct{} // tells gather that a command was queued
 
 	mu      sync.Mutex
 	queue   []*waiting
-	pending int // commands whose callers are waiting
-	peak    int // the most that were pending since the last pack was taken
+	pending int // the number of commands whose callers are waiting
+	peak    int // the highest value of pending since the last batch was taken
 }
 
-// newPacker starts workers that call flush, each for one pack at a time, until
-// ctx ends. flush must answer every command of its pack.
+// newBatcher starts workers that call flush with one batch at a time, until ctx ends. flush must send an outcome
+// for every command in the batch.
 func newPacker(ctx context.Context, wg *sync.WaitGroup, serial func() bool, pace *pace, flush func([]*waiting)) *packer {
 	p := &packer{ctx: ctx, flush: flush, serial: serial, pace: pace, wake: make(chan struct{}, packsInFlight)}
 	p.turn, p.arrived = make(chan time.Time, 1), make(chan struct{}, 1)
@@ -84,7 +84,7 @@ func (p *packer) work() {
 	}
 }
 
-// flushNext flushes the next pack, and reports whether there was one.
+// flushNext flushes the next batch, and reports whether there was one.
 func (p *packer) flushNext() bool {
 	if !p.serial() {
 		return p.flushQueued()
@@ -107,7 +107,7 @@ func (p *packer) flushQueued() bool {
 	return len(pack) > 0
 }
 
-// take removes the next pack from the queue, leaving out callers who left.
+// take removes the next batch from the queue. It drops commands whose callers have stopped waiting.
 func (p *packer) take() (pack []*waiting) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

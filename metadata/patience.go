@@ -12,50 +12,51 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// patience is how long this node goes without a word from the others before it
-// draws conclusions: a follower stands for election, a leader steps down. On a busy
-// machine or network words come late, and each conclusion drawn too soon is a pause
-// for every client. So it follows what is seen: the configured time-out, and patienceFactor
-// times the longest that a word of a server came late after its last in the same term, in
-// this minute and the one before; patienceMost times the time-out at most.
+// adaptiveTimeout is this node's election timeout, extended when messages are delayed. After that long without a
+// message, a follower starts an election and a leader steps down. Messages arrive late on a busy machine or
+// network, and every needless election pauses all clients.
 //
-// Silence is measured in this node's own time, which stands still while the node
-// does: its own stalls say nothing about the others, and would only have it elect
-// late. They are kept apart, for people and for who leads.
+// The timeout is the configured timeout plus delayFactor times the longest recent delay, and at most
+// maxTimeoutFactor times the configured timeout. A delay is the gap between two messages from the same server in
+// the same term, minus maxQuiet. A delay counts as recent for one to two minutes.
 //
-// Nobody has to agree on it. An election takes a majority whose patience is at an
-// end, so one slow node neither calls for one nor keeps the others from it.
+// Gaps are measured in "own time", a clock that stops while this process is stalled. A local stall says nothing
+// about the other nodes, and counting it would only delay elections. Stalls are recorded separately, for Status
+// and for choosing a leader (see slow).
+//
+// Nodes need not agree on the value. An election succeeds only if a majority has timed out, so one slow node can
+// neither force nor prevent an election.
 type patience struct {
 	least time.Duration
-	look  chan struct{} // ends await early
+	look  chan struct{} // makes await return early
 
 	mu      sync.Mutex
-	pulse   time.Time     // the last time this node was seen to be awake
-	own     time.Duration // its own time then
+	pulse   time.Time     // when this process was last seen running
+	own     time.Duration // the own time at lastAwake
 	words   map[raft.ServerID]word
 	delays  longest
-	stalls  [slowStalls]stall // the last long ones, in a ring
-	stalled int               // how many there were
+	stalls  [slowStalls]stall // the last long stalls, in a ring
+	stalled int               // the total number of long stalls
 }
 
-// stall is a time in which this node did nothing.
+// stall is a period in which this process did not run.
 type stall struct {
-	at   time.Time // its end
+	at   time.Time // when the stall ended
 	took time.Duration
 }
 
-// word is the last that was heard of a server.
+// lastMessage describes the last message received from a server.
 type word struct {
 	term uint64
-	at   time.Duration // in own time
+	at   time.Duration // when it arrived, in own time
 }
 
 const (
 	patienceFactor = 4
 	patienceMost   = 5
 
-	// A node that stalls for slowTimeouts times the configured time-out, and does
-	// so slowStalls times in slowPeriod, is too slow to lead, and its vote comes late.
+	// A node is too slow to lead if it has slowStalls stalls within slowPeriod, each at least slowTimeouts times
+	// as long as the configured timeout.
 	slowTimeouts = 2
 	slowStalls   = 3
 	slowPeriod   = 2 * time.Minute
@@ -69,14 +70,15 @@ func newPatience(least time.Duration) *patience {
 	}
 }
 
-// interval is how often the node checks that it is awake.
+// interval returns how often await checks that the process is running.
 func (p *patience) interval() time.Duration { return p.least * 9 / 20 }
 
-// awake is the longest that a node says nothing of itself while it is awake. A word after that is late.
-// It exceeds the heartbeat interval of earlier releases, which is 9/20 of the timeout at most.
+// maxQuiet returns the longest expected gap between two heartbeats, and between two calls of beat. Time beyond it
+// counts as a delay or a stall. It exceeds the heartbeat interval of earlier releases, which is at most 9/20 of
+// the timeout.
 func (p *patience) awake() time.Duration { return p.least / 2 }
 
-// await beats after an interval, and returns false once ctx ends.
+// await sleeps for one interval or until wakeNow is called, and then calls beat. It returns false once ctx ends.
 func (p *patience) await(ctx context.Context) bool {
 	select {
 	case <-time.After(p.interval()):
@@ -88,10 +90,10 @@ func (p *patience) await(ctx context.Context) bool {
 	return true
 }
 
-// lookNow ends await.
+// wakeNow makes await return early.
 func (p *patience) lookNow() { tick.Wake(p.look) }
 
-// beat notes that the node is awake.
+// beat records that the process is running.
 func (p *patience) beat() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,8 +112,8 @@ func (p *patience) ownTime(now time.Time) time.Duration {
 	return p.own + min(now.Sub(p.pulse), p.awake())
 }
 
-// hear notes a word of a server. A silence that no patience would have outlasted
-// was no delay but an outage, and is not counted.
+// hear records a message from a server. A gap longer than the maximum timeout is an outage, and does not count as
+// a delay.
 func (p *patience) hear(from raft.ServerID, term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,7 +130,8 @@ func (p *patience) hear(from raft.ServerID, term uint64) {
 	}
 }
 
-// silent is for how long a server has said nothing in a term, in own time.
+// silent returns the own time since the last message from a server. ever reports whether there was such a message
+// in the given term.
 func (p *patience) silent(from raft.ServerID, term uint64) (d time.Duration, ever bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,8 +139,9 @@ func (p *patience) silent(from raft.ServerID, term uint64) (d time.Duration, eve
 	return p.ownTime(time.Now()) - last.at, ok && last.term == term
 }
 
-// tolerates reports whether the silence of a member that this node leads is too short to
-// mean anything: the library's leader waits for its lease, the least patience, after that.
+// tolerates reports whether this node, as the leader, should still treat a silent member as responsive. It stops
+// doing so one base timeout before the adaptive timeout expires, because the Raft library then waits for its fixed
+// lease, about one base timeout, before the leader steps down.
 func (p *patience) tolerates(member raft.ServerID, term uint64) bool {
 	silent, ever := p.silent(member, term)
 	return ever && silent < p.now()-p.least
@@ -153,7 +157,8 @@ func (p *patience) at(now time.Time) time.Duration {
 	return min(p.least+patienceFactor*p.delays.now(now), patienceMost*p.least)
 }
 
-// slow is 0, or how long this node stands still again and again.
+// slow returns the length of the shortest recent stall if this node is too slow to lead (see slowStalls), and 0
+// otherwise.
 func (p *patience) slow() (least time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -163,10 +168,9 @@ func (p *patience) slow() (least time.Duration) {
 	return slices.MinFunc(p.stalls[:], func(a, b stall) int { return cmp.Compare(a.took, b.took) }).took
 }
 
-// longest is the longest of some durations noted in this minute and the one
-// before.
+// longest tracks the maximum of the durations noted in the current and the previous one-minute window.
 type longest struct {
-	began time.Time // this minute
+	began time.Time // the start of the current window
 	of    [2]time.Duration
 }
 
@@ -188,6 +192,6 @@ func (l *longest) advance(at time.Time) {
 		l.began, l.of = l.began.Add(time.Minute), [2]time.Duration{0, l.of[0]}
 	}
 	if at.Sub(l.began) >= time.Minute {
-		l.began = at // nothing was noted for long
+		l.began = at // both windows have expired, so start a new one now
 	}
 }

@@ -23,8 +23,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// What Raft's library offers and this package must not use, because each was
-// seen to go wrong.
+// pitfalls lists the features of hashicorp/raft that this package must not use, and the reason for each.
 var pitfalls = map[string]string{
 	"VerifyLeader":         "counts non-voters, and answers to heartbeats sent before it was called",
 	"Barrier":              "never reaches the rows: who waits for its index waits for ever",
@@ -33,10 +32,10 @@ var pitfalls = map[string]string{
 	"LastContact":          "says nothing about what the leader has done since",
 }
 
-// mayUse names who uses one all the same, and for what it does well.
+// mayUse lists the exceptions: the one file that may use a feature.
 var mayUse = map[string]string{
-	"LastContact":  "status.go",    // for people
-	"VerifyLeader": "elections.go", // for its no, and that it comes after what is under way
+	"LastContact":  "status.go",    // only for display
+	"VerifyLeader": "elections.go", // only to wait for Raft's main loop and to learn that this node does not lead
 }
 
 func TestPitfallsAreNotUsed(t *testing.T) {
@@ -60,12 +59,12 @@ func TestPitfallsAreNotUsed(t *testing.T) {
 	}
 }
 
-// Every command passes flushToLog, which asks whether all members know it, but for the
-// one that raises their version.
+// Every command must go through flushToLog, which checks that the cluster version supports it. The only exception
+// is the command that raises the cluster version.
 func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
-	ways := map[string][]string{ // by what is called: who may
+	ways := map[string][]string{ // the allowed callers of each function
 		"Apply":       {"proposePack"},
-		"proposePack": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // two make empty packs
+		"proposePack": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // advanceTime and becomeReady propose empty batches
 	}
 	set := token.NewFileSet()
 	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
@@ -100,15 +99,15 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 	}
 }
 
-// A follower hears of a commit with the next entries from its leader. On an idle
-// cluster there are none: a read after a write costs one more message, and no time-out.
+// A follower normally learns of a commit with the leader's next entries, but an idle cluster has none. A read
+// after a write must cost only one extra message, not a timeout.
 func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		const delay = time.Millisecond
 		w.net.setWeather(weather{delay: delay})
 		w.form(3)
-		const most = 5 * delay // question, round, answer; and what is committed, beside the answer
+		const most = 5 * delay // the request, the leader's round trip and the response; the commit notice travels in parallel
 		for range 100 {
 			time.Sleep(time.Second)
 			lead := w.leaders()[0]
@@ -127,7 +126,7 @@ func TestPitfallIdleFollowerHearsOfACommitAtOnce(t *testing.T) {
 	})
 }
 
-// The first write after a quiet time may find that the leader's connections are gone.
+// The first write after an idle period may find that the leader's connections are broken.
 func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
@@ -146,14 +145,13 @@ func TestAnEntryThatWasLostIsSentAgainSoon(t *testing.T) {
 	})
 }
 
-// A leader that has only non-voters on its side is none, however many they are
-// and whatever they answer.
+// A leader that can reach only non-voters must not serve reads, whatever term those non-voters report.
 func TestPitfallNonVotersConfirmNothing(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		opened := 0
 		w.tune = func(c *Config) {
-			if opened++; opened == 2 { // to be deposed, and not to notice by itself
+			if opened++; opened == 2 { // this node will be deposed, and must not notice that through a timeout
 				c.HeartbeatTimeout = time.Hour
 			}
 		}
@@ -189,7 +187,7 @@ func TestPitfallNonVotersConfirmNothing(t *testing.T) {
 		}
 		heal := w.net.block(links...)
 		other := without[0].up()
-		ref := newUpload(t, other, "b", "k") // by a new leader
+		ref := newUpload(t, other, "b", "k") // committed by a new leader
 		if _, ok := old.leads(); !ok {
 			t.Fatal("the deposed leader has noticed; the test shows nothing")
 		}
@@ -212,8 +210,8 @@ func (p *Raft) voterIDs() (ids []layout.NodeID) {
 	return ids
 }
 
-// Raft may leave futures open when it shuts down. All callers return, and the
-// bubble shows that no goroutine waits for such a future.
+// Raft may leave futures pending when it shuts down. All callers must still return, and the synctest bubble checks
+// that no goroutine keeps waiting for such a future.
 func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 	for seed := range uint64(3) {
 		testbubble.Run(t, func(t *testing.T) {
@@ -247,8 +245,8 @@ func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
 	}
 }
 
-// A forwarded command that was held up since an earlier term must not act: its
-// sender has long asked somebody else.
+// A forwarded command that was delayed since an earlier term must not take effect, because its sender has since
+// retried with another leader.
 func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -277,8 +275,8 @@ func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 	})
 }
 
-// Who comes while a round is under way gets the answer of the next one: the one
-// under way may have been asked before something that was acknowledged since.
+// A caller that arrives during a round gets the result of the next round. The current round may have begun before
+// a write that was acknowledged before the caller arrived.
 func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -306,8 +304,8 @@ func TestRoundsAnswerOnlyWhatWasAskedLater(t *testing.T) {
 	})
 }
 
-// The monotonic clock of a leader goes back: registry time stands still until it
-// has caught up, and above all does not wrap around.
+// If the leader's monotonic clock goes backwards, registry time stops until the clock has caught up. It must not
+// wrap around.
 func TestAClockThatGoesBackStopsRegistryTime(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)

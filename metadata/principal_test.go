@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// stockAccess raises the cluster to Version7, and creates key K of a user with policy p.
+// setUpAccess raises the cluster to Version7, and creates access key K for a user with policy p.
 func (c *cluster) stockAccess() (leader *testNode, policy NamedPolicy) {
 	c.t.Helper()
 	leader, ctx := c.leader(), c.t.Context()
@@ -89,7 +89,7 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 	unavailable(node.RootPrincipal(short, "ROOT", ReadRecent))
 	unavailable(node.UserPrincipal(short, "usr-1", ReadRecent))
 
-	// The log no longer has the change, so the node receives it in a snapshot.
+	// Compact the change out of the log, so that the node receives it in a snapshot.
 	changed := leader.fsm.applied.load()
 	c.eventually("a truncated log", func() bool {
 		if err := leader.DeleteObject(ctx, "b", "k"); err != nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// progress is an index that only grows and can be waited for.
+// progress is a log index that only increases. Callers can wait for it to reach a value.
 type progress struct {
 	mu      sync.Mutex
 	index   uint64
-	changed chan struct{} // made by the first waiter, closed by the next advance
+	changed chan struct{} // created by the first waiter, closed by the next advance
 }
 
 func (p *progress) advance(index uint64) {
@@ -52,8 +52,8 @@ func (p *progress) wait(ctx context.Context, want uint64) error {
 	}
 }
 
-// topologyWatch holds the topology of the applied state and tells when it
-// changes. The slices of a published Topology are never written again.
+// topologyWatch holds the topology (nodes, drives and placement groups) of the applied state, and notifies waiters
+// when it changes. The slices of a published Topology are never modified.
 type topologyWatch struct {
 	mu      sync.Mutex
 	current Topology

@@ -14,7 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// memberChange is one step of Raft's configuration, or on the way to one.
+// memberChange is one step towards the target set of voters. nextStep in voters.go chooses the steps, and this
+// file carries them out on the leader.
 type memberChange uint8
 
 const (
@@ -22,22 +23,22 @@ const (
 	changePromote  memberChange = 1
 	changeDemote   memberChange = 2
 	changeRemove   memberChange = 3
-	changeHandOver memberChange = 4 // of leadership, to the seat of the step
+	changeHandOver memberChange = 4 // transfer leadership to the server, so that the current leader can be demoted
 )
 
 func (m memberChange) String() string {
 	return [...]string{"none", "promote", "demote", "remove", "hand over"}[min(m, changeHandOver)]
 }
 
-// quietLooks is how many times less often a leader looks at the members while all is well with
-// them and nothing is written.
+// quietIntervals is the number of MembersIntervals between two checks of the members, while all members are
+// healthy and nothing is written.
 const quietLooks = 5
 
-// tendMembers moves Raft's configuration towards the wanted one, on whichever
-// node leads.
+// reconcileMembers runs until the registry closes. While this node leads, it moves the Raft configuration towards
+// the target, periodically and whenever the desired roles or the configuration change.
 func (r *Raft) tendMembers() {
 	next := tick.EndOf(r.cfg.MembersInterval)
-	last := uint64(0) // what was applied at the last tick
+	last := uint64(0) // the applied index at the previous interval
 	skipped := 0
 	for {
 		select {
@@ -47,7 +48,7 @@ func (r *Raft) tendMembers() {
 		case <-next:
 			next = tick.EndOf(r.cfg.MembersInterval)
 			applied := r.fsm.applied.load()
-			quiet := r.lead.allWell && applied <= last+1 // which may be a tick of registry time
+			quiet := r.lead.allWell && applied <= last+1 // allow for one empty entry that only advances registry time
 			r.lead.recent.Store(last)
 			last = applied
 			if skipped++; quiet && skipped < quietLooks {
@@ -61,15 +62,14 @@ func (r *Raft) tendMembers() {
 	}
 }
 
-// moveMembers takes steps until there is none left, or one fails; the next
-// round looks again.
+// moveMembers takes steps until none is left or one fails. reconcileMembers retries a failed step later.
 func (r *Raft) moveMembers() {
 	for r.moveOneMember() {
 	}
 }
 
-// moveOneMember takes a step, if there is one, and reports whether another may
-// follow.
+// moveOneMember takes the next step, if there is one, and reports whether another step may follow. It also uses
+// the collected server states to check the voters' free space, and to look for a better leader.
 func (r *Raft) moveOneMember() bool {
 	r.lead.allWell = false
 	done, err := r.changeServers(r.ctx)
@@ -97,10 +97,9 @@ func (r *Raft) moveOneMember() bool {
 	return change != changeHandOver
 }
 
-// changeServers waits for its turn to change Raft's configuration: it is one change
-// after the other, each decided on what the last one left. Raft does not tell
-// the index of a configuration, by which it could refuse what was decided on an older
-// one. Whoever has the turn ends it with done.
+// changeServers acquires the lock for changes of the Raft configuration. The caller releases it by calling done.
+// The lock ensures that each change is decided on the result of the previous one. Raft could enforce that with the
+// index of the configuration, but the library does not expose that index.
 func (r *Raft) changeServers(ctx context.Context) (done func(), err error) {
 	select {
 	case r.lead.changing <- struct{}{}:
@@ -110,7 +109,7 @@ func (r *Raft) changeServers(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// takeStep makes one change. One that has to be stored is not begun without room.
+// takeStep makes one change. Without free space, it starts no change that needs a log entry.
 func (r *Raft) takeStep(change memberChange, s seat) error {
 	if change != changeHandOver && r.space.now() == roomNone {
 		return ErrFull
@@ -130,8 +129,8 @@ func (r *Raft) takeStep(change memberChange, s seat) error {
 	return r.transfer(r.ctx, s)
 }
 
-// seats are the servers with what the leader knows of them now. Everybody is
-// asked, at the same time.
+// serverStates returns the current state of every server in the configuration. It sends term requests to all other
+// servers concurrently.
 func (r *Raft) seats(ctx context.Context) ([]seat, error) {
 	var wishes topology.WishList
 	err := r.view(func(rows pebble.Reader) (err error) {

@@ -14,21 +14,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// callTimeout bounds one call to another node, and one wait for a place in
-// Raft's queue. An operation may make several.
+// callTimeout limits one call to another node, and one wait to enqueue an entry in Raft. An operation may need
+// several of these.
 const callTimeout = 2 * time.Second
 
-// tries is how often an operation tries, at most, before its time is up: every
-// 20 ms by default.
+// tries is the maximum number of attempts within Config.Timeout. With the default timeout, attempts are 20 ms
+// apart.
 const tries = 250
 
-// bound gives an operation its deadline.
+// bound returns a context that ends after Config.Timeout.
 func (r *Raft) bound(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, r.cfg.Timeout)
 }
 
-// pause waits before the next try. When there is no time left it returns
-// ErrUnavailable with the reason of the last try.
+// pause waits before the next attempt. If ctx ends first, it returns ErrUnavailable, wrapping last, the error of
+// the previous attempt.
 func (r *Raft) pause(ctx context.Context, last error) error {
 	timer := time.NewTimer(r.cfg.Timeout / tries)
 	defer timer.Stop()
@@ -42,9 +42,9 @@ func (r *Raft) pause(ctx context.Context, last error) error {
 	}
 }
 
-// propose has a command decided, wherever the leader is. A command whose
-// outcome is unknown is proposed again: it has an ID of its own, and the state
-// machine decides it once.
+// propose commits a command through the current leader and returns its result. If the outcome is unknown, it
+// proposes the command again. That is safe, because each command has a unique ID and the state machine applies it
+// only once.
 func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	p, err := catalog.EncodeCommand(cmd)
 	if err == nil {
@@ -61,7 +61,7 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		if r.raft.State() == raft.Leader {
 			to = r.local
 		}
-		try, cancel := context.WithDeadline(ctx, began.Add(r.driveTimeout())) // it grows if the drive slows down
+		try, cancel := context.WithDeadline(ctx, began.Add(r.driveTimeout())) // computed for each attempt, because the timeout grows if the drive slows down
 		out, expired := to.submit(try, p)[0], try.Err() != nil
 		cancel()
 		if out.err == nil {
@@ -71,9 +71,10 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 			return nil, out.err
 		}
 		if last == nil || !expired {
-			last = out.err // that the time is up explains nothing
+			last = out.err // prefer an earlier, more informative error to a plain timeout
 		}
-		// If the log is only busy with an earlier entry, this is still a wait for the drive.
+		// ErrEnqueueTimeout means that the log is still writing an earlier entry. That is a wait for the drive, so
+		// the drive's timeout applies.
 		timeout := r.stretch(r.cfg.Timeout, commitAppends)
 		if errors.Is(out.err, raft.ErrEnqueueTimeout) {
 			timeout = r.driveTimeout()
@@ -89,7 +90,9 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	}
 }
 
-// flushToLog makes one log entry of the pack and answers every command in it.
+// flushToLog runs on the leader. It appends a batch of commands as one log entry, and sends each command its
+// outcome. If only this node's drive has the entry (ErrOneCopy), only the commands that an operator needs to
+// repair the cluster succeed; see secondcopy.go.
 func (r *Raft) flushToLog(commands []*waiting) {
 	if _, ok := r.leads(); !ok {
 		answerAll(commands, errNotLeader)
@@ -115,8 +118,8 @@ func (r *Raft) flushToLog(commands []*waiting) {
 	}
 }
 
-// proposePack makes a log entry of p and returns what became of its commands. It asks
-// nothing: commands go by flushToLog.
+// proposeBatch appends p as one log entry and returns the results of its commands. It does not check the cluster
+// version, free space or second copy, so ordinary commands must go through flushToLog.
 func (r *Raft) proposePack(p txn.Pack) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
@@ -133,9 +136,10 @@ func (r *Raft) proposePack(p txn.Pack) ([]txn.Result, error) {
 	return results, nil
 }
 
-// refuseNewer answers the commands that some members may not know, and returns the
-// others. Nothing else keeps them out of the log, where every member would meet them.
-// Who sent one either did not ask, or has rows that are ahead of these, and tries again.
+// refuseNewer fails the commands that need a higher cluster version than the current one, and returns the others.
+// This is the last check that keeps such a command out of the log, where members with an older release could not
+// decode it. The sender either did not check the version, or has applied a version increase that this node has
+// not; in that case its retry succeeds.
 func (r *Raft) refuseNewer(commands []*waiting) []*waiting {
 	version := r.Version()
 	return slices.DeleteFunc(commands, func(w *waiting) bool {
@@ -147,8 +151,8 @@ func (r *Raft) refuseNewer(commands []*waiting) []*waiting {
 	})
 }
 
-// refuseGrowth answers the commands that there is no room for, and returns the
-// others.
+// refuseGrowth fails the commands that would grow the registry while too many voters are low on space, and returns
+// the others.
 func (r *Raft) refuseGrowth(commands []*waiting) (rest []*waiting) {
 	if !r.lead.full.Load() {
 		return commands
@@ -163,8 +167,8 @@ func (r *Raft) refuseGrowth(commands []*waiting) (rest []*waiting) {
 	return rest
 }
 
-// flushToLeader sends the pack to the leader, which makes a larger one of the
-// packs of all nodes.
+// flushToLeader runs on a follower. It sends a batch of commands to the leader, which merges the batches of all
+// nodes.
 func (r *Raft) flushToLeader(commands []*waiting) {
 	encoded := make([][]byte, len(commands))
 	for i, w := range commands {

@@ -22,13 +22,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Raft is one node's copy of the registry. All methods may be called at any
-// time from any goroutine.
+// Raft is one node's copy of the registry. Its methods are safe for concurrent use.
 //
-// Those with a context are linearizable on every node unless they say otherwise:
-// their effect or answer lies at one instant between call and return. They wait out
-// elections until ctx ends or the configured deadline (default 5 s) passes, then
-// return an error wrapping ErrUnavailable; a write that ends so may still take effect.
+// Methods that take a context are linearizable on every node, unless their comment says otherwise. If there is no
+// leader, they wait until ctx ends or Config.Timeout passes, and then return an error that wraps ErrUnavailable. A
+// write that fails in this way may still take effect.
+//
+// In this package, the rows are the key-value pairs of the state machine, and the journal is the Raft log together
+// with the term and vote.
 type Raft struct {
 	*catalog.Catalog // commands and queries: buckets, objects, users, placement
 
@@ -37,13 +38,13 @@ type Raft struct {
 	log  *slog.Logger
 
 	raft      *raft.Raft
-	started   chan struct{} // closed when raft is set
+	started   chan struct{} // closed once the field raft is set
 	transport *link.Transport
 	journal   *journal.Journal
-	entries   raft.LogStore // the log as Raft reads it
+	entries   raft.LogStore // the log, with the cache through which Raft reads it
 	state     *snapshot.State
 	space     *space
-	pace      pace // of the log
+	pace      pace // the latency of log appends
 	patience  *patience
 	fsm       *fsm
 	snapshots *snapshot.Store
@@ -52,17 +53,17 @@ type Raft struct {
 
 	lead       leadership
 	idle       idleness
-	local      *packer         // leader: commands of this node and of followers, into the log
-	remote     *packer         // follower: commands of this node, to the leader
-	confirms   *rounds[uint64] // leader: read indexes
-	fetches    *rounds[uint64] // follower: read indexes, from the leader
+	local      *packer         // on the leader, appends the commands of all nodes to the log
+	remote     *packer         // on a follower, forwards this node's commands to the leader
+	confirms   *rounds[uint64] // on the leader, confirms read indexes with the voters
+	fetches    *rounds[uint64] // on a follower, requests read indexes from the leader
 	contacts   contacts
 	marks      *marks
 	floor      floor
 	admission  admission
 	callNumber atomic.Uint64
 	futures    futures
-	synced     atomic.Int64 // 1 + cfg.elapsed of a time whose every change the rows have; 0: none
+	synced     atomic.Int64 // 1 + cfg.elapsed at the start of the latest completed sync, or 0; see noteSync
 
 	ctx     context.Context // ends when Close begins or the registry fails
 	cancel  context.CancelCauseFunc
@@ -70,7 +71,7 @@ type Raft struct {
 	close   func() error
 }
 
-// Open takes up the registry in cfg.Dir, or an empty one that waits to be
+// Open opens the registry in cfg.Dir. If there is none, Open creates an empty registry, which waits to be
 // bootstrapped or added to a cluster.
 func Open(cfg Config) (_ *Raft, err error) {
 	cfg = cfg.withDefaults()
@@ -110,7 +111,8 @@ func newRaft(cfg Config) *Raft {
 	return r
 }
 
-// openCopy opens all files and makes sure that they fit each other.
+// openCopy opens the rows, snapshots and journal, and makes them consistent with each other. It does not start
+// Raft.
 func (r *Raft) openCopy() (err error) {
 	cfg := r.cfg
 	if err := journal.Format(cfg.journal()); err != nil {
@@ -146,7 +148,7 @@ func (r *Raft) openCopy() (err error) {
 	return r.settle()
 }
 
-// start makes Raft itself.
+// start starts the transport and the Raft library.
 func (r *Raft) start() error {
 	if err := r.witnessRows(); err != nil {
 		return err
@@ -162,12 +164,12 @@ func (r *Raft) start() error {
 	if err != nil {
 		return errors.Join(err, r.transport.Close())
 	}
-	err = r.failure() // damage Raft met while it started
+	err = r.failure() // Raft may have found damage while it started
 	close(r.started)
 	return err
 }
 
-// link is what Raft's transport asks of this node and tells it.
+// link returns the configuration of Raft's transport, which consists mostly of callbacks into this node.
 func (r *Raft) link() link.Config {
 	return link.Config{
 		Self:      r.cfg.owner(),
@@ -193,8 +195,8 @@ func (r *Raft) link() link.Config {
 	}
 }
 
-// checkTwins takes this node out of service if a leader sends other entries of the same
-// index and term than it has.
+// checkConflictingEntries takes the registry out of service if a leader sends an entry that differs from the local
+// entry with the same index and term. That means that the metadata has diverged (see diverged.go).
 func (r *Raft) checkTwins(entries []*raft.Log) error {
 	err := r.journal.Log.CheckTwins(entries)
 	if err != nil {
@@ -203,7 +205,7 @@ func (r *Raft) checkTwins(entries []*raft.Log) error {
 	return err
 }
 
-// every calls do at intervals until the registry ends.
+// every calls do once per interval, until the registry closes or fails.
 func (r *Raft) every(interval time.Duration, do func()) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -223,22 +225,23 @@ func (r *Raft) raftConfig() *raft.Config {
 	c.HeartbeatTimeout = r.libraryTimeout(r.cfg.HeartbeatTimeout)
 	c.ElectionTimeout = c.HeartbeatTimeout
 	c.LeaderLeaseTimeout = c.HeartbeatTimeout
-	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond) // retries and catch-up; spreadCommits announces commits sooner
+	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond) // only paces retries and catch-up; spreadCommits announces commits sooner
 	c.MaxAppendEntries = link.MaxEntries
 	c.SnapshotThreshold = r.cfg.SnapshotEntries
 	c.SnapshotInterval = r.cfg.SnapshotInterval
 	c.TrailingLogs = r.cfg.TrailingEntries
-	c.NoSnapshotRestoreOnStart = true // the rows outlive the process; see settle
+	c.NoSnapshotRestoreOnStart = true // the rows persist across restarts; reconcileCopy restores a snapshot if needed
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLogger(r.cfg.Logger)
 	return c
 }
 
-// work starts everything that runs until Close.
+// work starts the background goroutines, which run until Close.
 func (r *Raft) work() {
-	// A single server has no round trip for a second pack to overlap. That pack would only wait
-	// for the log, and make the commands behind it wait for one more append.
+	// A single server keeps only one batch in flight. Elsewhere, a second batch is written while the first waits
+	// for the network. On a single server, it would only wait for the log, and later commands would have to wait
+	// for one more append.
 	r.local = newPacker(r.ctx, &r.workers, r.isOnlyServer, &r.pace, r.flushToLog)
 	r.remote = newPacker(r.ctx, &r.workers, func() bool { return false }, &r.pace, r.flushToLeader)
 	r.confirms = newRounds(r.ctx, &r.workers, r.confirmReadIndex)
@@ -264,8 +267,8 @@ func (r *Raft) work() {
 	r.workers.Go(r.replaceDamagedSnapshots)
 }
 
-// witnessRows has the log remember what this copy has applied, once the rows
-// have that again.
+// witnessRows applies again the entries whose changes to the rows were lost in a crash. From then on, it records
+// each applied index in the journal's witness file, which is used to detect diverged metadata and lost entries.
 func (r *Raft) witnessRows() error {
 	if err := r.fsm.catchUp(r.journal.Log); err != nil {
 		return err
@@ -279,10 +282,13 @@ func (r *Raft) witnessRows() error {
 	return nil
 }
 
-// Run returns nil once ctx ends, or the reason once this node's registry is
-// out of service: its copy of the log or of the state is damaged (ErrDamaged)
-// or the disk failed (ErrDiskFault). A damaged copy must be replaced by an empty
-// one of the next generation; after a fault of the disk, see Renew.
+// Run blocks until ctx ends or the registry is closed, and then returns nil. If the registry goes out of service
+// first, Run returns the reason:
+//
+//   - ErrDamaged or ErrEarlierCopy: replace the copy with an empty one of the next generation.
+//   - ErrDiskFault: see Renew.
+//   - ErrOtherHistory: an operator must decide which metadata to keep.
+//   - ErrNewer: the node needs a newer release.
 func (r *Raft) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -292,11 +298,11 @@ func (r *Raft) Run(ctx context.Context) error {
 	}
 }
 
-// errClosed is why operations end after Close.
+// errClosed is the cause of operations that fail after Close.
 var errClosed = errors.New("registry closed")
 
-// fail takes this node's registry out of service. It keeps the process from
-// answering anything and from leading; the data stays as it is for a look.
+// fail takes this node's registry out of service. The registry then serves no requests and stops taking part in
+// Raft. Its files are left unchanged for inspection.
 func (r *Raft) fail(err error) {
 	err = disk.Fault(err)
 	if r.ctx.Err() == nil {
@@ -305,26 +311,26 @@ func (r *Raft) fail(err error) {
 	r.cancel(fmt.Errorf("registry out of service: %w", err))
 }
 
-// leaveWhenFailed keeps a node that is out of service from leading or voting.
+// leaveWhenFailed shuts Raft down when the registry goes out of service, so that the node neither leads nor votes.
 func (r *Raft) leaveWhenFailed() {
 	<-r.ctx.Done()
 	if r.failure() != nil {
 		r.drainFutures()
-		r.raft.Shutdown() // Close waits for it
+		r.raft.Shutdown() // Close waits for the shutdown to finish
 	}
 }
 
-// closeListeners ends all listeners when the registry closes or fails.
+// closeListeners ends all subscriptions to changes when the registry closes or fails.
 func (r *Raft) closeListeners() {
 	<-r.ctx.Done()
 	r.fsm.hub.Close()
 }
 
-// drainFutures lets Raft answer what it was asked, for it does not once it is
-// told to shut down. A leader that is cut off steps down by then.
+// drainFutures waits for pending Raft requests, which may never complete after Shutdown is called. The wait is
+// long enough for a partitioned leader to step down, which fails its pending requests.
 func (r *Raft) drainFutures() { r.futures.drain(r.cfg.HeartbeatTimeout + r.patience.now()) }
 
-// failure is why this node's registry is out of service, or nil.
+// failure returns the reason why this node's registry is out of service, or nil.
 func (r *Raft) failure() error {
 	if err := context.Cause(r.ctx); err != nil && !errors.Is(err, errClosed) {
 		return err
@@ -332,21 +338,20 @@ func (r *Raft) failure() error {
 	return nil
 }
 
-// Close ends all operations, which return ErrUnavailable, and releases the
-// directory. It may be called twice.
+// Close stops the registry and releases its directory. Pending operations return ErrUnavailable. Close may be
+// called more than once.
 func (r *Raft) Close() error { return r.close() }
 
 func (r *Raft) shutdown() error {
 	if r.hasStarted() {
-		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds()))) // idle time counts towards compliance retention
+		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds()))) // record the idle time, because it counts towards compliance retention periods
 	}
 	r.cancel(errClosed)
 	r.workers.Wait()
 	var errs []error
 	if r.raft != nil {
 		r.drainFutures()
-		// Closing the transport first ends calls in flight, which Shutdown
-		// would wait for.
+		// Close the transport first. That ends the calls in flight, which Shutdown would otherwise wait for.
 		errs = append(errs, r.transport.Close(), r.endRaft())
 	} else if r.cfg.Raft != nil {
 		errs = append(errs, r.cfg.Raft.Close())
@@ -368,7 +373,7 @@ func (r *Raft) shutdown() error {
 		errs = append(errs, r.state.Close())
 	}
 	if r.space != nil {
-		r.space.giveUpSpares() // the ballast stays for the next start, if there is one
+		r.space.giveUpSpares() // keep the ballast file (reserved disk space) for the next start, unless the registry has failed
 		if r.failure() != nil {
 			r.space.giveUpBallast()
 		}
@@ -376,16 +381,16 @@ func (r *Raft) shutdown() error {
 	return errors.Join(errs...)
 }
 
-// endPatience bounds the wait for a goroutine that may never end.
+// shutdownTimeout limits the wait for Raft's goroutines after Pebble has failed.
 const endPatience = 3 * time.Second
 
-// endRaft waits for Raft's goroutines. That of the rows waits for ever if Pebble
-// gave up while it made room for what it was to apply; it is left behind, for it
-// does no more.
+// endRaft shuts Raft down and waits for its goroutines. If Pebble fails fatally while a write is waiting for a
+// flush, the goroutine that applies entries blocks forever. endRaft then abandons it after shutdownTimeout, which
+// is safe because it can no longer write.
 func (r *Raft) endRaft() error {
 	ended := make(chan error, 1)
 	go func() { ended <- r.raft.Shutdown().Error() }()
-	var patience <-chan time.Time // none while rows can be written
+	var patience <-chan time.Time // nil, so there is no timeout, unless Pebble has failed
 	if r.state.GaveUp() {
 		patience = time.After(endPatience)
 	}
@@ -398,8 +403,8 @@ func (r *Raft) endRaft() error {
 	}
 }
 
-// Now returns a registry time that has passed on every node that could decide
-// about it: an attempt that begins with it is never ahead of the registry. It
-// may lag by TickInterval, and more on a node that is cut off or Idle; see
-// AttemptTime and RunningTime.
+// Now returns the registry time of the last applied entry. Registry time is a monotonic cluster-wide clock that
+// the leader records in the log. Every current or future leader has reached this time, so an upload attempt that
+// starts with it is never ahead of the registry. The value may lag by TickInterval, and by more on a node that is
+// partitioned or Idle; see AttemptTime and RunningTime.
 func (r *Raft) Now() layout.RegistryTime { return layout.RegistryTime(r.fsm.time.Load()) }

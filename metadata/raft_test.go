@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) != "" {
-		os.Exit(m.Run()) // what it leaves behind ends with it
+		os.Exit(m.Run()) // skip the leak check in a child process (see inChild)
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -77,8 +77,8 @@ func TestEveryNodeAnswersWhatAnyNodeWrote(t *testing.T) {
 	}
 }
 
-// stock makes bucket "b", registers a node with stores and creates groups, and
-// returns the incarnation to commit with.
+// setUpRegistry creates bucket "b", a node with drives, and placement groups. It returns the node's incarnation,
+// which the attempt IDs of parts need.
 func stock(t testing.TB, r interface {
 	CreateBucket(ctx context.Context, b Bucket) error
 	StartNode(ctx context.Context, s StartNode) (layout.Incarnation, error)
@@ -99,9 +99,8 @@ func stock(t testing.TB, r interface {
 	return inc
 }
 
-// decide has a call made, again if its outcome is not known: a test with a
-// short Config.Timeout does not mean that for what it begins with. done is what
-// a repeat may say.
+// retryUntilKnown repeats call while it returns ErrUnavailable, so that a test's short Config.Timeout does not
+// fail its setup. A repeated call may return done, which means that an earlier call took effect.
 func decide(t testing.TB, what string, done error, call func() error) {
 	t.Helper()
 	repeated := false
@@ -199,13 +198,13 @@ func TestCutOffNodeKnowsNothing(t *testing.T) {
 	}
 }
 
-// A deposed leader that has not noticed yet still believes in its rows. Only
-// the voters' terms tell it otherwise.
+// A deposed leader that has not noticed the new term has stale rows. Only the term requests to the other voters
+// keep it from serving them.
 func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	t.Parallel()
 	opened := 0
 	c := newCluster(t, 3, func(cfg *Config) {
-		if opened++; opened == 3 { // the one to depose: slow to notice
+		if opened++; opened == 3 { // this node will be deposed, and must not notice that through a timeout
 			cfg.HeartbeatTimeout = 10 * time.Minute
 		}
 	})
@@ -234,7 +233,7 @@ func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	}
 }
 
-// gatedLog is a log that takes an append only when it is let through.
+// gatedLog is a log whose appends block while its gate is shut.
 type gatedLog struct {
 	journal.File
 	gate *gate
@@ -243,7 +242,7 @@ type gatedLog struct {
 type gate struct {
 	shut    atomic.Bool
 	waiting atomic.Int64
-	through chan struct{} // one token lets one append through, closing it all
+	through chan struct{} // each send lets one append through; closing the channel lets all through
 }
 
 func (l gatedLog) StoreLogs(logs []*raft.Log) error {
@@ -255,16 +254,15 @@ func (l gatedLog) StoreLogs(logs []*raft.Log) error {
 	return l.File.StoreLogs(logs)
 }
 
-// A new leader has all that was acknowledged in its log, and does not know of the
-// last of it that it was: until it has committed an entry of its own, its rows
-// say nothing.
+// A new leader has every acknowledged entry in its log, but may not know that the last ones are committed. It must
+// serve no reads until it has applied its fence, the empty entry that it proposes after its election.
 func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	t.Parallel()
 	gates := map[layout.NodeID]*gate{}
 	c := newCluster(t, 3, func(cfg *Config) {
 		g := &gate{through: make(chan struct{})}
 		gates[cfg.Node] = g
-		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // no other entries
+		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // prevent all other log entries
 		cfg.openLog = func(path string, create bool) (journal.File, error) {
 			l, err := journal.OpenFile(path, create)
 			return gatedLog{l, g}, err
@@ -275,7 +273,7 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	old, next := c.leader(), c.follower()
 	voter := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != old && n != next })]
 	release := sync.OnceFunc(func() { close(gates[next.id].through) })
-	defer release() // or closing would wait for it
+	defer release() // otherwise Close would wait for the blocked append
 	for _, n := range []*testNode{next, voter} {
 		gates[n.id].shut.Store(true)
 	}
@@ -285,13 +283,13 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	c.eventually("the entry on its way into both logs", func() bool {
 		return gates[next.id].waiting.Load() == 1 && gates[voter.id].waiting.Load() == 1
 	})
-	c.net.separate(old.id, next.id, cutRaft) // nobody tells it that the entry is committed
+	c.net.separate(old.id, next.id, cutRaft) // next never learns that the entry is committed
 	close(gates[voter.id].through)
 	if err := <-created; err != nil {
 		t.Fatalf("CreateUpload: %v", err)
 	}
 	c.net.mu.Lock()
-	c.net.cut[[2]layout.NodeID{voter.id, next.id}] = cutRaft // it cannot win
+	c.net.cut[[2]layout.NodeID{voter.id, next.id}] = cutRaft // voter cannot win the election
 	c.net.mu.Unlock()
 	c.stop(old)
 	gates[next.id].through <- struct{}{}
@@ -311,8 +309,8 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	}
 }
 
-// A planned stop is a short pause also when a voter is away: leadership goes to
-// one that answers, however much was sent to the other.
+// TransferLeadership also works while a voter is offline. It chooses a responsive voter, even if more entries were
+// sent to the offline one.
 func TestLeadershipIsHandedToAVoterThatAnswers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -327,7 +325,7 @@ func TestLeadershipIsHandedToAVoterThatAnswers(t *testing.T) {
 		if err := old.TransferLeadership(t.Context()); err != nil {
 			t.Fatalf("with node %d away: %v", away, err)
 		}
-		c.eventually("a leader of a later term", func() bool { // on a busy machine that may be the old one again
+		c.eventually("a leader of a later term", func() bool { // on a busy machine, the old leader may be elected again
 			next := c.leader()
 			if term, leads := next.leads(); !leads || term <= before {
 				return false
@@ -338,7 +336,7 @@ func TestLeadershipIsHandedToAVoterThatAnswers(t *testing.T) {
 			return true
 		})
 		c.net.isolate(c.nodes[away].id, cutNothing)
-		newUpload(t, c.nodes[away], "b", "k") // it is back
+		newUpload(t, c.nodes[away], "b", "k") // wait until the node is back in service
 	}
 }
 
@@ -356,14 +354,14 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	testwait.Until(t, "a snapshot", func() bool { return first.Status().SnapshotIndex > 20 })
 	second, third := c.add(), c.add()
 
-	// A new node has no rows, and must not mistake that for an answer.
+	// A new node has no rows yet, and must not report an upload as not found.
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := second.UploadOpen(short, ref); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("UploadOpen on a node that is no member = %v, want ErrUnavailable", err)
 	}
 	for _, n := range []*testNode{second, third} {
-		for range 2 { // adding twice is once
+		for range 2 { // AddMember is idempotent
 			if err := first.AddMember(t.Context(), n.id, 1); err != nil {
 				t.Fatalf("AddMember: %v", err)
 			}
@@ -400,7 +398,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	c.sameState()
 }
 
-// sameState waits until all members have the rows the leader has then.
+// sameState waits until every running member has the same rows as the leader.
 func (c *cluster) sameState() {
 	c.t.Helper()
 	lead := c.leader()
@@ -425,8 +423,8 @@ func hashOf(t testing.TB, n *testNode) (h [32]byte) {
 	return h
 }
 
-// After a power loss Pebble may have forgotten what it had not synced, even
-// all of it; snapshot and log bring it back.
+// After a power loss, Pebble may have lost any or all of its unsynced rows. They are restored from the snapshot
+// and the log.
 func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) {
@@ -443,7 +441,7 @@ func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(n.dir, "state")); err != nil {
 		t.Fatal(err)
 	}
-	// What an interrupted restore and an interrupted snapshot leave behind.
+	// Create the leftovers of an interrupted restore and an interrupted snapshot.
 	for _, leftover := range []string{"state/building", "snapshots/partial-000000ff"} {
 		if err := os.MkdirAll(filepath.Join(n.dir, leftover), 0o700); err != nil {
 			t.Fatal(err)
@@ -473,7 +471,7 @@ func TestIdleConfigurationEntriesDoNotBlockReads(t *testing.T) {
 		t.Errorf("read on top of a configuration entry = %v", err)
 	}
 	c.stop(n)
-	c.start(n) // now a no-op is on top, and then the fence
+	c.start(n) // the log now ends with Raft's no-op and the new leader's empty entry
 	if _, err := n.Bucket(t.Context(), "b"); err != nil {
 		t.Errorf("read on top of a new term = %v", err)
 	}
@@ -485,7 +483,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	n := c.nodes[0]
 	c.leader()
 	stock(t, n)
-	// As a newer binary would write it.
+	// Append a command in a format that only a newer release would write.
 	n.raft.Apply(txn.EncodePack(txn.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
 	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
 		t.Errorf("Run = %v, want the reason", err)
@@ -500,7 +498,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 
 func TestRegistryTimeSurvivesLeaders(t *testing.T) {
 	t.Parallel()
-	var elapsed atomic.Int64 // all nodes' monotonic clock
+	var elapsed atomic.Int64 // the monotonic clock of all nodes
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.TickInterval = 20 * time.Millisecond
 		cfg.elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
@@ -513,7 +511,7 @@ func TestRegistryTimeSurvivesLeaders(t *testing.T) {
 	}
 	old := c.leader()
 	c.stop(old)
-	elapsed.Add(int64(time.Hour)) // nobody leads, nobody counts
+	elapsed.Add(int64(time.Hour)) // this hour does not count if no node is the leader
 	next := c.leader(old)
 	base := next.Now()
 	elapsed.Add(int64(time.Hour))
@@ -582,7 +580,8 @@ func TestStrayMessagesAreRefused(t *testing.T) {
 	}
 }
 
-// Raft stores its term and then the voters. A crash between the two is no end.
+// During a bootstrap, Raft stores the term and then the configuration. After a crash between the two writes,
+// Bootstrap must still succeed.
 func TestBootstrapIsCutShort(t *testing.T) {
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), net: newNetwork(), id: layout.NewClusterID(), running: map[layout.NodeID]bool{}}

@@ -10,17 +10,18 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// newRaftLogger sends Raft's log to ours, one or two levels lower: what Raft
-// calls info is every day's business, and what it calls an error (a peer that
-// does not answer, a snapshot put off) it deals with itself. Changes of leader
-// are logged by leader.go, damage by Raft.fail.
+// newRaftLogger returns a logger for hashicorp/raft that writes to log at lower levels. The library's info
+// messages are routine and become debug messages. Its warnings and errors, such as an unresponsive peer or a
+// postponed snapshot, are conditions that it handles itself, and become info messages. The important events are
+// logged elsewhere: a new leader by Raft.becomeReady, and damage by Raft.fail.
 func newRaftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(raftSink{log.With("component", "raft")})
 	return l
 }
 
-// raftKeys renames the attributes of Raft that a log line already has, or that we name differently.
+// raftKeys renames the library's attribute keys that collide with keys of this project's log lines, or that this
+// project spells differently.
 var raftKeys = map[string]string{"node": "server", "time": "elapsed", "error": "err", "backoff time": "backoff"}
 
 type raftSink struct{ log *slog.Logger }
@@ -40,7 +41,7 @@ func (s raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 		if key, ok := args[i].(string); ok && i%2 == 0 && raftKeys[key] != "" {
 			args[i] = raftKeys[key]
 		}
-		if f, ok := args[i].(hclog.Format); ok { // a format and its arguments
+		if f, ok := args[i].(hclog.Format); ok { // a format string followed by its arguments
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
 	}

@@ -16,9 +16,8 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// The figures of the registry mean something next to what Raft itself does on
-// the same disk in the same run: one entry of 300 bytes for each operation, the
-// same log store and settings, and a state machine that does nothing.
+// This file sets up plain hashicorp/raft as a baseline for BenchmarkRegistry. It runs on the same disk in the same
+// benchmark, with one 300-byte entry per operation, a bbolt log, and a state machine that does nothing.
 
 type nothing struct{}
 

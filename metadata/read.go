@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// replica is what Raft does for its Catalog. It is a type of its own so that these methods are not
-// part of Raft's API.
+// replica is the backend through which catalog.Catalog proposes commands and reads rows, the key-value pairs of
+// the state machine. It is a separate type so that its methods are not part of the API of Raft.
 type replica struct{ *Raft }
 
 func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
@@ -30,7 +30,8 @@ func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 func (r replica) Freeable(ctx context.Context) error { return r.freeable(ctx) }
 func (r replica) InService() error                   { return r.inService() }
 
-// AwaitCopy has nothing to wait for on a follower, which got its entries from another node.
+// AwaitCopy waits until a second server has stored the log up to index. A follower need not wait, because it
+// received its entries from the leader.
 func (r replica) AwaitCopy(ctx context.Context, index uint64) error {
 	if !r.Leads() {
 		return nil
@@ -66,10 +67,10 @@ func (r replica) ReadFailed(err error) error {
 	return err
 }
 
-// view calls look with this node's rows, which may lag.
+// view calls read with this node's local rows, which may lag behind the leader's.
 func (r *Raft) view(look func(pebble.Reader) error) error { return txn.View(replica{r}, look) }
 
-// inService reports, as ErrUnavailable, a copy that must not be used.
+// inService returns an error that wraps ErrUnavailable if the registry is closed or out of service.
 func (r *Raft) inService() error {
 	if r.ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, context.Cause(r.ctx))
@@ -77,14 +78,14 @@ func (r *Raft) inService() error {
 	return nil
 }
 
-// RightsAge bounds how long ago the rows may have been true by which somebody
-// is let in: a key that was disabled, or a right that was taken, counts nowhere
-// any more after this long.
+// RightsAge is the maximum age of the rows that authentication and permission checks may use. A disabled key or a
+// revoked permission therefore stops working on every node within this time.
 const RightsAge = time.Second
 
-// noteSync remembers that the rows include everything before began.
+// noteSync records that the rows include every change that was acknowledged before began, a value of
+// Config.elapsed.
 func (r *Raft) noteSync(began time.Duration) {
-	for at := int64(began) + 1; ; { // 0 is never
+	for at := int64(began) + 1; ; { // add 1, because 0 means that there was no sync yet
 		last := r.synced.Load()
 		if last >= at || r.synced.CompareAndSwap(last, at) {
 			return
@@ -92,18 +93,17 @@ func (r *Raft) noteSync(began time.Duration) {
 	}
 }
 
-// LocalTopology returns what this node's copy of the registry knows of nodes,
-// stores and groups, and a version that grows with every change. It is a hint:
-// it may lag. The slices must not be changed.
+// LocalTopology returns the nodes, drives and placement groups in this node's copy of the registry, and a version
+// that increases with every change. The result may be out of date. The caller must not modify its slices.
 func (r *Raft) LocalTopology() (Topology, uint64) { return r.fsm.topology.get() }
 
-// TopologyChanged returns a channel that is closed once the local topology has
-// another version than the given one.
+// TopologyChanged returns a channel that is closed once the version of the local topology differs from the given
+// one.
 func (r *Raft) TopologyChanged(version uint64) <-chan struct{} {
 	return r.fsm.topology.changedSince(version)
 }
 
-// Topology returns the nodes, stores and groups.
+// Topology returns the nodes, drives and placement groups. The read is linearizable.
 func (r *Raft) Topology(ctx context.Context) (Topology, error) {
 	if err := (replica{r}).Sync(ctx); err != nil {
 		return Topology{}, err

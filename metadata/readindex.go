@@ -13,8 +13,10 @@ import (
 
 var errNoQuorum = errors.New("no majority of voters confirmed the term")
 
-// sync waits until this node's rows include everything that was acknowledged
-// anywhere before the call. Only after it may a row's absence be believed.
+// sync makes the next read linearizable. It obtains a read index and waits until this node's rows (the state
+// machine's key-value pairs) have reached it. The rows then include every change that any node acknowledged before
+// the call. A missing row proves that something does not exist only after a sync. See DESIGN.md, "The path of a
+// read".
 func (r *Raft) sync(ctx context.Context) error {
 	began := time.Now()
 	defer r.observe("read", began)
@@ -28,7 +30,7 @@ func (r *Raft) sync(ctx context.Context) error {
 func (r *Raft) syncOnce(ctx context.Context) error {
 	began, had := r.cfg.elapsed(), r.fsm.applied.load()
 	if index, ok := r.readIndexAlone(); ok && index == had && ctx.Err() == nil {
-		r.noteSync(began) // there is nothing to wait for, so the read needs no deadline either
+		r.noteSync(began) // there is nothing to wait for, so avoid the cost of creating a deadline
 		return r.inService()
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.driveTimeout())
@@ -67,16 +69,17 @@ func (r *Raft) readIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// readIndexAlone returns the read index without a round, if this node leads and is the only voter.
+// readIndexAlone returns the read index without contacting other servers, if this node leads and is the only
+// voter.
 //
-// The node leads the same term before and after it reads the index and the configuration, so both
-// belong to that term. No later term has a leader yet: it would need a majority of this
-// configuration or of the one before or after it, and each of those includes this node, which
-// stores a new term before it votes in it. A second voter that is being added is therefore
-// harmless, and a third is added only after the second is in the configuration read here.
+// The node checks that it leads the same term before and after it reads the index and the configuration, so both
+// belong to that term. No later term can have a leader yet. That leader would need a majority of this
+// configuration, or of the previous or next one. Each of those majorities includes this node, which stores a new
+// term before it votes in it. This also holds while a second voter is being added, because a majority of two needs
+// both. A third voter is added only after the second appears in the configuration that is read here.
 //
-// The index is the commit index, not the applied one, because a non-voter may already have applied
-// an entry and shown it to a client.
+// The result is the commit index, not the applied index, because a non-voter may already have applied a committed
+// entry and shown it to a client.
 func (r *Raft) readIndexAlone() (index uint64, ok bool) {
 	term, ok := r.leads()
 	if !ok {
@@ -90,33 +93,34 @@ func (r *Raft) readIndexAlone() (index uint64, ok bool) {
 	return index, ok && after == term
 }
 
-// confirmReadIndex is one round of the leader. The order is what makes it
-// right: note the commit index, then learn from a majority of voters that no
-// later term had begun. A voter stores a new term before it votes in it, so
-// everything acknowledged before the round began lies at or below the index. A
-// pause anywhere only makes the index older than it could be, never too old.
+// confirmReadIndex obtains one read index on the leader; concurrent reads share a call (see rounds). It first
+// notes the commit index, and then confirms with a majority of voters that no later term has begun. A voter stores
+// a new term before it votes in it, so no other leader can have committed anything before the call. The index
+// therefore covers every write that was acknowledged before the call. That remains true if the process pauses
+// between any two steps.
 func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 	term, ok := r.leads()
 	if !ok {
 		return 0, errNotLeader
 	}
 	index := r.raft.CommitIndex()
-	// The rows reach this index: above the no-op that begins a term lies the
-	// term's fence, and nobody writes barriers.
+	// The applied index always reaches this index, although Raft's no-op and barrier entries never reach the state
+	// machine. This package writes no barriers, and the no-op that begins a term is followed by an empty batch
+	// (see leadership.readyTerm).
 	voters, self := r.otherVoters()
 	if !self {
 		return 0, errNotLeader
 	}
-	need := (len(voters) + 1) / 2 // with ourselves, a majority
+	need := (len(voters) + 1) / 2 // together with this node, a majority
 	return index, r.confirmTerm(ctx, term, voters, need)
 }
 
-// spareDelay is how long the voters that answered last may take before the
-// others are asked, too.
+// spareDelay is how long confirmTerm waits for the first voters that it asked, before it also asks the others.
 const spareDelay = 10 * time.Millisecond
 
-// confirmTerm returns nil once need of the voters said that term is theirs. It
-// asks just as many at first, and the others only if that does not do.
+// confirmTerm returns nil once need voters have confirmed that they are in the given term. It first asks only need
+// voters, those that responded most recently. It asks the others if one of those fails to confirm, or after
+// spareDelay.
 func (r *Raft) confirmTerm(ctx context.Context, term uint64, voters []codec.Server, need int) error {
 	if need == 0 {
 		return nil
@@ -154,7 +158,7 @@ func (r *Raft) confirmTerm(ctx context.Context, term uint64, voters []codec.Serv
 	return errNoQuorum
 }
 
-// fetchReadIndex is one round of a follower.
+// fetchReadIndex requests one read index from the leader.
 func (r *Raft) fetchReadIndex(context.Context) (uint64, error) {
 	leader, ctx, cancel, err := r.otherLeader()
 	if err != nil {
@@ -165,7 +169,7 @@ func (r *Raft) fetchReadIndex(context.Context) (uint64, error) {
 	return a.index, err
 }
 
-// otherVoters returns the voters besides this server, and whether it is one.
+// otherVoters returns the voters other than this server, and whether this server is a voter.
 func (r *Raft) otherVoters() (others []codec.Server, self bool) {
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter {
@@ -180,9 +184,9 @@ func (r *Raft) otherVoters() (others []codec.Server, self bool) {
 	return others, self
 }
 
-// servers are those of the latest configuration in this node's log.
+// servers returns the servers of the latest configuration in this node's log, which may not be committed.
 func (r *Raft) servers() []raft.Server {
-	f := r.raft.GetConfiguration() // answered at once from a copy
+	f := r.raft.GetConfiguration() // does not block; the library returns a cached copy
 	if f.Error() != nil {
 		return nil
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// What registries tell each other is the same to an earlier release.
+// An earlier release must decode the messages that this release sends between registries, and encode them to the
+// same bytes.
 func TestReleaseReadsWhatRegistriesSay(t *testing.T) { released.Beside(t, repeatAll) }
 
 func repeatAll(t *testing.T, old *released.Reader) {
 	knows := func(kind messageKind) bool {
 		since := map[messageKind]Version{
-			messageMark:   Version2, // refused by the first release, which askMark expects
+			messageMark:   Version2, // the first release refuses this message, which askMark handles
 			messageReach:  Version7,
 			messageLogEnd: Version7,
 		}

@@ -20,22 +20,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// RestoreBackup makes a registry of a backup in cfg.Dir, which must be absent or
-// empty, with cfg.Node as its only voter. It is the begin of another history
-// under the same index: cfg.Cluster must not be the cluster of the backup, so
-// that no node of the old history can speak in the new one, nor use its
-// directory there. Uploads, parts and objects are those of the backup; what was
-// acknowledged after it was made is lost.
+// RestoreBackup creates a registry in cfg.Dir from a backup, with cfg.Node as its only voter. cfg.Dir must be
+// absent or empty. Changes that were acknowledged after the backup was made are lost.
 //
-// Nothing counts before the whole backup was verified; a backup that is damaged
-// or contradicts itself leaves no registry. An index that is wrong is left out,
-// and the leader builds it again. DerivedProblems are recomputed. The registry is
-// durable on return.
+// The restored registry reuses the log indexes that follow the backup for different entries. cfg.Cluster must
+// therefore differ from the cluster ID of the backup, so that no node can take part with a log or directory of the
+// old cluster.
+//
+// The whole backup is verified first. If it is damaged or its primary rows contradict each other, no registry is
+// created. Two kinds of problem are repaired instead: inconsistent rows of the lookup index are dropped, and the
+// leader builds that index again; and the values listed in the report's DerivedProblems are recomputed. The
+// registry is durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
 
-// restore is RestoreBackup with something done to the rows once they are there.
+// restore is like RestoreBackup, but calls then after the rows have been loaded, so that it can apply further log
+// entries.
 func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapshot.State) error) (report BackupReport, err error) {
 	cfg = cfg.withDefaults()
 	if cfg.Dir == "" || cfg.Node.IsZero() || cfg.Cluster.IsZero() {
@@ -68,7 +69,8 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		if err := then(s); err != nil {
 			return err
 		}
-		// After then: log entries must be applied to the rows that first decided them.
+		// Recompute only after the callback. Log entries must be applied to the same rows as originally, or their
+		// results could differ.
 		if len(report.DerivedProblems) > 0 {
 			if err := verify.Recompute(s.DB()); err != nil {
 				return err
@@ -86,7 +88,8 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 	if err != nil {
 		return report, err
 	}
-	// The vote comes last: a directory without one was never used.
+	// Create the journal last. A directory without its vote file does not count as a registry, so an interrupted
+	// restore is never used.
 	return report, journal.Format(cfg.journal())
 }
 
@@ -107,7 +110,7 @@ func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(ro
 	return then(s)
 }
 
-// makeSnapshot makes the snapshot of restored rows that Raft starts from.
+// makeSnapshot creates a snapshot of the restored rows, from which Raft starts.
 func makeSnapshot(cfg Config, s *snapshot.State, rows txn.Position, servers raft.Configuration) error {
 	snapshots, err := snapshot.OpenStore(cfg.snapshots())
 	if err != nil {
@@ -116,9 +119,9 @@ func makeSnapshot(cfg Config, s *snapshot.State, rows txn.Position, servers raft
 	return snapshots.Make(context.Background(), s, rows.Index, rows.Term, servers)
 }
 
-// Backup writes all rows to w, as they are at one instant between call and
-// return. Writes go on meanwhile; the rows of that instant stay on disk until
-// it ends. Any node may be asked. An error of w is returned as it is.
+// Backup writes all rows to w, as they were at one instant during the call. It may be called on any node. Writes
+// continue during the backup, and the rows of that instant occupy disk space until it ends. Errors from w are
+// returned unchanged.
 func (r *Raft) Backup(ctx context.Context, w io.Writer) error {
 	if err := (replica{r}).Sync(ctx); err != nil {
 		return err
@@ -142,9 +145,9 @@ func (r *Raft) backUpRows(ctx context.Context, w io.Writer) (at txn.Position, er
 	return at, err
 }
 
-// untilDone is a writer that ends with its caller, or with the registry.
+// untilDone is a writer that fails once the caller's context or the registry's context has ended.
 type untilDone struct {
-	ctx, registry context.Context //nolint:containedctx // of one call
+	ctx, registry context.Context //nolint:containedctx // the writer lives for only one call
 	w             io.Writer
 }
 

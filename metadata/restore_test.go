@@ -14,9 +14,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// A backup of a cluster becomes a registry that works: everything in it is
-// there on every node that joins, incarnations given since the backup are not
-// given again, and what it never had is not found.
+// A restored backup becomes a working cluster. Every node that joins has the backup's contents, and writes made
+// after the backup are not found. Incarnation numbers that were issued after the backup are not issued again.
 func TestRestoredBackupIsACluster(t *testing.T) {
 	t.Parallel()
 	old := newCluster(t, 3, nil)
@@ -104,7 +103,7 @@ func TestRestoreRecomputesAWrongCounter(t *testing.T) {
 	}
 }
 
-// What is no backup leaves nothing, and nothing that is there is overwritten.
+// Restoring a damaged backup leaves no files behind, and a restore never overwrites an existing registry.
 func TestRestoreRefusesWhatIsNoBackup(t *testing.T) {
 	r := testrand.New(t)
 	whole, err := os.ReadFile("internal/catalog/testdata/backup.golden")
@@ -153,7 +152,7 @@ func TestRestoreRefusesWhatIsNoBackup(t *testing.T) {
 	}
 }
 
-// A directory of the old history does not open in the new one.
+// A registry directory does not open under another cluster ID, such as the ID of a restored cluster.
 func TestOldDirectoryIsRefusedInTheNewHistory(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)

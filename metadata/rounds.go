@@ -11,31 +11,30 @@ const (
 	// maxRounds is how many rounds may be in flight.
 	maxRounds = 8
 
-	// slowRound is the duration from which rounds overlap, if no recent one was faster.
+	// slowRound is the threshold for overlapping: rounds overlap if no recent round was faster than this.
 	slowRound = 4 * time.Millisecond
 
-	// lateRound is the longest that one round delays the next, as when its packet was lost.
+	// lateRound is the longest that one round can delay the next, for example after a lost packet.
 	lateRound = 50 * time.Millisecond
 )
 
-// rounds shares one question among many callers. A caller joins the round that
-// has not begun yet, never the one that is under way: the answer it gets was
-// asked for after it came.
+// rounds lets concurrent callers share one request, such as a request for a read index. One call of ask is a
+// round. A caller always joins the next round, never one that is in progress. The result that it gets was
+// therefore requested after it called join, which linearizable reads require.
 //
-// Fast rounds run one at a time, so that many callers share each. Slow rounds overlap, and may
-// end in any order.
+// Fast rounds run one at a time, so that many callers share each. Slow rounds overlap, and may end in any order.
 type rounds[T any] struct {
-	ctx  context.Context //nolint:containedctx // its life, not a call's
+	ctx  context.Context //nolint:containedctx // limits the lifetime of the goroutines, not of one call
 	ask  func(ctx context.Context) (T, error)
 	wake chan struct{}
-	due  *time.Timer // fires when the next round should overlap those in flight
+	due  *time.Timer // fires when the next round should start although others are in flight
 
 	mu      sync.Mutex
-	next    *round[T] // nil: nobody waits
-	newest  *round[T] // the last to begin; nil once it has ended
+	next    *round[T] // the round that new callers join; nil if no caller is waiting
+	newest  *round[T] // the round that began last; nil once it has ended
 	running int
-	took    [16]time.Duration // of the last successful rounds, in a ring
-	ended   uint64            // how many succeeded
+	took    [16]time.Duration // the durations of the last successful rounds, in a ring
+	ended   uint64            // the total number of successful rounds
 }
 
 type round[T any] struct {
@@ -45,7 +44,7 @@ type round[T any] struct {
 	err    error
 }
 
-// newRounds starts asking until ctx ends. Calls of ask may be concurrent.
+// newRounds starts goroutines that run rounds on demand until ctx ends. Calls of ask may be concurrent.
 func newRounds[T any](ctx context.Context, wg *sync.WaitGroup, ask func(context.Context) (T, error)) *rounds[T] {
 	r := &rounds[T]{ctx: ctx, ask: ask, wake: make(chan struct{}, 1), due: time.NewTimer(lateRound)}
 	r.due.Stop()
@@ -54,7 +53,7 @@ func newRounds[T any](ctx context.Context, wg *sync.WaitGroup, ask func(context.
 	return r
 }
 
-// run asks one round after the other.
+// run runs rounds one at a time.
 func (r *rounds[T]) run() {
 	for {
 		select {
@@ -112,19 +111,19 @@ func (r *rounds[T]) askNext() {
 	close(now.done)
 }
 
-// schedule sets when the next round is due. It needs r.mu.
+// schedule sets the timer for the next overlapping round. The caller holds r.mu.
 func (r *rounds[T]) schedule() {
 	switch {
 	case r.next == nil || r.running == 0:
-	case r.newest == nil: // it overtook the rounds in flight
+	case r.newest == nil: // the newest round has ended while older ones are still in flight
 		r.due.Reset(0)
 	default:
 		r.due.Reset(r.spacing() - time.Since(r.newest.began))
 	}
 }
 
-// spacing is the time between the starts of overlapping rounds. It uses the fastest recent round,
-// because a long link slows every round and a busy CPU only some. It needs r.mu.
+// spacing returns the time between the starts of overlapping rounds. It is based on the fastest recent round,
+// because network latency slows every round, whereas a busy CPU slows only some. The caller holds r.mu.
 func (r *rounds[T]) spacing() time.Duration {
 	recent := r.took[:min(r.ended, uint64(len(r.took)))]
 	if len(recent) == 0 || slices.Min(recent) < slowRound {
@@ -133,7 +132,7 @@ func (r *rounds[T]) spacing() time.Duration {
 	return min(slices.Min(recent)/maxRounds, lateRound)
 }
 
-// join takes part in the next round.
+// join waits for the next round and returns its result.
 func (r *rounds[T]) join(ctx context.Context) (T, error) {
 	r.mu.Lock()
 	if r.next == nil {
@@ -144,7 +143,7 @@ func (r *rounds[T]) join(ctx context.Context) (T, error) {
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
-	default: // already awake, and it looks at next after us
+	default: // a signal is already pending, and run reads r.next after it takes that signal
 	}
 	var zero T
 	select {

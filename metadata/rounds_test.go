@@ -13,7 +13,7 @@ import (
 func TestOnlySlowRoundsOverlap(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
-		took     []time.Duration // by round, repeating
+		took     []time.Duration // the duration of each round; the list repeats
 		inFlight int
 	}{
 		"loopback":    {[]time.Duration{ms}, 1},

@@ -23,17 +23,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// SalvageSources are places outside the registry's directory that Salvage searches too. It
-// ignores those that do not exist or belong to another cluster.
+// SalvageSources lists places outside the registry's directory that Salvage also searches. Salvage ignores those
+// that do not exist or belong to another cluster.
 type SalvageSources struct {
-	BackupDirs []string // with files named *.backup
+	BackupDirs []string // directories with files named *.backup
 	Mirrors    []string
 }
 
-// Salvage is OpenSurvivor for a copy that may be damaged, or whose files were copied while
-// the node ran. Of the rows, the snapshots, the archive and the backups, it takes the intact
-// one that the remaining log entries bring furthest. It changes nothing. If nothing is
-// intact, the error wraps ErrDamaged.
+// Salvage is like OpenSurvivor, but accepts a copy that is damaged or whose files were copied while the node was
+// running. It looks for intact rows (the state machine's key-value pairs) in the live database, the snapshots, the
+// archive (see archive.go) and the backups. It chooses the source that reaches the highest index once the
+// surviving log entries are applied to it.
+//
+// Salvage modifies no files. If no source is intact, the error wraps ErrDamaged. See DESIGN.md, "Salvage".
 func Salvage(ctx context.Context, cfg Config, sources SalvageSources) (_ *Survivor, err error) {
 	cfg = cfg.withDefaults()
 	v := &salvage{cfg: cfg}
@@ -68,26 +70,27 @@ func Salvage(ctx context.Context, cfg Config, sources SalvageSources) (_ *Surviv
 	return nil, fmt.Errorf("%w: no intact rows, snapshot or backup were found: %s", ErrDamaged, strings.Join(v.damage, "; "))
 }
 
-// salvage is what was found of a copy.
+// salvage holds everything that Salvage has found.
 type salvage struct {
 	cfg     Config
 	log     *journal.Remains
-	archive *archiveFile // nil: none
+	archive *archiveFile // nil if there is no usable archive
 	bases   []*base
-	claim   uint64 // the highest index of the copy's rows, snapshots and archive
-	flushed uint64 // the highest index of its rows and snapshots
+	claim   uint64 // the highest index that the copy's rows, snapshots or archive mention
+	flushed uint64 // the highest index of the copy's readable rows and snapshots
 	damage  []string
 }
 
 // base is a set of rows from which the registry can be rebuilt.
 type base struct {
 	name        string
-	index, term uint64                // of the rows; the term is 0 until they were read
-	reach       uint64                // the index they get to with the entries that are left
-	write       func(io.Writer) error // writes them as a backup
+	index, term uint64                // the last entry that the rows include; term may be 0 until use has read them
+	reach       uint64                // the index reached by applying the surviving entries to the rows
+	write       func(io.Writer) error // writes the rows in the backup format
 }
 
-// note records damage. It returns err if that is not damage.
+// note records err as damage in the named source. If err is not caused by the data, such as a permission error,
+// note returns it instead.
 func (v *salvage) note(name string, err error) error {
 	if disk.IsRefusal(err) {
 		return err
@@ -108,7 +111,7 @@ func (v *salvage) search(sources SalvageSources) (err error) {
 		return err
 	}
 	for _, err := range v.log.Damage {
-		_ = v.note("", err) // journal.Salvage returns all other errors
+		_ = v.note("", err) // these are all damage; journal.Salvage returns other errors directly
 	}
 	var errs []error
 	snapshots, claim := snapshot.FindSnapshots(fs, v.cfg.snapshots().Dir)
@@ -208,7 +211,8 @@ func (v *salvage) addBackups(dir string) error {
 			err = errors.Join(err, v.addBackup(path))
 		}
 	}
-	if err != nil { // a backup directory on another machine must not prevent a recovery without it
+	// an unreachable backup directory, such as a network mount, must not prevent a recovery from other sources
+	if err != nil {
 		v.damage = append(v.damage, fmt.Sprintf("backups in %s: %v", dir, err))
 	}
 	return nil
@@ -237,8 +241,7 @@ func (v *salvage) addBackup(path string) error {
 	return nil
 }
 
-// entries visits the entries that follow a base: first those of the archive, then those of
-// the log.
+// entries calls visit for the entries that follow a base: first those in the archive, then those in the log.
 func (v *salvage) entries(b *base, visit func(*raft.Log) error) error {
 	index, term := b.index, b.term
 	if v.archive != nil {
@@ -258,7 +261,8 @@ func (v *salvage) entries(b *base, visit func(*raft.Log) error) error {
 	return nil
 }
 
-// use verifies every row of a base, and makes s the copy that results from it.
+// use verifies every row of a base. If they are intact, it sets up s to recover from that base and the entries
+// after it.
 func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	var at txn.Position
 	var servers []byte
@@ -285,14 +289,16 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	r.Source, r.Damage, r.Stored = b.name, v.damage, max(v.log.Last, v.claim, r.Last)
 	r.DerivedProblems = report.DerivedProblems
 	r.Complete = r.Last == r.Stored && v.endProven()
-	// Rows behind the log mean that the node was not stopped. Those of a single node may be a file
-	// copy, which is not certain to start.
+	// A clean stop flushes the rows, so rows that are behind the log mean that the node was not stopped cleanly.
+	// On a single node, the directory may then have been copied while the node was running. Such a copy might not
+	// start, so it counts as damaged.
 	s.damaged = len(v.damage) > 0 || !r.Complete || len(s.servers) == 1 && v.flushed < r.Last
 	return nil
 }
 
-// endProven reports whether the log shows that the node stored no later entry. Rows beyond its
-// end mean that it is an older file, unless it is empty, as it is after a restore.
+// endProven reports whether the log proves that the node stored no later entry. If the rows, snapshots or archive
+// go beyond the end of the log, the log file is older than they are and proves nothing. The exception is an empty
+// log, which is normal after a restore.
 func (v *salvage) endProven() bool {
 	if v.log.End == 0 {
 		return v.log.EndKnown && v.claim > 0
@@ -309,10 +315,10 @@ func (v *salvage) close() error {
 	return file.Close()
 }
 
-// Rebuild makes a new registry in dir, which must not exist, to replace the one that Salvage
-// read. It continues as the same server of the same cluster. That is safe only if the copy is
-// complete and its node is the only voter: no other server depends on its vote. The registry
-// is durable on return, except for the name of dir.
+// Rebuild creates a new registry in dir, which must not exist, to replace the one that Salvage read. The new
+// registry is the same server of the same cluster. That is safe only if the copy is complete and its node is the
+// only voter, because no other server then depends on its vote, which may be lost. The registry is durable on
+// return, except that the caller must sync the parent directory of dir.
 func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if s.salvage == nil || !s.report.Complete || !s.OnlyVoter() {
 		return fmt.Errorf("%w: only a complete copy of the only voter can be rebuilt", ErrInvalid)
@@ -341,7 +347,7 @@ func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Entries that change no row, such as the first of a term, stay in the log: a mirror or
-	// another member may have them.
+	// Keep the trailing entries that the state machine never sees, such as Raft's no-op at the start of a term. A
+	// mirror or another member may have them, so their indexes must not be reused.
 	return s.salvage.log.Replace(cfg.journal(), s.salvage.log.After(rows.Index, rows.Term))
 }

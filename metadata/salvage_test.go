@@ -15,7 +15,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// loneRegistry is the only voter, with an archive and a log that is shortened early.
+// loneRegistry is a single-node registry that keeps an archive, and only a few log entries after each snapshot.
 type loneRegistry struct {
 	*cluster
 	n       *testNode
@@ -51,8 +51,8 @@ func (l *loneRegistry) must(errs ...error) {
 	}
 }
 
-// fill leaves rows, a snapshot, a shortened log and, in the returned directory, a backup of
-// the first 10 of 40 buckets.
+// fill creates 40 buckets and stops the node, which leaves rows, a snapshot and a compacted log. It returns a
+// directory with a backup of the first 10 buckets.
 func (l *loneRegistry) fill() (backups string) {
 	l.write(10)
 	var backup bytes.Buffer
@@ -66,7 +66,7 @@ func (l *loneRegistry) fill() (backups string) {
 	return backups
 }
 
-// check starts a registry from dir, and compares its buckets with the first that were written.
+// check starts a registry from dir, and checks that it has exactly the first want buckets.
 func (l *loneRegistry) check(t *testing.T, c *cluster, dir string, want int) {
 	t.Helper()
 	n := &testNode{id: l.n.id, dir: dir}
@@ -96,7 +96,7 @@ func damageFiles(pattern string, edit func([]byte) []byte) func(*testing.T, stri
 			t.Fatalf("no file is %s", pattern)
 		}
 		for _, path := range paths {
-			b, _ := os.ReadFile(path) // a directory is only removed
+			b, _ := os.ReadFile(path) // fails for a directory, which is only removed
 			err := os.RemoveAll(path)
 			if edit != nil {
 				err = errors.Join(err, os.WriteFile(path, edit(b), 0o600))
@@ -129,7 +129,7 @@ func TestSalvageUsesWhatIsIntact(t *testing.T) {
 		damage   []damage
 		buckets  int
 		complete bool
-		lost     bool // the report names lost entries
+		lost     bool // the report shows that entries were lost
 	}{
 		"a table":                   {[]damage{damageFiles("state/*/*.sst", flipAt(100))}, 40, true, false},
 		"the manifest of the rows":  {[]damage{damageFiles("state/*/MANIFEST*", emptied)}, 40, true, false},
@@ -192,8 +192,9 @@ func TestSalvageRefusesWhenNothingIsIntact(t *testing.T) {
 	}
 }
 
-// The log is shortened between the copies of any two files, so that only the archive has what
-// was written just before the first. It is continued over a restart, and rewritten.
+// The files of a running node are copied one by one, and the log is compacted between any two copies. Only the
+// archive then has the writes made just before the copy began. The test also covers reopening the archive after a
+// restart, and rewriting it.
 func TestAFileCopyHasAllThatCameBeforeIt(t *testing.T) {
 	t.Parallel()
 	l := newLoneRegistry(t)
@@ -225,7 +226,7 @@ func TestAFileCopyHasAllThatCameBeforeIt(t *testing.T) {
 	l.check(t, c, filepath.Join(c.dir, "made"), before)
 }
 
-// Started as it is, such a copy would skip new entries as already applied.
+// If a copy whose rows are ahead of its log were started, it would skip new entries as already applied.
 func TestRowsAheadOfTheLogAreDamage(t *testing.T) {
 	t.Parallel()
 	l := newLoneRegistry(t)

@@ -34,14 +34,16 @@ var (
 
 const (
 	fillBucket = "objects"
-	// objectsPerDay sets the pace of registry time. The last day's objects have deduplication rows.
+	// objectsPerDay determines how fast registry time advances during the fill. The objects of the last day still
+	// have deduplication rows, which store a command's result for retries.
 	objectsPerDay = 1_000_000
 )
 
-// scatter maps consecutive numbers to unrelated ones.
+// scatter maps consecutive numbers to pseudorandom numbers.
 func scatter(i int) uint64 { return rand.NewPCG(uint64(i), 1).Uint64() }
 
-// fillKey is the key of the i-th object: 100 writers, each with a folder per day and random names.
+// fillKey returns the key of the i-th object. The keys simulate 100 writers, each with one folder per day and
+// random file names.
 func fillKey(i int) string {
 	h := scatter(i)
 	return fmt.Sprintf("customer-%02d/day-%04d/%016x.jpg", h%100, i/objectsPerDay, h)
@@ -55,7 +57,7 @@ func fillDate(at layout.RegistryTime) time.Time {
 	return time.UnixMilli(1_800_000_000_000 + int64(at)).UTC()
 }
 
-// fillPut is the PUT of the i-th object, of 100 KiB to 1 MiB. One in 10,000 lacks a chunk.
+// fillPut returns the PUT of the i-th object, of 100 KiB to 1 MiB. One object in 10,000 lacks a chunk.
 func fillPut(i int, at layout.RegistryTime, groups []layout.Group) PutObject {
 	key, h, date := fillKey(i), scatter(i), fillDate(fillClock(i))
 	size := int64(100<<10 + h>>8%(924<<10))
@@ -106,7 +108,7 @@ func openFiller(t *testing.T, dir string) *filler {
 	return f
 }
 
-// localRows is a replica that only reads a database.
+// localRows is a catalog.Replica that only reads from a Pebble database.
 type localRows struct {
 	catalog.Replica
 	db *pebble.DB
@@ -170,7 +172,8 @@ func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
 	return commands
 }
 
-// preparePuts sends the log entries that create the objects from first to end, until ctx ends.
+// preparePuts sends to batches the log entries that create the objects numbered from first up to end. It stops
+// early if ctx ends.
 func preparePuts(ctx context.Context, first, end int, groups []layout.Group, packs chan<- []byte) error {
 	defer close(packs)
 	for ; first < end && ctx.Err() == nil; first += txn.MaxPackCommands {
@@ -196,8 +199,8 @@ func preparePuts(ctx context.Context, first, end int, groups []layout.Group, pac
 
 func (f *filler) gigabytes() float64 { return float64(f.db.Metrics().DiskSpaceUsage()) / 1e9 }
 
-// fill adds objects until there are enough, the disk limit is reached or ctx ends. In any case it
-// ends with a day's objects that are applied directly, and have deduplication rows.
+// fill adds objects until there are enough, the disk limit is reached or ctx ends. In every case it then adds one
+// day's objects without applyStaged, so that they have deduplication rows.
 func (f *filler) fill(ctx context.Context) {
 	first, began, cpu := f.objects, time.Now(), cpuTime()
 	lastDay := min(objectsPerDay, *fillObjects/2)
@@ -216,7 +219,7 @@ func (f *filler) fill(ctx context.Context) {
 	}
 }
 
-// put has apply create the objects up to number end, and prints the progress.
+// put creates the objects up to number end by passing their log entries to apply, and prints the progress.
 func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byte, applied func(objects int))) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -245,18 +248,20 @@ func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byt
 const (
 	stagePacks = 16
 
-	// Kinds of rows; see internal/catalog/txn/DESIGN.md.
+	// Key prefixes of the kinds of rows; see internal/catalog/txn/DESIGN.md.
 	objectRows   = "jopy"
 	expiringRows = "dx"
 )
 
-// applyStaged is several times faster than applying to the large database, where each PUT searches
-// for rows that do not exist, because no key repeats. It applies a few packs at a time to a database
-// in memory that has all rows but those of objects, and copies the result. It leaves out the
-// deduplication rows, which would expire before the end.
+// applyStaged applies the entries several times faster than the large database could. There, each PUT would search
+// for rows that never exist, because no key repeats.
+//
+// It applies a few entries at a time to an in-memory database (a stage) that has all rows except those of objects,
+// and copies the result to the large database. It omits the deduplication rows, which would expire before the fill
+// ends.
 func (f *filler) applyStaged(packs <-chan []byte, applied func(int)) {
 	var copier errgroup.Group
-	copier.SetLimit(1) // in order, and while the next stage is applied
+	copier.SetLimit(1) // copy the stages in order, while the next stage is applied
 	stage := f.newStage(f.db)
 	for pack := range packs {
 		group := [][]byte{pack}
@@ -289,7 +294,7 @@ func (f *filler) newStage(from *pebble.DB) *pebble.DB {
 	return db
 }
 
-// copyRows copies all rows except those of some kinds.
+// copyRows copies all rows except those whose key begins with one of the bytes in except.
 func copyRows(to, from *pebble.DB, except string) error {
 	it, err := from.NewIter(nil)
 	if err != nil {
@@ -310,7 +315,8 @@ func copyRows(to, from *pebble.DB, except string) error {
 	return errors.Join(batch.Commit(pebble.NoSync), batch.Close())
 }
 
-// export makes the registry of a single voter from hard links to the rows, which stay unchanged.
+// export creates the registry of a single voter in dir. It uses hard links to the filled database, which is not
+// modified.
 func (f *filler) export(dir string) {
 	cfg := Config{Dir: dir}.withDefaults()
 	rows := cfg.rows(vfs.Default, func(err error) { f.t.Error(err) })

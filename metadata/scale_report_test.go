@@ -91,7 +91,7 @@ func childTest(t *testing.T, role string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// awaitCompactions keeps their CPU time out of the measurements.
+// awaitCompactions waits for Pebble's compactions, to keep their CPU time out of the measurements.
 func awaitCompactions(t *testing.T, db *pebble.DB) {
 	t.Helper()
 	for db.Metrics().Compact.NumInProgress > 0 && t.Context().Err() == nil {
@@ -192,7 +192,8 @@ func (r objectsReport) measureScans(objects int) {
 	})
 }
 
-// verifyStdin verifies a backup in a process of its own, which shows its memory.
+// verifyStdin verifies a backup from standard input. It runs in a separate process, so that its memory use can be
+// measured.
 func verifyStdin(t *testing.T) {
 	report, err := VerifyBackup(bufio.NewReaderSize(os.Stdin, 64<<10), func(int) {})
 	if err := expect("objects", report.Rows.Objects, *fillObjects, err); err != nil {
@@ -218,7 +219,8 @@ func (r objectsReport) measurePuts(objects int) {
 	})
 }
 
-// queueDeletes deletes objects of all ages through Raft. Nothing collects them.
+// queueDeletes deletes objects of all ages through Raft. No garbage collector runs, so they stay in the garbage
+// queue.
 func (r objectsReport) queueDeletes(objects, deletes int) {
 	r.measure(fmt.Sprintf("%d deletes through Raft", deletes), 1, func() error {
 		for first := 0; first < deletes; first += 1000 {

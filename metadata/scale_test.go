@@ -33,35 +33,34 @@ var (
 
 const partsPerUpload = 10_000
 
-// scaleNode is whom the registry of TestScale belongs to.
+// The node and cluster that own the registry of TestScale.
 var (
 	scaleNode    = testNodeID(200)
 	scaleCluster = layout.ClusterID{1}
 )
 
-// scaleFigures is what a process of its own finds out about a large registry.
+// scaleFigures holds the measurements that TestScaleProbe takes on a large registry.
 type scaleFigures struct {
 	Parts          int     `json:"parts"`
-	ReadySeconds   float64 `json:"ready_seconds"` // from Open to the first linearizable answer
-	ReadyMiB       int     `json:"ready_mib"`     // resident then
-	WorkedMiB      int     `json:"worked_mib"`    // and after all that follows
-	FirstListMs    float64 `json:"first_list_ms"` // 10,000 parts, nothing cached
-	ListMs         float64 `json:"list_ms"`       // median of later ones
-	PagedListMs    float64 `json:"paged_list_ms"` // the same in pages of 1,000
-	LookUpMs       float64 `json:"look_up_ms"`    // one upload of many, median
+	ReadySeconds   float64 `json:"ready_seconds"` // from Open to the first linearizable read
+	ReadyMiB       int     `json:"ready_mib"`     // resident memory at that point
+	WorkedMiB      int     `json:"worked_mib"`    // resident memory after the listings, snapshot and completion below
+	FirstListMs    float64 `json:"first_list_ms"` // listing 10,000 parts with a cold cache
+	ListMs         float64 `json:"list_ms"`       // the median of later listings
+	PagedListMs    float64 `json:"paged_list_ms"` // the same listing in pages of 1,000
+	LookUpMs       float64 `json:"look_up_ms"`    // the median lookup of one upload
 	SnapshotMs     float64 `json:"snapshot_ms"`
-	CompleteMs     float64 `json:"complete_ms"`       // of 10,000 parts
-	StallMs        float64 `json:"stall_ms"`          // the slowest commit of a part meanwhile
-	UndisturbedMs  float64 `json:"undisturbed_ms"`    // the slowest before
-	CatchUpMiBps   float64 `json:"catch_up_mib_s"`    // a new member, while commits go on
-	CatchUpSeconds float64 `json:"catch_up_seconds"`  // until it answers by itself
-	DiskMiB        int     `json:"disk_mib"`          // of the rows
-	CaughtUpMiB    int     `json:"with_follower_mib"` // resident, both nodes in one process
+	CompleteMs     float64 `json:"complete_ms"`       // completing an upload of 10,000 parts
+	StallMs        float64 `json:"stall_ms"`          // the slowest commit of a part during that completion
+	UndisturbedMs  float64 `json:"undisturbed_ms"`    // the slowest commit before it
+	CatchUpMiBps   float64 `json:"catch_up_mib_s"`    // the sync rate of a new member, while commits continue
+	CatchUpSeconds float64 `json:"catch_up_seconds"`  // the time until the new member serves reads
+	DiskMiB        int     `json:"disk_mib"`          // the size of the rows on disk
+	CaughtUpMiB    int     `json:"with_follower_mib"` // resident memory with both nodes in one process
 }
 
-// A registry of -scale parts works: every answer is right, in one process with
-// bounded memory. With -scale=10000000 -v the figures are those of
-// docs/reference/benchmarks.md.
+// A registry with -scale parts returns correct results, in one process with limited memory. With -scale=10000000
+// -v, the test prints the figures for docs/reference/benchmarks.md.
 func TestScale(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: mostly work of one goroutine")
@@ -85,8 +84,8 @@ func TestScale(t *testing.T) {
 	t.Logf("figures %s", figures)
 }
 
-// fillScale makes the registry of a single voter with many parts, as the state
-// machine makes it, behind a snapshot.
+// fillScale creates the registry of a single voter with the given number of parts. It applies commands to the
+// state machine directly, and then makes a snapshot.
 func fillScale(t *testing.T, dir string, parts int) {
 	t.Helper()
 	fs, cfg := vfs.Default, Config{Dir: dir}.withDefaults()
@@ -139,7 +138,7 @@ func fillScale(t *testing.T, dir string, parts int) {
 	}
 }
 
-// scalePart is a part as they really are: no two compress well.
+// scalePart returns a part with varied fields, so that the rows compress no better than real ones.
 func scalePart(i int, attempt layout.AttemptID) Part {
 	p := testPart(layout.PartNumber(i%partsPerUpload), 5<<20, attempt)
 	p.Modified = time.UnixMicro(1_700_000_000_000_000 + int64(i)*7_919_137%1_000_000_000_000).UTC()
@@ -157,7 +156,7 @@ func scaleRef(upload int) UploadRef {
 	return UploadRef{Bucket: "b", Key: scaleKey(upload), ID: testUpload(uint64(upload + 1))}
 }
 
-// scaleCluster is a cluster of nodes that opens the one that was filled.
+// openScale starts a single-node cluster on the registry that fillScale has created.
 func openScale(t *testing.T, tune func(*Config)) (*cluster, *testNode) {
 	t.Helper()
 	c := &cluster{t: t, dir: t.TempDir(), net: newNetwork(), id: scaleCluster, tune: tune, running: map[layout.NodeID]bool{}}
@@ -181,7 +180,7 @@ func median(n int, f func()) float64 {
 	return milliseconds(took[n/2])
 }
 
-// TestScaleProbe is the second process of TestScale.
+// TestScaleProbe takes the measurements of TestScale, in a child process.
 func TestScaleProbe(t *testing.T) {
 	if *scaleDir == "" {
 		t.Skip("helper: TestScale runs this in a process of its own")
@@ -224,7 +223,7 @@ func TestScaleProbe(t *testing.T) {
 	}
 	worst, stop := commitForever(t, n, inc)
 	undisturbed := time.Duration(0)
-	for range 100 { // commits at least
+	for range 100 { // each call waits for at least one commit
 		undisturbed = max(undisturbed, worst())
 	}
 	f.UndisturbedMs = milliseconds(undisturbed)
@@ -263,8 +262,8 @@ func TestScaleProbe(t *testing.T) {
 	fmt.Printf("figures %s\n", b)
 }
 
-// commitForever commits parts of a new upload one after the other. The first
-// function returned says what the slowest took since it was asked last.
+// commitForever commits parts of a new upload sequentially until stop is called. worst returns the duration of the
+// slowest commit since its previous call.
 func commitForever(t *testing.T, n *testNode, inc layout.Incarnation) (worst func() time.Duration, stop func()) {
 	t.Helper()
 	ref := newUpload(t, n, "b", "busy")
@@ -313,7 +312,7 @@ func listPaged(t *testing.T, n *testNode, ref UploadRef) {
 	}
 }
 
-// residentMiB is this process's memory, without pages of files.
+// residentMiB returns the resident memory of this process.
 func residentMiB(t *testing.T) int {
 	t.Helper()
 	return statusMiB(t, "VmRSS:")

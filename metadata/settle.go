@@ -9,15 +9,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// settle makes log, snapshots and rows fit each other before Raft sees them.
-// Raft starts from the newest snapshot and goes on with the log behind it. So
-// the rows must have that snapshot, and are restored from it if they are behind
-// after a crash; and the log must not begin later.
+// reconcileCopy makes the log, the snapshots and the rows (the state machine's database) consistent before Raft
+// starts. Raft starts from the newest snapshot and continues with the log entries after it. The rows must
+// therefore include that snapshot, and are restored from it if a crash has left them behind. There must also be no
+// gap between the snapshot and the log.
 //
-// If the newest snapshot is damaged, an older one will do if the log reaches
-// back to it, or a fresh one of the rows if it reaches back to them. But no
-// less than any snapshot claims: this node told the leader that it has that
-// much, and others rely on it. A node that cannot must not go on as itself.
+// If the newest snapshot is damaged, an older one is used, provided that the log reaches back to it. Failing that,
+// a new snapshot is made from the rows, provided that the log reaches back to them. In every case, the node must
+// still reach the highest index of any snapshot, even a damaged one (Store.Claim), because it has acknowledged
+// those entries to the leader. If it cannot, the copy counts as damaged.
 func (r *Raft) settle() error {
 	for {
 		list, err := r.snapshots.List()
@@ -38,7 +38,7 @@ func (r *Raft) settle() error {
 	}
 	rows, claim := r.fsm.machine.Position().Index, r.snapshots.Claim()
 	if r.journal.Log.Last() >= claim && r.logFollows(0) == nil {
-		return nil // new, or all of it is in the log
+		return nil // the registry is new, or the log still has every entry
 	}
 	if err := r.logFollows(rows); err != nil {
 		return err
@@ -46,7 +46,8 @@ func (r *Raft) settle() error {
 	return r.snapshotRows()
 }
 
-// startFrom makes sure that this node can go on from a snapshot.
+// startFrom restores the rows from a snapshot if they are behind it, and checks that the log continues from that
+// snapshot.
 func (r *Raft) startFrom(meta *raft.SnapshotMeta) error {
 	if meta.Index > r.fsm.machine.Position().Index {
 		_, reader, err := r.snapshots.Open(meta.ID)
@@ -60,9 +61,9 @@ func (r *Raft) startFrom(meta *raft.SnapshotMeta) error {
 	return r.logFollows(meta.Index)
 }
 
-// logFollows reports as damage a log, which has no gaps, that does not begin
-// right after index or before, or that ends, as the rows do, before what a
-// snapshot claims.
+// logFollows checks that the log continues from the given index. It returns ErrDamaged if entries between index
+// and the start of the log are missing, or if both the log and the rows end before the highest index of any
+// snapshot.
 func (r *Raft) logFollows(index uint64) error {
 	log := r.journal.Log
 	first, last, removed := log.First(), log.Last(), log.Removed()
@@ -75,9 +76,9 @@ func (r *Raft) logFollows(index uint64) error {
 	return nil
 }
 
-// checkLogEnd reports as damage rows that are ahead of both log and snapshots on the only voter.
-// That happens when files are copied at different times. No leader would send the missing
-// entries, so new ones would get their indexes and be skipped as already applied.
+// checkLogEnd returns ErrDamaged if this node is the only voter and its rows are ahead of both the log and the
+// snapshots. That happens when the files were copied at different times. No other leader could send the missing
+// entries, so new entries would get their indexes and be skipped as already applied.
 func (r *Raft) checkLogEnd() error {
 	rows, last := r.fsm.machine.Position().Index, max(r.journal.Log.Last(), r.snapshots.Newest())
 	if rows <= last {
@@ -90,7 +91,7 @@ func (r *Raft) checkLogEnd() error {
 	return disk.Damagef("log", "ends at entry %d, but the rows have entry %d", last, rows)
 }
 
-// snapshotRows makes a snapshot of the rows as they are, for Raft to start from.
+// snapshotRows makes a snapshot of the current rows, from which Raft can start.
 func (r *Raft) snapshotRows() error {
 	servers, err := readServers(r.state.DB())
 	if err != nil {
@@ -103,8 +104,8 @@ func (r *Raft) snapshotRows() error {
 	return r.snapshots.Make(r.ctx, r.state, rows.Index, rows.Term, servers)
 }
 
-// replaceDamagedSnapshots has a fresh snapshot made whenever one turned out to
-// be damaged: a follower that needs one must not wait for the next by chance.
+// replaceDamagedSnapshots takes a new snapshot whenever one is found to be damaged. Otherwise a follower that
+// needs a snapshot would have to wait for the next regular one.
 func (r *Raft) replaceDamagedSnapshots() {
 	for {
 		select {
@@ -112,7 +113,7 @@ func (r *Raft) replaceDamagedSnapshots() {
 			return
 		case <-r.snapshots.Damaged():
 		}
-		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil { // nothing may have been applied yet
+		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil { // retry, because Raft refuses a snapshot until it has applied an entry
 			if tick.Sleep(r.ctx, r.cfg.HeartbeatTimeout) != nil {
 				return
 			}

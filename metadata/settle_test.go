@@ -37,7 +37,7 @@ func flipIn(t *testing.T, pattern ...string) {
 	}
 }
 
-// snapshotDirs are the directories of a stopped node's snapshots, oldest first.
+// snapshotDirs returns the directories of a stopped node's snapshots, oldest first.
 func snapshotDirs(t *testing.T, n *testNode) []string {
 	t.Helper()
 	dirs, err := filepath.Glob(filepath.Join(n.dir, "snapshots", "snapshot-*"))
@@ -48,17 +48,17 @@ func snapshotDirs(t *testing.T, n *testNode) []string {
 	return dirs
 }
 
-// A node whose newest snapshot is damaged starts from what is left if that is
-// everything it had, and does not start if it is less.
+// A node whose newest snapshot is damaged starts if its remaining files still cover every entry that it had.
+// Otherwise Open fails.
 func TestStartWithDamagedSnapshots(t *testing.T) {
 	t.Parallel()
 	manifestOf := func(dir string) []string { return []string{dir, "manifest"} }
 	rowsOf := func(dir string) []string { return []string{dir, "rows", "MANIFEST-*"} }
 	type damage struct {
 		newest, older func(dir string) []string
-		rows          bool // gone
+		rows          bool // delete the live rows too
 	}
-	const shortLog, wholeLog = 1, 1000 // entries behind a snapshot
+	const shortLog, wholeLog = 1, 1000 // values of Config.TrailingEntries
 	tests := []struct {
 		name     string
 		trailing uint64
@@ -110,7 +110,7 @@ func TestStartWithDamagedSnapshots(t *testing.T) {
 					t.Fatalf("Upload = %v", err)
 				}
 			}
-			second := c.add() // only a sound snapshot or the log brings it up
+			second := c.add() // a new member can catch up only from an intact snapshot or the log
 			if err := n.AddMember(t.Context(), second.id, 1); err != nil {
 				t.Fatal(err)
 			}
@@ -119,7 +119,7 @@ func TestStartWithDamagedSnapshots(t *testing.T) {
 	}
 }
 
-// A leader that finds its snapshot damaged while it sends it makes a fresh one.
+// A leader that finds its snapshot damaged while sending it takes a new snapshot.
 func TestDamagedSnapshotIsReplacedByAFreshOne(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) {
@@ -147,7 +147,7 @@ func TestDamagedSnapshotIsReplacedByAFreshOne(t *testing.T) {
 	c.sameState()
 }
 
-// faultyFS fails with err what matches, while broken is set, and counts it.
+// faultyFS fails the matching operations while broken is set, and counts those failures.
 type faultyFS struct {
 	vfs.FS
 	broken atomic.Bool
@@ -166,8 +166,8 @@ func newFaultyFS(err error, match func(errorfs.Op) bool) *faultyFS {
 	return f
 }
 
-// A follower whose disk is full in the middle of a snapshot from the leader
-// keeps its rows and takes the snapshot once there is room.
+// If a follower's disk fills up while it receives a snapshot, the follower keeps its rows. It installs the
+// snapshot once there is free space.
 func TestFullDiskInTheMiddleOfASnapshot(t *testing.T) {
 	t.Parallel()
 	fs := newFaultyFS(syscall.ENOSPC, func(op errorfs.Op) bool {
@@ -176,7 +176,7 @@ func TestFullDiskInTheMiddleOfASnapshot(t *testing.T) {
 	opened := 0
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 1, 10*time.Millisecond
-		if opened++; opened > 1 { // not the leader
+		if opened++; opened > 1 { // only the follower gets the faulty file system
 			cfg.fs = fs
 		}
 	})

@@ -19,7 +19,8 @@ func (d *slowDisk) slow(open logOpener) logOpener {
 	}
 }
 
-// slowWorld forms a cluster in virtual time, whose appends all take as long as the result says.
+// slowWorld starts a simulated cluster in virtual time. The returned slowDisk sets the latency of log appends on
+// all nodes.
 func slowWorld(t *testing.T, nodes int) (*world, *slowDisk) {
 	w, d := newWorld(t, 1, 1), &slowDisk{}
 	w.tune = func(cfg *Config) { cfg.openLog, cfg.HeartbeatTimeout = d.slow(cfg.openLog), DefaultHeartbeatTimeout }
@@ -31,7 +32,8 @@ func slowWorld(t *testing.T, nodes int) (*world, *slowDisk) {
 	return w, d
 }
 
-// writeConcurrently runs writers that pause for different times, of up to spread, before each write.
+// writeConcurrently runs concurrent writers. Before each write, each writer pauses for a different time of at most
+// spread.
 func writeConcurrently(t *testing.T, nodes []*process, writers, writes int, spread time.Duration) {
 	var wg sync.WaitGroup
 	for i := range writers {
@@ -79,7 +81,7 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 		d.takes.Store(int64(600 * time.Millisecond))
 		writeConcurrently(t, w.running(), 12, 10, time.Second)
 		leader := w.theLeader()
-		for _, latency := range []time.Duration{time.Second, 2800 * time.Millisecond} { // a fast drive would count as stuck
+		for _, latency := range []time.Duration{time.Second, 2800 * time.Millisecond} { // without the earlier slow appends, the longer latency would count as a stuck disk
 			d.takes.Store(int64(latency))
 			writeConcurrently(t, []*process{leader}, 1, 2, 0)
 		}

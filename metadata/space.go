@@ -19,17 +19,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// A registry must not run into a full disk: half of what Raft and Pebble do
-// there cannot be undone. So it watches the room in its directory and gives
-// way in time:
+// spaceLevel classifies the free space in the registry's directory. Raft and Pebble cannot recover from every
+// failed write, so the registry reacts before the disk is full:
 //
-//	room        below       a node
-//	low         LowSpace    says so; with a majority of voters low, commands that grow the registry are refused
-//	none        reserves    stores nothing any more: it acknowledges nothing and does not lead
+//   - spaceLow, below Config.LowSpace: the node reports the level to the leader. Unless a majority of voters has
+//     enough space, the leader refuses commands that grow the registry.
+//   - spaceNone, below the stop threshold (see reserves): the node stores no log entries, so it acknowledges none
+//     and cannot lead.
 //
-// A ballast file is kept for the moment when room runs out nevertheless, because
-// others use the disk too: it is given up, and what shrinks the registry goes on.
-// All of it comes back by itself with the room.
+// Other programs may still fill the disk. For that case, the node reserves space in a ballast file. It deletes the
+// file when space runs out, so that commands that shrink the registry can continue. When space is freed, the node
+// returns to normal and creates the ballast again automatically.
 type room int32
 
 const (
@@ -43,31 +43,31 @@ func (r room) String() string {
 }
 
 const (
-	// The default of LowSpace: a twentieth of the file system, but no more
-	// than this.
+	// maxLowSpace caps the default of Config.LowSpace, which is 5% of the file system.
 	maxLowSpace = 256 << 20
-	// The ballast of a registry that is empty; it does for a log of deletes.
+	// minBallast is the size of the ballast for an empty registry. It leaves space to log a series of deletes.
 	minBallast  = 8 << 20
 	ballastName = "ballast"
-	// spareFiles are file descriptors kept for when the process has no more.
+	// spareFiles is the number of file descriptors that are held in reserve, and released when the process reaches
+	// its limit.
 	spareFiles = 16
 )
 
-// space watches the room of one directory.
+// space tracks the free space in one directory, and holds the ballast and the spare file descriptors.
 type space struct {
 	fs   vfs.FS
 	dir  string
-	low  uint64 // 0: by the size of the file system
+	low  uint64 // Config.LowSpace; 0 selects the default
 	room atomic.Int32
 
-	ranOut chan struct{} // room for one: look now
+	ranOut chan struct{} // signals watchSpace that a write has found the disk full
 
-	mu      sync.Mutex // guards the reserves
-	ballast uint64     // bytes of it, 0: none that this process made
+	mu      sync.Mutex // guards ballast and spare
+	ballast uint64     // the size of the ballast file; 0 if this process has not created one
 	spare   []vfs.File
 }
 
-// openSpace looks at the room once, and makes the reserves if there is enough.
+// openSpace checks the free space once, and creates the ballast if there is enough.
 func openSpace(cfg Config) *space {
 	s := &space{fs: cfg.fs, dir: cfg.Dir, low: cfg.LowSpace, ranOut: make(chan struct{}, 1)}
 	s.look()
@@ -76,13 +76,14 @@ func openSpace(cfg Config) *space {
 
 func (s *space) now() room { return room(s.room.Load()) }
 
-// look judges the room there is and returns what it was before.
+// refresh updates the level from the current free space, deletes or creates the ballast accordingly, and returns
+// the previous level.
 func (s *space) look() (before room) {
 	before = s.now()
 	s.refill()
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	if err != nil {
-		return before // a file system that does not tell is watched by its errors
+		return before // without usage figures, only failed writes change the level
 	}
 	low := s.limit(usage)
 	stop, ballast := reserves(s.size(), low)
@@ -99,15 +100,17 @@ func (s *space) look() (before room) {
 	return before
 }
 
-// reserves returns below how much room a registry of so many bytes stores nothing,
-// and the ballast with which it goes on. To shrink, the rows are written anew, so
-// there is room for them twice. The one is a quarter of the other, or half: the
-// registry may have grown since the ballast was made.
+// reserves returns two sizes for a registry of size bytes: stop, the free space below which the node stores no
+// entries, and the size of the ballast. Shrinking the registry rewrites its rows, so the ballast is twice the
+// registry's size. stop is between a quarter and a half of the ballast.
+// Deleting the ballast
+// therefore frees more than stop, even if the registry has grown since the ballast was created.
 func reserves(size, low uint64) (stop, ballast uint64) {
 	return min(max(size/2, minBallast/2), low/4), min(max(2*size, minBallast), low/2)
 }
 
-// size is what the log and the rows take. Snapshots have the same tables.
+// size returns the bytes used by the log and the rows. Snapshots are not counted, because they share their tables
+// with the rows.
 func (s *space) size() (total uint64) {
 	if info, err := s.fs.Stat(filepath.Join(s.dir, journal.LogName)); err == nil {
 		total = uint64(info.Size())
@@ -115,7 +118,7 @@ func (s *space) size() (total uint64) {
 	return total + sizeOf(s.fs, filepath.Join(s.dir, rowsName))
 }
 
-// sizeOf adds up the files below dir; those that go meanwhile do not count.
+// sizeOf returns the total size of the files under dir. It ignores files that disappear during the scan.
 func sizeOf(fs vfs.FS, dir string) (total uint64) {
 	names, err := fs.List(dir)
 	if err != nil {
@@ -138,8 +141,8 @@ func (s *space) limit(u vfs.DiskUsage) uint64 {
 	return cmp.Or(s.low, min(maxLowSpace, u.TotalBytes/20))
 }
 
-// judge has some play in it, so that a state does not come and go with every
-// file.
+// classifySpace returns the level for avail free bytes. It applies hysteresis, so that the level does not flip
+// whenever a file is created or deleted.
 func judge(before room, avail, low, stop uint64) room {
 	switch {
 	case avail < stop, before == roomNone && avail < stop+stop/2:
@@ -150,7 +153,7 @@ func judge(before room, avail, low, stop uint64) room {
 	return roomEnough
 }
 
-// exhausted is called when a write found no room, before it is tried again.
+// exhausted is called when a write has failed because the disk is full, before the write is retried.
 func (s *space) exhausted() {
 	s.room.Store(int32(roomNone))
 	s.giveUpBallast()
@@ -161,12 +164,11 @@ func (s *space) giveUpBallast() (given bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ballast = 0
-	return s.fs.Remove(filepath.Join(s.dir, ballastName)) == nil // one of an earlier run counts as well
+	return s.fs.Remove(filepath.Join(s.dir, ballastName)) == nil // also removes a ballast file from an earlier run
 }
 
-// makeBallast reserves room that nobody uses: the first time anew, whatever is
-// there, and again once a quarter more is wanted. Where that cannot be done,
-// there is no ballast.
+// makeBallast allocates the ballast file. The first call replaces any file from an earlier run. Later calls
+// replace the file only if size has grown by at least a quarter. If the allocation fails, there is no ballast.
 func (s *space) makeBallast(size uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +187,7 @@ func (s *space) makeBallast(size uint64) {
 	}
 }
 
-// refill opens the spare files that are missing.
+// refill opens spare file descriptors until there are spareFiles of them.
 func (s *space) refill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -198,19 +200,18 @@ func (s *space) refill() {
 	}
 }
 
-// giveUpSpares closes them, for somebody who needs a file now.
+// releaseSpares closes the spare file descriptors, so that other files can be opened.
 func (s *space) giveUpSpares() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.spare {
-		_ = f.Close() // a directory that was only read
+		_ = f.Close() // a read-only handle of the directory, so an error loses nothing
 	}
 	s.spare = nil
 }
 
-// wrap returns a file system for the rows. A write that finds no room is tried
-// once more without the ballast, an open that finds no descriptor once more
-// without the spares.
+// wrap returns the file system that Pebble uses for the rows. A write that finds the disk full is retried once
+// after deleting the ballast. An open that runs out of file descriptors is retried once after closing the spares.
 func (s *space) wrap(fs vfs.FS) vfs.FS {
 	return spareFS{vfs.OnDiskFull(fs, s.exhausted), s}
 }
@@ -252,11 +253,12 @@ func (f spareFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.F
 	return f.again(func() (vfs.File, error) { return f.FS.ReuseForWrite(old, name, c) })
 }
 
-// dutyLog is the log of a node that has room. Without, nothing is stored, and
-// so nothing acknowledged: a follower does not answer for the entry, and a
-// leader steps down. Only a change of the members that has begun is stored all the
-// same: it is small, and a leader that could not would have to leave service (see
-// Log). Any other fault of the disk ends the service of this copy.
+// guardedLog wraps the Raft log to enforce the free space level, measure appends and handle disk errors.
+//
+// At spaceNone it refuses new entries, so a follower does not acknowledge them and a leader steps down.
+// Configuration changes are stored even then. They are small, and a leader that fails to store one must go out of
+// service, because Raft adopts the configuration anyway (see journal.Log). Any disk error other than a lack of
+// space or file descriptors takes the registry out of service.
 type dutyLog struct {
 	raft.LogStore
 	space   *space
@@ -279,8 +281,8 @@ func (d dutyLog) DeleteRange(first, last uint64) error {
 	return d.see(d.LogStore.DeleteRange(first, last))
 }
 
-// see draws the conclusions from an error. Those that are no fault of the disk,
-// such as an entry that is refused, have none.
+// handleError reacts to a full disk or a disk fault, and returns err. It ignores errors that the disk did not
+// cause, such as a rejected entry.
 func (d dutyLog) see(err error) error {
 	var errno syscall.Errno
 	switch {
@@ -293,7 +295,7 @@ func (d dutyLog) see(err error) error {
 	return err
 }
 
-// watchSpace keeps the judgement of the room fresh.
+// watchSpace refreshes the free space level periodically and logs its changes.
 func (r *Raft) watchSpace() {
 	for {
 		select {
@@ -317,14 +319,14 @@ func (r *Raft) watchSpace() {
 		}
 		if now == roomNone {
 			ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout)
-			_ = r.TransferLeadership(ctx) // if not, the first entry that is not stored ends it
+			_ = r.TransferLeadership(ctx) // if this fails, the leader steps down at the first entry that it cannot store
 			cancel()
 		}
 	}
 }
 
-// noteRoom decides, on the leader, whether the registry may grow: while fewer
-// than a majority of the voters have room, or are not known to, it may not.
+// updateFull decides on the leader whether the registry may grow. Growth is refused if the voters that are not
+// known to be low on space are no majority. Unresponsive voters do not count as low.
 func (r *Raft) noteRoom(seats []seat) {
 	voters, low := 0, 0
 	for _, s := range seats {

@@ -25,7 +25,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// roomFS is a file system that says what room it has.
+// freeSpaceFS is a file system that reports avail as its free space.
 type roomFS struct {
 	vfs.FS
 	avail *atomic.Uint64
@@ -36,8 +36,8 @@ func (f roomFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 }
 func (f roomFS) Unwrap() vfs.FS { return f.FS }
 
-// newRoomCluster returns a cluster and the room of each node, plenty at first.
-// Room is low below 1000 bytes.
+// newFreeSpaceCluster returns a cluster and the free space of each node, which is ample at first. Below 1000
+// bytes, a node is low on space.
 func newRoomCluster(t *testing.T, n int) (*cluster, []*atomic.Uint64) {
 	var rooms []*atomic.Uint64
 	of := map[layout.NodeID]*atomic.Uint64{}
@@ -60,8 +60,8 @@ func (c *cluster) create(n *testNode, key string) error {
 	return n.CreateUpload(ctx, Upload{UploadRef: UploadRef{Bucket: "b", Key: key, ID: layout.NewUploadID()}})
 }
 
-// While a majority has little room, nothing may be added on any node, and
-// aborts and deletes go on.
+// While a majority of voters is low on space, commands that grow the registry fail on every node. Aborts and
+// deletes still work.
 func TestLittleRoomRefusesWhatGrows(t *testing.T) {
 	t.Parallel()
 	c, rooms := newRoomCluster(t, 3)
@@ -91,8 +91,7 @@ func TestLittleRoomRefusesWhatGrows(t *testing.T) {
 	c.sameState()
 }
 
-// createBucket makes a bucket, as soon as the leader has heard of room that
-// came back.
+// createBucket creates a bucket. It retries after ErrFull, until the leader has learned that space was freed.
 func (c *cluster) createBucket(n *testNode, name string) {
 	c.t.Helper()
 	c.eventually("room for bucket "+name, func() bool {
@@ -104,8 +103,8 @@ func (c *cluster) createBucket(n *testNode, name string) {
 	})
 }
 
-// A node without room stores nothing, acknowledges nothing and does not lead.
-// The others go on without it, and it comes back by itself.
+// A node without free space stores and acknowledges no entries, and does not lead. The other nodes continue
+// without it, and it catches up automatically once space is freed.
 func TestNodeWithoutRoomLeavesDutyAndComesBack(t *testing.T) {
 	t.Parallel()
 	c, rooms := newRoomCluster(t, 3)
@@ -159,8 +158,8 @@ func TestJudgementOfRoomHasSomePlay(t *testing.T) {
 	}
 }
 
-// What is kept free is little for an empty registry, and grows with it: what it
-// takes to shrink the rows is room for them once more.
+// The ballast file is small for an empty registry and grows with the registry, because shrinking the rows needs
+// space to rewrite them.
 func TestReservesGrowWithTheRegistry(t *testing.T) {
 	dir := t.TempDir()
 	var avail atomic.Uint64
@@ -197,7 +196,7 @@ func TestReservesGrowWithTheRegistry(t *testing.T) {
 	}
 }
 
-// mountSmall makes a file system of the given size, or skips the test.
+// mountSmall mounts a tmpfs of the given size, or skips the test if that is not permitted.
 func mountSmall(t *testing.T, size int) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -212,8 +211,7 @@ func mountSmall(t *testing.T, size int) string {
 	return dir
 }
 
-// hog takes all the room there is, but for the given rest, and returns what
-// gives it back.
+// hog fills the file system except for rest bytes, and returns a function that frees the space again.
 func hog(t *testing.T, dir string, rest uint64) (giveBack func()) {
 	t.Helper()
 	usage, err := vfs.Default.GetDiskUsage(dir)
@@ -227,7 +225,8 @@ func hog(t *testing.T, dir string, rest uint64) (giveBack func()) {
 	}
 	size := int64(usage.AvailBytes) - int64(rest)
 	for size > 0 && unix.Fallocate(int(f.Fd()), 0, 0, size) != nil {
-		size -= 64 << 10 // somebody was faster; but what is given up now is not ours
+		// the registry has written in the meantime; do not measure again, or a deleted ballast would be taken too
+		size -= 64 << 10
 	}
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
@@ -239,9 +238,8 @@ func hog(t *testing.T, dir string, rest uint64) (giveBack func()) {
 	}
 }
 
-// The disk of one node, and then of all, fills up for real in the middle of
-// writes, again and again. Whatever was acknowledged is there afterwards, on
-// every node, and nobody had to help.
+// The disk of one node, and later of all nodes, repeatedly fills up during writes. The test uses real file
+// systems. Afterwards every node has every acknowledged write, without any manual recovery.
 func TestFullDisksLoseNothing(t *testing.T) {
 	t.Parallel()
 	const size = 192 << 20
@@ -258,7 +256,7 @@ func TestFullDisksLoseNothing(t *testing.T) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 200, 50, 50*time.Millisecond
 		cfg.Timeout = time.Second
 	})
-	t.Cleanup(c.close) // before the file systems go
+	t.Cleanup(c.close) // close the nodes before the file systems are unmounted
 	inc := stock(t, c.leader())
 	ref := UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
 	decide(t, "CreateUpload", nil, func() error { return c.nodes[0].CreateUpload(t.Context(), Upload{UploadRef: ref}) })
@@ -356,8 +354,8 @@ func TestFullDisksLoseNothing(t *testing.T) {
 	t.Logf("%d parts acknowledged of %d tried", count(), sequence.Load())
 }
 
-// A registry that somebody else leaves no room at all goes on with what makes it
-// smaller, whatever it holds, also after a restart.
+// If another program uses up all free space, a registry of any size can still apply the commands that shrink it,
+// even after a restart.
 func TestAFullDiskCanBeLeftAtAnySize(t *testing.T) {
 	t.Parallel()
 	for _, parts := range []int{0, 60_000} {
@@ -371,7 +369,7 @@ func TestAFullDiskCanBeLeftAtAnySize(t *testing.T) {
 				cfg.Dir, cfg.LowSpace, cfg.SpaceInterval = filepath.Join(dir, "registry"), 0, 20*time.Millisecond
 				cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 200, 50, 50*time.Millisecond
 			})
-			t.Cleanup(c.close) // before the file system goes
+			t.Cleanup(c.close) // close the node before the file system is unmounted
 			n := c.leader()
 			inc := stock(t, n)
 			var refs []UploadRef
@@ -430,8 +428,8 @@ func (l faultyLog) StoreLogs(logs []*raft.Log) error {
 	return l.File.StoreLogs(logs)
 }
 
-// A disk that fails ends the service of its node, with a reason, and of no
-// other. Once it is well, the copy goes on.
+// A disk fault takes only the affected node out of service, and Run reports the cause. Once the disk works again,
+// the same copy can be reopened.
 func TestDiskFaultTakesTheNodeOutOfService(t *testing.T) {
 	t.Parallel()
 	fails := map[layout.NodeID]*atomic.Bool{}
@@ -477,10 +475,10 @@ func TestDiskFaultTakesTheNodeOutOfService(t *testing.T) {
 	c.sameState()
 }
 
-// childEnv names the test that runs in a child.
+// childEnv is the environment variable that names the test running in a child process.
 const childEnv = "METADATA_TEST_CHILD"
 
-// inChild runs the test in a process of its own, and returns true there.
+// inChild runs the current test again in a child process. It returns true in the child and false in the parent.
 func inChild(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(childEnv) == t.Name() {
@@ -494,7 +492,7 @@ func inChild(t *testing.T) bool {
 	return false
 }
 
-// commitMany commits parts of an upload in full packs.
+// commitMany commits parts of an upload in full batches.
 func commitMany(t *testing.T, n *testNode, ref UploadRef, inc layout.Incarnation, from, count int) error {
 	for i := from; i < from+count; i += txn.MaxPackCommands {
 		var commands []catalog.Proposal
@@ -515,8 +513,8 @@ func commitMany(t *testing.T, n *testNode, ref UploadRef, inc layout.Incarnation
 	return nil
 }
 
-// A process that may open no more files goes on with the spare ones, through
-// new files for the rows, and loses nothing.
+// A process that reaches its limit of open files uses the spare descriptors to create new tables for the rows, and
+// loses no data.
 func TestOutOfFiles(t *testing.T) {
 	if !inChild(t) {
 		return
@@ -547,7 +545,7 @@ func TestOutOfFiles(t *testing.T) {
 	}
 	const rounds, count = 3, 1000
 	g, _ := n.state.Acquire()
-	for round := range rounds { // each makes new files
+	for round := range rounds { // each flush creates new files
 		if err := commitMany(t, n, ref, inc, round*count, count); err != nil {
 			t.Fatalf("commit: %v", err)
 		}
@@ -574,11 +572,11 @@ func TestOutOfFiles(t *testing.T) {
 	}
 }
 
-// brokenFS fails every write to some files once it is broken.
+// brokenFS fails every write to the matching files while broken is set.
 type brokenFS struct {
 	vfs.FS
 	broken *atomic.Bool
-	files  string // a pattern of their names
+	files  string // a glob pattern for the file names
 }
 
 func (f brokenFS) Unwrap() vfs.FS { return f.FS }
@@ -618,16 +616,15 @@ func (f brokenFile) Write(b []byte) (int, error) {
 	return f.File.Write(b)
 }
 
-// Rows that cannot be written end the service of their node, and neither the
-// process nor its shutdown. What was acknowledged is in the log, and the copy
-// goes on once the disk does.
+// If the rows cannot be written, the registry goes out of service, but the process neither exits nor hangs in
+// Close. The acknowledged writes are in the log, so the copy can be reopened once the disk works.
 func TestRowsThatCannotBeWrittenEndTheService(t *testing.T) {
 	t.Parallel()
 	testRowsThatCannotBeWritten(t, "*.sst")
 }
 
-// Nor does a list of tables that cannot be written, at which Pebble would end
-// the process. Some of its goroutines stay, so this one is of its own.
+// The same holds if Pebble cannot write its manifest, where by default it would exit the process. Pebble then
+// leaks goroutines, so this test runs in a child process.
 func TestAManifestThatCannotBeWrittenEndsTheService(t *testing.T) {
 	if inChild(t) {
 		testRowsThatCannotBeWritten(t, "MANIFEST-*")
@@ -648,7 +645,7 @@ func testRowsThatCannotBeWritten(t *testing.T, files string) {
 	broken[bad.id].Store(true)
 	c.eventually("the end of its service", func() bool {
 		if g, ok := bad.state.Acquire(); ok {
-			_, _ = g.DB.AsyncFlush() // the failure is what is waited for
+			_, _ = g.DB.AsyncFlush() // the flush is meant to fail
 			bad.state.Release(g)
 		}
 		_ = commitMany(t, bad, ref, inc, 0, 100)
@@ -668,7 +665,7 @@ func testRowsThatCannotBeWritten(t *testing.T, files string) {
 	c.sameState()
 }
 
-// startAgain opens the copy of a node whose disk had a fault.
+// startAgain renews and reopens the copy of a node after a disk fault.
 func (c *cluster) startAgain(n *testNode) {
 	c.t.Helper()
 	if err := Renew(n.dir); err != nil {

@@ -6,17 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft uses its transport before NewRaft returns. What the transport asks of it must have
-// an answer by then: nothing is known.
+// The Raft library starts to use its transport before raft.NewRaft returns, and so before r.raft is set. The
+// transport's callbacks in this file are safe to call during that time, and return zero values.
 
-// bringsUp reports whether this node leads term and has to bring the member up
-// to date.
+// replicatesTo reports whether this node is the leader of term and the server id is in its configuration.
 func (r *Raft) bringsUp(term uint64, id raft.ServerID) bool {
 	return r.hasStarted() && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
 		slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == id })
 }
 
-// commitIndex is Raft's, 0 before there is one.
+// commitIndex returns Raft's commit index, or 0 before Raft has started.
 func (r *Raft) commitIndex() uint64 {
 	if !r.hasStarted() {
 		return 0
@@ -24,7 +23,7 @@ func (r *Raft) commitIndex() uint64 {
 	return r.raft.CommitIndex()
 }
 
-// latestServers are those of servers, none before there are any.
+// latestServers returns the servers of the latest configuration, or nil before Raft has started.
 func (r *Raft) latestServers() []raft.Server {
 	if !r.hasStarted() {
 		return nil
@@ -32,7 +31,7 @@ func (r *Raft) latestServers() []raft.Server {
 	return r.servers()
 }
 
-// hasStarted reports whether raft is set: it begins to call its transport before.
+// hasStarted reports whether r.raft is set.
 func (r *Raft) hasStarted() bool { return isClosed(r.started) }
 
 func isClosed(c <-chan struct{}) bool {

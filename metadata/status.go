@@ -13,36 +13,35 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Status describes one node's registry at one moment. It is for people and
-// status pages; nothing may be decided by it.
+// Status describes one node's registry at one moment. It is for display only; do not base decisions on it.
 type Status struct {
 	Node       layout.NodeID
 	Generation Generation
-	Leader     layout.NodeID // zero: none known
+	Leader     layout.NodeID // zero if no leader is known
 	Role       string        // "leader", "follower", "candidate" or "shutdown"
 	Term       uint64
 
 	CommitIndex   uint64
-	AppliedIndex  uint64 // of this node's state machine
-	LastIndex     uint64 // of this node's log
+	AppliedIndex  uint64 // the last entry that this node has applied
+	LastIndex     uint64 // the last entry in this node's log
 	SnapshotIndex uint64
 	RegistryTime  layout.RegistryTime
 
-	// LastContact is how long ago this follower heard from its leader; 0 on
-	// the leader, -1 if never.
+	// LastContact is the time since this follower last heard from its leader. It is 0 on the leader, and -1 if
+	// there was no contact yet.
 	LastContact time.Duration
 
-	CutOff bool          // this node hears from the leader but cannot call it, and so serves no client
-	Alone  bool          // this leader refuses what clients write, for no other server has all it has
-	Slow   time.Duration // how long this node stands still again and again, too long to lead; 0: it does not
-	Room   string        // for this node's registry: "enough", "low" or "none"
-	Digest Digest        // the newest of this node; zero: none yet
+	CutOff bool          // this node hears from the leader but cannot call it, so it cannot serve clients
+	Alone  bool          // this leader refuses client writes, because no other server has stored all its entries
+	Slow   time.Duration // the length of this process's repeated stalls, if they make it too slow to lead; otherwise 0
+	Room   string        // the free space for this node's registry: "enough", "low" or "none"
+	Digest Digest        // this node's latest hash of its rows; zero if there is none yet
 	Audit  Audit
 
-	Mirror      string // where this node's registry has its mirror; "": it has none
-	MirrorFault error  // why it has none, if there is a place for one
+	Mirror      string // the directory of the registry's mirror on another local drive, or ""
+	MirrorFault error  // why there is no mirror, although a drive is available for one
 
-	Servers []Server // Raft's configuration, by node ID
+	Servers []Server // the Raft configuration, sorted by node ID
 	Failed  error    // why this node's registry is out of service, or nil
 }
 
@@ -51,18 +50,19 @@ type Server struct {
 	Node       layout.NodeID
 	Generation Generation
 	Voter      bool
-	Backs      bool // it has what is answered for, as far as it is there; see backers
+	Backs      bool // the leader expects this server to hold a second copy of acknowledged writes; see secondcopy.go
 
-	// LastContact and AppliedIndex are what the leader last learned; -1 and 0
-	// on other nodes and for servers that never answered.
+	// LastContact and AppliedIndex come from the server's last response to the leader. They are -1 and 0 if this
+	// node is not the leader, or the server has never responded. This node's own entry has 0 and its applied
+	// index.
 	LastContact  time.Duration
 	AppliedIndex uint64
 }
 
-// Leads reports whether this node leads, as far as it knows. It costs nothing.
+// Leads reports whether this node believes that it is the leader. It is cheap and contacts no other node.
 func (r *Raft) Leads() bool { return r.raft.State() == raft.Leader }
 
-// Status returns what this node knows of itself and its registry now.
+// Status returns the current state of this node's registry, from local information only.
 func (r *Raft) Status() Status {
 	_, leader := r.raft.LeaderWithID()
 	s := Status{
@@ -106,7 +106,7 @@ func (r *Raft) Status() Status {
 	return s
 }
 
-// since is how long ago t was, or -1 for never.
+// since returns the time since t, or -1 if t is zero.
 func since(t time.Time) time.Duration {
 	if t.IsZero() {
 		return -1
@@ -114,5 +114,6 @@ func since(t time.Time) time.Duration {
 	return time.Since(t)
 }
 
-// Changes grows whenever records of this copy may have changed, and not as time goes by.
+// Changes returns a counter that increases whenever records in this copy may have changed. Entries that only
+// advance registry time do not increase it.
 func (r *Raft) Changes() uint64 { return r.fsm.changes.Load() }

@@ -22,48 +22,47 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// ErrQuorum reports that the voters of a registry are, or can be, a majority:
-// it needs no recovery.
+// ErrQuorum reports that a majority of the voters is available, so the registry needs no recovery.
 var ErrQuorum = errors.New("the registry still has a quorum")
 
-// Survivor is a copy of a registry that has lost its quorum, taken up without
-// one: nobody votes, nothing is proposed, and the copy stays what it is. A
-// registry of another cluster is made of it by Recover.
+// Survivor is a copy of a registry whose cluster has lost its quorum. It is opened without Raft, so it neither
+// votes nor accepts commands. Recover creates the registry of a new cluster from it, and leaves the copy's
+// contents unchanged.
 type Survivor struct {
 	r       *Raft
-	servers []raft.Server // by the latest configuration in the log, committed or not
+	servers []raft.Server // the latest configuration in the log, committed or not
 	report  SurvivorReport
 
-	rows    func(io.Writer) error                   // writes the rows as a backup
-	rest    func(visit func(*raft.Log) error) error // visits the entries that follow them
-	salvage *salvage                                // nil unless Salvage opened it
+	rows    func(io.Writer) error                   // writes the state machine's rows in the backup format
+	rest    func(visit func(*raft.Log) error) error // visits the log entries that the rows do not include
+	salvage *salvage                                // nil unless Salvage opened the copy
 	damaged bool                                    // the node cannot vote with this copy
 }
 
-// SurvivorReport is what a copy knows. What the voters acknowledged after its
-// last entry is not in it.
+// SurvivorReport describes the contents of a copy. The other voters may have acknowledged later entries, which the
+// copy knows nothing about.
 type SurvivorReport struct {
 	Cluster    layout.ClusterID
 	Node       layout.NodeID
 	Generation Generation
 	Committed  uint64              // the last log entry known to be committed
-	Last       uint64              // the last log entry there is; those in between may never have been acknowledged
-	LastTerm   uint64              // its term
-	Time       layout.RegistryTime // of entry Committed
-	Written    time.Time           // when the log was last changed, by the node's clock
+	Last       uint64              // the last log entry; entries after Committed may never have been acknowledged
+	LastTerm   uint64              // the term of entry Last
+	Time       layout.RegistryTime // the registry time of entry Committed
+	Written    time.Time           // when the log was last changed, by the node's wall clock
 	Members    []RaftMember
 
-	// Only Salvage sets the rest.
+	// Only Salvage sets the following fields.
 	Source   string   // where the rows come from
 	Damage   []string // what could not be read
 	Stored   uint64   // the last entry known to have been stored; those after Last are lost
 	Complete bool     // the copy provably has every entry that the node stored
 
-	DerivedProblems []string // of the rows, which Recover recomputes; see BackupReport
+	DerivedProblems []string // wrong counters and other derived values, which Recover recomputes; see BackupReport
 }
 
-// OpenSurvivor takes up the registry in cfg.Dir, which no other process may
-// use. It finds damage as Open does. Of cfg.Peers, Term is used.
+// OpenSurvivor opens the registry in cfg.Dir, which no other process may be using. It detects damage as Open does.
+// It uses only the Term method of cfg.Peers.
 func OpenSurvivor(cfg Config) (_ *Survivor, err error) {
 	cfg = cfg.withDefaults()
 	cfg.Existing = true
@@ -97,17 +96,18 @@ func (s *Survivor) Close() error { return errors.Join(s.r.Close(), s.salvage.clo
 // its vote.
 func (s *Survivor) MarkDamaged() { s.damaged = true }
 
-// OnlyVoter reports whether this copy's server has a vote, and no other has.
+// OnlyVoter reports whether this copy's server is the only voter.
 func (s *Survivor) OnlyVoter() bool { return onlyVoter(s.servers, s.r.self) }
 
 func onlyVoter(servers []raft.Server, self codec.Server) bool {
 	return len(servers) > 0 && !slices.ContainsFunc(servers, func(s raft.Server) bool { return (s.Suffrage == raft.Voter) != (s.ID == self.ID()) })
 }
 
-// Report says what the copy has.
+// Report describes the contents of the copy.
 func (s *Survivor) Report() SurvivorReport { return s.report }
 
-// look fills in the report, given the rows' last entry and configuration.
+// fillReport fills in the report from the position and Raft configuration of the rows, and from the log entries
+// after them.
 func (s *Survivor) look(rows txn.Position, c raft.Configuration) error {
 	cfg := s.r.cfg
 	s.report = SurvivorReport{
@@ -134,7 +134,7 @@ func (s *Survivor) look(rows txn.Position, c raft.Configuration) error {
 	return err
 }
 
-// replay visits the entries of the log from index on.
+// replay calls visit for each log entry from index on.
 func (s *Survivor) replay(index uint64, visit func(*raft.Log) error) error {
 	for last := s.r.journal.Log.Last(); last > 0 && index <= last; index++ {
 		var l raft.Log
@@ -148,10 +148,9 @@ func (s *Survivor) replay(index uint64, visit func(*raft.Log) error) error {
 	return nil
 }
 
-// AskOthers asks the members the copy knows whether they are there. It returns
-// why those that did not answer could not be asked, or ErrQuorum: the voters that
-// answer would, with this one, be a majority. A generation that was given up does
-// not answer for the one after.
+// AskOthers contacts every other member in the copy's configuration, and returns the error for each member that
+// did not respond. It also returns ErrQuorum if the voters that responded, together with this node, form a
+// majority. A member that has since replaced its copy with a new generation counts as not responding.
 func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]error, err error) {
 	errs := fanout.Map(s.servers, func(peer raft.Server) (err error) {
 		if server := codec.ServerOf(peer.ID); server != s.r.self {
@@ -181,10 +180,10 @@ func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]erro
 	return silent, err
 }
 
-// Recover makes a registry of the copy in cfg.Dir, as RestoreBackup makes one
-// of a backup. It has every entry of the copy's log, also those of which is not
-// known whether they were committed: one may have been acknowledged, and who
-// was told nothing must expect either.
+// Recover creates a registry in cfg.Dir from the copy, as RestoreBackup does from a backup. It applies every entry
+// in the copy's log, including entries that are not known to be committed. Such an entry may have been
+// acknowledged. If it was not, applying it is still correct, because a client that got no response must expect
+// either outcome.
 func (s *Survivor) Recover(cfg Config, progress func(rows int)) (report BackupReport, err error) {
 	err = piped(s.r.ctx, s.rows, func(r io.Reader) (err error) {
 		report, err = restore(r, cfg, progress, func(to *snapshot.State) error { return s.applyRest(cfg, to) })
@@ -193,11 +192,11 @@ func (s *Survivor) Recover(cfg Config, progress func(rows int)) (report BackupRe
 	return report, err
 }
 
-// piped has read take what write produces, and returns when both have ended.
+// piped connects the output of write to the input of read, and returns when both have finished.
 func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan struct{})
-	go func() { // ends with the pipe
+	go func() { // ends at the latest when the pipe is closed
 		defer close(written)
 		w.CloseWithError(write(&untilDone{ctx, context.Background(), w}))
 	}()
@@ -205,19 +204,19 @@ func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader
 	r.CloseWithError(err)
 	<-written
 	if ctx.Err() != nil {
-		return context.Cause(ctx) // not damage, although the stream was cut off
+		return context.Cause(ctx) // the stream was cut off by the cancellation, so do not report damage
 	}
 	return err
 }
 
-// applyRest applies the entries that the rows of the copy do not have.
+// applyRest applies the log entries that the copy's rows do not include to the database to.
 func (s *Survivor) applyRest(cfg Config, to *snapshot.State) error {
 	var failure error
 	f, err := openFSM(s.r.ctx, to, cfg.Cluster, func(err error) { failure = err })
 	if err != nil {
 		return err
 	}
-	f.digests.stop() // nobody is here to compare them
+	f.digests.stop() // there are no other members to compare digests with
 	return s.rest(func(l *raft.Log) error {
 		if l.Type == raft.LogCommand || l.Type == raft.LogConfiguration {
 			f.Apply(l)

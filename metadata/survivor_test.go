@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// survivor takes up the copy of a stopped node.
+// survivor opens the copy of a stopped node with OpenSurvivor.
 func (c *cluster) survivor(n *testNode) *Survivor {
 	c.t.Helper()
 	s, err := OpenSurvivor(Config{Dir: n.dir, Node: n.id, Generation: n.gen, Cluster: c.id, Peers: testPeers{c.net, n.id}, LowSpace: 1 << 20})
@@ -26,16 +26,15 @@ func (c *cluster) survivor(n *testNode) *Survivor {
 	return s
 }
 
-// succeed is a cluster of another ID in which nothing runs yet.
+// newRestoredCluster returns a cluster with a new ID and no nodes yet.
 func (c *cluster) succeed() *cluster {
 	next := &cluster{t: c.t, dir: c.t.TempDir(), net: newNetwork(), id: layout.NewClusterID(), running: map[layout.NodeID]bool{}}
 	c.t.Cleanup(next.close)
 	return next
 }
 
-// Property: of one copy alone comes a registry with all that was acknowledged
-// and reached the copy, the entries behind the rows included, and the copy
-// stays what it was.
+// Recover turns a single copy into a working registry. That registry has every entry that reached the copy,
+// including log entries that were not applied yet. The copy itself is unchanged.
 func TestRecoveredCopyIsACluster(t *testing.T) {
 	t.Parallel()
 	old := newCluster(t, 3, nil)
@@ -102,8 +101,8 @@ func TestRecoveredCopyIsACluster(t *testing.T) {
 	c.sameState()
 }
 
-// appendEntry has a command in the log of a stopped node, as its leader had
-// sent it before it went.
+// appendEntry appends a command to the log of a stopped node, as if the leader had replicated it just before
+// failing.
 func appendEntry(t *testing.T, cfg Config, cmd txn.Command) {
 	t.Helper()
 	cfg = cfg.withDefaults()
@@ -127,8 +126,8 @@ func appendEntry(t *testing.T, cfg Config, cmd txn.Command) {
 	}
 }
 
-// Property: a copy is not recovered while there is a quorum, or would be one if
-// its node ran; a voter whose copy was given up since does not count.
+// AskOthers returns ErrQuorum if there is a quorum, or would be if this node ran. A voter that has since discarded
+// its copy does not count.
 func TestNoRecoveryWhileThereIsAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -159,8 +158,7 @@ func TestNoRecoveryWhileThereIsAQuorum(t *testing.T) {
 	}
 }
 
-// A copy with a byte that is not what it was is nothing to go on with, and
-// neither is one that never had anything.
+// OpenSurvivor refuses a damaged copy and an empty copy.
 func TestADamagedCopyIsNotRecovered(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
@@ -173,7 +171,7 @@ func TestADamagedCopyIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[16+60] ^= 2 // of a page that says where everything else is
+	b[16+60] ^= 2 // in a meta page of the bbolt file
 	if err := os.WriteFile(filepath.Join(n.dir, journal.LogName), b, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -6,24 +6,26 @@ import (
 )
 
 const (
-	// maxStretch is the largest factor by which a slow drive extends a timeout.
+	// maxStretch is the largest factor by which a slow drive or a busy node extends a timeout.
 	maxStretch = 6
 
-	// commitAppends is how many appends a command may have to wait for: those of the leader and a
-	// follower, for its own batch and for those ahead of it on both nodes.
+	// commitAppends is how many log appends a command may have to wait for. It covers the appends on the leader
+	// and on a follower, for the command's own batch and for the batches queued before it.
 	commitAppends = 10
 
-	// stuckAppends is how many times longer than recent ones an append must take to count as stuck.
+	// stuckAppends is how many times longer than the slowest recent append an append must take before the disk
+	// counts as stuck.
 	stuckAppends = 4
 )
 
-// stretch extends a timeout so that it covers a number of appends on this node's drive.
+// stretch extends a timeout to cover the given number of log appends, each as slow as the slowest recent one. The
+// result is at most maxStretch times timeout.
 func (r *Raft) stretch(timeout time.Duration, appends int) time.Duration {
 	return min(max(timeout, time.Duration(appends)*r.pace.slowest()), maxStretch*timeout)
 }
 
-// driveTimeout is how long an operation waits for the log or the rows. A single node allows time
-// for a sleeping drive to spin up, because no other node could serve the request.
+// driveTimeout returns how long an operation waits for a command to be committed or applied. A single node allows
+// time for a sleeping drive to spin up, because no other node could serve the request.
 func (r *Raft) driveTimeout() time.Duration {
 	if _, ok := r.leads(); ok && r.isOnlyServer() {
 		return maxStretch * r.cfg.Timeout
@@ -33,8 +35,8 @@ func (r *Raft) driveTimeout() time.Duration {
 
 func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
 
-// getsMoreTime reports whether an operation that began then and has timed out should go on, because
-// load may be the only cause.
+// getsMoreTime reports whether an operation that started at began and has timed out should be retried. It should
+// if the node is overloaded (see Config.Busy), because the load may be the only cause.
 func (r *Raft) getsMoreTime(ctx context.Context, began time.Time) bool {
 	took := time.Since(began)
 	return ctx.Err() == nil && r.ctx.Err() == nil && took >= r.cfg.Timeout && took < maxStretch*r.cfg.Timeout && r.busy()

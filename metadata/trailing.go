@@ -5,16 +5,19 @@ import (
 	"time"
 )
 
-// A follower that has received a snapshot needs the entries after it. Sending a large registry
-// takes minutes, in which a busy leader would compact those entries away, and then send the next
-// snapshot, and so on. So the leader keeps a longer log meanwhile.
+// This file decides how many entries the leader keeps in its log after a snapshot.
+//
+// A follower that has received a snapshot needs the entries after it. Sending a large snapshot takes minutes. In
+// that time, a busy leader would remove those entries from its log, and would have to send another snapshot, again
+// and again. The leader therefore keeps a longer log during and shortly after a snapshot transfer.
 
 const (
-	// resyncEntries limits that log.
+	// resyncEntries is the maximum number of entries kept for such a follower.
 	resyncEntries = 1 << 20
-	// catchUpFactor times the duration of a transfer is left for the follower to fetch the entries.
+	// After a transfer, the follower has catchUpFactor times the transfer's duration to fetch the entries.
 	catchUpFactor = 2
-	// Afterwards each snapshot removes shrinkFactor times SnapshotEntries. Appends wait for that.
+	// After that time, the log shrinks gradually, because appends wait while entries are removed. Each snapshot
+	// removes about shrinkFactor times Config.SnapshotEntries entries.
 	shrinkFactor = 4
 )
 
@@ -22,10 +25,10 @@ const (
 type resyncs struct {
 	mu      sync.Mutex
 	sending int
-	until   time.Time // the end of the time for catching up
+	until   time.Time // until when the longer log is kept for followers that are catching up
 }
 
-// begin notes a transfer, and returns the function to call at its end.
+// begin records the start of a snapshot transfer, and returns the function to call when it ends.
 func (s *resyncs) begin() (end func(sent bool)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,8 +50,8 @@ func (s *resyncs) active() bool {
 	return s.sending > 0 || time.Now().Before(s.until)
 }
 
-// trailingEntries returns how many entries the next snapshot should leave in the log, given the
-// current setting. Low disk space takes priority over a follower.
+// trailingEntries returns how many entries the next snapshot should leave in the log, given the current setting.
+// If disk space is low, no extra entries are kept, even if a follower needs them.
 func (r *Raft) trailingEntries(current uint64) uint64 {
 	usual := r.cfg.TrailingEntries
 	switch {

@@ -53,7 +53,7 @@ func TestTheLeaderTicksAgainWhileExpiredRowsAreLeft(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.TickInterval = time.Hour })
 	n := c.nodes[0]
 	stock(t, n)
-	for range 6 { // each refusal is remembered for a day
+	for range 6 { // each command fails, and its result is kept in a row that expires after a day
 		p := txn.Pack{Time: n.clock()}
 		for range txn.MaxPackCommands {
 			b, err := catalog.EncodeCommand(bucketCommand("b"))
@@ -72,7 +72,7 @@ func TestTheLeaderTicksAgainWhileExpiredRowsAreLeft(t *testing.T) {
 	n.lead.mu.Lock()
 	n.lead.base += 2 * txn.AttemptLifetime
 	n.lead.mu.Unlock()
-	for i, want := range []bool{true, true, false, false} { // 1,536 rows, 576 at a time
+	for i, want := range []bool{true, true, false, false} { // 1,536 rows, of which each tick deletes 576
 		if early := n.advanceTime() != nil; early != want {
 			t.Errorf("tick %d asks for an early one: %t, want %t", i, early, want)
 		}

@@ -7,8 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// A node that was away gets all that it missed, though that is more than fits into
-// a message.
+// A node that was offline receives all the entries that it missed, even if they do not fit into one message.
 func TestTrimmedEntriesFollow(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -23,7 +22,7 @@ func TestTrimmedEntriesFollow(t *testing.T) {
 		heal := w.net.block(way{lead.node.id, away.node.id}, way{away.node.id, lead.node.id})
 		for i := range 3 << 20 / MaxSettingSize {
 			document := make([]byte, MaxSettingSize)
-			document[1] = byte(i) // the first says in which form it is
+			document[1] = byte(i) // byte 0 selects the format of the setting, so vary byte 1
 			if err := lead.ChangeSetting(t.Context(), "b", SettingPolicy, document); err != nil {
 				t.Fatal(err)
 			}

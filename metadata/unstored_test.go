@@ -18,8 +18,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// Raft's library adopts a configuration that it could not store. If this fails,
-// it is mended: then Log need not break down for one any more.
+// hashicorp/raft adopts a configuration even if it could not store it. If this test fails, the library has been
+// fixed, and journal.Log no longer needs to take the registry out of service in that case.
 func TestPitfallAnUnstoredConfigurationIsAdopted(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		log := crampedLog{raft.NewInmemStore(), &atomic.Bool{}}
@@ -40,7 +40,7 @@ func TestPitfallAnUnstoredConfigurationIsAdopted(t *testing.T) {
 		if err := r.AddNonvoter("b", "b", 0, time.Second).Error(); !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("AddNonvoter with a full disk = %v, want %v", err, syscall.ENOSPC)
 		}
-		synctest.Wait() // the library answers first, and then adopts it
+		synctest.Wait() // the library completes the future before it adopts the configuration
 		c := r.GetConfiguration()
 		if n := len(c.Configuration().Servers); c.Error() != nil || n != 2 {
 			t.Errorf("%d servers, %v, after a change that was not stored; the library adopts it no more", n, c.Error())
@@ -51,7 +51,7 @@ func TestPitfallAnUnstoredConfigurationIsAdopted(t *testing.T) {
 	})
 }
 
-// crampedLog has no room for configurations while it is full.
+// fullLog fails to store configuration entries while full is set.
 type crampedLog struct {
 	raft.LogStore
 	full *atomic.Bool
@@ -71,9 +71,9 @@ type crampedFile struct {
 	io.Closer
 }
 
-// A leader has no room for a vote that it gives. It loses its office, gets it
-// back, and goes on to the next vote; in that moment the network is cut. If it
-// counts the vote that was never stored, each side is a majority of what it knows.
+// A leader has no space to store the promotion of a member. It loses leadership, regains it, and begins to promote
+// the next member. At that moment the network is partitioned. If the leader counted the promotion that it never
+// stored, each side would be a majority of the configuration that it knows.
 func TestAVoteThatWasNotStoredCountsNowhere(t *testing.T) {
 	for _, run := range []struct {
 		name   string
@@ -107,14 +107,14 @@ func TestAVoteThatWasNotStoredCountsNowhere(t *testing.T) {
 	}
 }
 
-// loseAVote forms the cluster, and returns once it is cut in two.
+// loseAVote starts the cluster and runs that scenario. It returns once the network is partitioned.
 func (w *world) loseAVote(fill func(*process, *atomic.Bool)) (heal func()) {
 	var (
-		first     *virtualNode // leads, and has its disk filled
+		first     *virtualNode // the initial leader, whose disk fills up
 		filled    bool
 		cut       atomic.Bool
 		full      = map[layout.NodeID]*atomic.Bool{}
-		oldVoters []*virtualNode // but for first
+		oldVoters []*virtualNode // the other initial voters
 	)
 	empty := func(p *process) {
 		full[p.node.id].Store(false)
@@ -158,8 +158,8 @@ func (w *world) loseAVote(fill func(*process, *atomic.Bool)) (heal func()) {
 	return heal
 }
 
-// giveBack has a node hand leadership to another one, with room again, before it
-// changes anything itself.
+// giveBack frees the space of the node to, and transfers leadership back to it from the node from, before from
+// makes any membership change.
 func (w *world) giveBack(from layout.NodeID, to *virtualNode, empty func(*process)) {
 	leads := func(p *process) bool { return p.node.id == from && p.raft.State() == raft.Leader }
 	for {
@@ -171,7 +171,7 @@ func (w *world) giveBack(from layout.NodeID, to *virtualNode, empty func(*proces
 		if p := to.up(); p != nil {
 			empty(p)
 			transfer := func() raft.Future { return all[i].raft.LeadershipTransferToServer(p.self.ID(), p.self.Address()) }
-			_ = all[i].await(w.t.Context(), transfer) // or again
+			_ = all[i].await(w.t.Context(), transfer) // on failure, the loop tries again
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -192,7 +192,7 @@ func (w *world) cutOff(some []*virtualNode) (heal func()) {
 	return w.net.block(links...)
 }
 
-// createOnAll has each node make a bucket, and returns those acknowledged.
+// createOnAll creates one bucket through each node, and returns the names of the buckets that were acknowledged.
 func (w *world) createOnAll() (acknowledged []string) {
 	var mu sync.Mutex
 	var asking sync.WaitGroup

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// What lets somebody in is confirmed once per RightsAge: a node that cannot ask
-// the others any more goes on for that long and then answers nobody.
+// Keys and permissions are confirmed with the leader once per RightsAge. A partitioned node keeps using them for
+// that long, and then returns ErrUnavailable.
 func TestRightsAreYoung(t *testing.T) {
 	t.Parallel()
-	var elapsed atomic.Int64 // all nodes' monotonic clock
+	var elapsed atomic.Int64 // the monotonic clock of all nodes
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
 	})

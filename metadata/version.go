@@ -14,18 +14,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// Pledges are promises never to run a program again that does not know a version. A
-// member gives one before the cluster gets that version, so that nobody is left behind.
+// Pledges gives access to the minimum versions of nodes. A node's minimum version (its pledge) is a durable
+// promise never to run a release that does not support that cluster version. The cluster version determines which
+// data formats may be written. Every member raises its minimum version before the cluster version rises, so every
+// member can always read the log.
 type Pledges interface {
-	// Own is the version that this node has pledged.
+	// Own returns this node's minimum version.
 	Own() Version
-	// Ask has a node pledge, this one included. A node whose registry is open does so
-	// in Raft.Pledge.
+	// Ask makes a node, which may be this one, raise its minimum version to v. If that node's registry is open,
+	// the node must save the version through Raft.Pledge.
 	Ask(ctx context.Context, node layout.NodeID, v Version) error
 }
 
-// noPledges is for a registry whose node cannot pledge: its cluster stays at the
-// version it has.
+// fixedVersion is the default Pledges. It cannot raise minimum versions, so the cluster version never rises.
 type noPledges struct{}
 
 func (noPledges) Own() Version { return Version1 }
@@ -34,19 +35,19 @@ func (noPledges) Ask(context.Context, layout.NodeID, Version) error { return err
 
 var errNoPledges = errors.New("this registry is not configured to raise the minimum version")
 
-// Version returns the version of the cluster, as this node's rows have it.
+// Version returns the cluster version according to this node's copy of the registry.
 func (r *Raft) Version() Version { return Version(r.fsm.version.Load()) }
 
-// Knows reports whether all members know v, so that a new form may take the place of
-// an old one.
+// Knows reports whether the cluster version is at least v. If so, all members support v, and its formats may be
+// used instead of older ones.
 func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 
-// Require returns nil if all members know v, else ErrNotYet. It is for what has no
-// old form; a command asks by itself.
+// Require returns ErrNotYet unless the cluster version is at least v. Use it for features that have no older
+// format to fall back to. Commands are checked automatically when they are proposed.
 func (r *Raft) Require(v Version) error { return txn.Require(r.Version(), v) }
 
-// Pledge runs save, which makes a pledge of this node durable. Meanwhile the node adds
-// no member, for it would have asked less of it.
+// Pledge calls save, which must durably raise this node's minimum version. The node adds no member during the
+// call, because it might have asked that member only for the old minimum version.
 func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 	done, err := r.changeServers(ctx)
 	if err != nil {
@@ -56,15 +57,18 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 	return save()
 }
 
-// RaiseVersion has every member pledge v, and then gives the cluster that version.
-// It is for the node that leads. If it fails half-way, some have pledged and the
-// version is what it was; another try goes on from there.
+// RaiseVersion makes every member raise its minimum version to v, and then raises the cluster version to v. It
+// must be called on the leader. If it fails partway, some members have a higher minimum version and the cluster
+// version is unchanged. It is safe to call again.
 //
-// Why no member is left behind: the entry counts only if the membership is still the
-// one that was asked. Whoever joins after the entry is let in by a leader that has
-// pledged, and so has to pledge first. A leader that looked at its pledge earlier has
-// appended the new member before it pledged (Pledge), and so before the entry; or it led
-// in a later term, and then the entry is never committed.
+// Every member that receives the log entry supports v:
+//
+//   - The entry takes effect only if the membership is still the one that was asked.
+//   - A member that joins after the entry is added by a leader whose minimum version is v, and that leader first
+//     requires v of the new member.
+//   - Suppose that a leader checked a new member against its old minimum version. The lock in Pledge ensures that
+//     it appended that member before it raised its own minimum version. Either the member then precedes the entry
+//     in the log, and the first case applies, or that leader had a later term, and the entry is never committed.
 func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if v > Known {
 		return fmt.Errorf("%w: version %d requested, but this release supports only up to %d", ErrInvalid, v, Known)
@@ -97,12 +101,12 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err := results[0].Err(); err != nil {
 		return err
 	}
-	r.lookAfterMirror() // its format depends on the version
+	r.lookAfterMirror() // the mirror's format depends on the cluster version
 	r.log.Info("raised the cluster version", "version", v)
 	return nil
 }
 
-// askPledges asks all members at the same time.
+// askMinimumVersion asks all members concurrently to raise their minimum version to v.
 func (r *Raft) askPledges(ctx context.Context, members []RaftMember, v Version) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -114,8 +118,8 @@ func (r *Raft) askPledges(ctx context.Context, members []RaftMember, v Version) 
 	})...)
 }
 
-// askNewcomer has a node that wants to be a member pledge what the leader has pledged.
-// A program that knows of no pledges does for Version1 alone.
+// askNewcomer makes a joining node raise its minimum version to v, the leader's own. Version1 needs no request, so
+// a release that has no minimum versions can join only a cluster at Version1.
 func (r *Raft) askNewcomer(ctx context.Context, node layout.NodeID, v Version) error {
 	if v == Version1 || node == r.cfg.Node {
 		return nil

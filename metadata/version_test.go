@@ -20,11 +20,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// promises are the pledges of a world's nodes, as their disks have them. A node may
-// run an old program, which knows Version1 alone and of no pledges.
+// minVersions holds the durable minimum versions (see Pledges) of the nodes of a simulated cluster. A node may run
+// an old release, which supports only Version1 and cannot raise its minimum version.
 type promises struct {
 	w      *world
-	before func(layout.NodeID) // a pledge is saved; nil: nothing happens there
+	before func(layout.NodeID) // if set, is called before a node saves a minimum version
 
 	mu    sync.Mutex
 	old   map[layout.NodeID]bool
@@ -37,7 +37,8 @@ func promisesOf(w *world) *promises {
 	return p
 }
 
-// setOld changes the program of a node. One that has pledged has no way back.
+// setOld sets whether a node runs the old release. A node that has raised its minimum version cannot be
+// downgraded.
 func (p *promises) setOld(node layout.NodeID, old bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,10 +85,10 @@ func (p ownPromises) Ask(ctx context.Context, node layout.NodeID, v Version) err
 			return other.Pledge(ctx, func() error { return p.save(node, v) })
 		}
 	}
-	return p.save(node, v) // one that is no member yet
+	return p.save(node, v) // the node is not running in this cluster, for example because it is still joining
 }
 
-// theLeader waits for one that may act.
+// theLeader waits until there is exactly one ready leader, and returns it.
 func (w *world) theLeader() *process {
 	w.t.Helper()
 	if !w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 }) {
@@ -108,7 +109,7 @@ func TestTheVersionWaitsForTheLastMember(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		p := promisesOf(w)
 		w.form(4)
-		lead, last := w.theLeader(), w.nodes[3].id // it has no vote, and counts all the same
+		lead, last := w.theLeader(), w.nodes[3].id // a non-voter must support the version too
 		p.setOld(last, true)
 		if err := lead.RaiseVersion(t.Context(), Version2); err == nil || lead.Version() != Version1 {
 			t.Errorf("with an old member RaiseVersion = %v, version %d", err, lead.Version())
@@ -143,8 +144,9 @@ func TestTheVersionWaitsForTheLastMember(t *testing.T) {
 	})
 }
 
-// The leader is lost when all have pledged and before the entry. From then on no old
-// node may become a member, whoever leads, or the next entry would end it.
+// The leader fails after all members have raised their minimum version, but before it appends the entry that
+// raises the cluster version. No later leader may add a node with the old release, because that node could not
+// apply the entry.
 func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -176,7 +178,8 @@ func TestALeaderLostBetweenPledgesAndEntry(t *testing.T) {
 	})
 }
 
-// An old node gets in while the others are asked.
+// A node with the old release joins while the members are being asked to raise their minimum version. The cluster
+// version must not rise.
 func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -199,8 +202,8 @@ func TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack(t *testing.T) {
 	})
 }
 
-// A leader that is adding a member has asked of it what it had pledged itself, so it
-// pledges no more until the member is in.
+// A leader that is adding a member has asked that member only for the leader's current minimum version. The leader
+// therefore does not raise its own until the member has been added.
 func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -225,8 +228,8 @@ func TestNobodyPledgesWhileAddingAMember(t *testing.T) {
 	})
 }
 
-// However a command that needs a later version gets to the leader, it does not get
-// into the log.
+// A command that needs a higher cluster version never reaches the log, whether it is proposed on the leader or
+// forwarded to it.
 func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
@@ -260,9 +263,8 @@ func TestNothingNewerThanTheClusterReachesTheLog(t *testing.T) {
 	})
 }
 
-// Property: whatever the network, the disks and the clocks do, and whenever programs are
-// exchanged or old nodes join, a cluster that has a version has no member that has not
-// pledged it. Once all run the new program, the version rises.
+// No member's minimum version is ever below the cluster version, despite network, disk and clock faults, upgrades,
+// downgrades, and old nodes that join. Once all members run the new release, the cluster version rises.
 func TestTheVersionInVirtualTime(t *testing.T) {
 	t.Parallel()
 	rng, more := testrand.New(t), testrand.More(t)
@@ -277,7 +279,7 @@ func upgradeThrough(t *testing.T, seed uint64) {
 	w := newWorld(t, seed, 1)
 	p := promisesOf(w)
 	w.form(3 + rng.IntN(3))
-	first := slices.Clone(w.nodes) // those that take the place of a wiped one are new
+	first := slices.Clone(w.nodes) // nodes that later replace a wiped node run the new release
 	for _, n := range first {
 		p.setOld(n.id, true)
 	}
@@ -296,7 +298,7 @@ func upgradeThrough(t *testing.T, seed uint64) {
 			case 0: // an old node joins
 				guests = append(guests, layout.NewNodeID())
 				p.setOld(guests[len(guests)-1], true)
-				_ = any.AddMember(ctx, guests[len(guests)-1], 1) // refused, or made to leave
+				_ = any.AddMember(ctx, guests[len(guests)-1], 1) // the node is refused, or is removed later
 			case 1:
 				p.dismiss(guests)
 			case 2:
@@ -304,7 +306,7 @@ func upgradeThrough(t *testing.T, seed uint64) {
 			case 3, 4:
 				p.setOld(first[own.IntN(len(first))].id, false)
 			default:
-				_ = any.RaiseVersion(ctx, Version2) // mostly it does not lead, or somebody is old
+				_ = any.RaiseVersion(ctx, Version2) // usually fails, because the node is not the leader or a member runs the old release
 			}
 			p.check()
 		}
@@ -326,7 +328,7 @@ func upgradeThrough(t *testing.T, seed uint64) {
 	w.close()
 }
 
-// dismiss has nodes removed that are members.
+// dismiss removes those of the given nodes that are members.
 func (p *promises) dismiss(guests []layout.NodeID) {
 	for _, any := range p.w.running() {
 		m, err := any.Members(context.Background())
@@ -335,14 +337,14 @@ func (p *promises) dismiss(guests []layout.NodeID) {
 		}
 		for _, member := range m.Members {
 			if slices.Contains(guests, member.Node) && member.Wish != WishGone {
-				_ = change(any, MembersChange{Verb: MembersRemove, Node: member.Node, Force: true}) // or the next time
+				_ = change(any, MembersChange{Verb: MembersRemove, Node: member.Node, Force: true}) // on failure, a later call tries again
 			}
 		}
 		return
 	}
 }
 
-// check looks for a member that was left behind.
+// check fails the test if a member's minimum version is below the cluster version.
 func (p *promises) check() {
 	p.w.t.Helper()
 	for _, any := range p.w.running() {

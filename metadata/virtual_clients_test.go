@@ -15,9 +15,12 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// The clients of a world work on a few subjects at a time: keys with a few
-// uploads each. What is asked about one key says nothing about another, so a
-// subject gives way to a fresh one before its history is long to check.
+// This file implements the clients of the simulated cluster (see world). They record their operations for the
+// linearizability check.
+//
+// subjects holds the few subjects that the clients currently work on. A subject is an object key with a few
+// uploads. Operations on different keys are independent, so each subject is replaced before its history becomes
+// expensive to check.
 type subjects struct {
 	recorder  *history.Recorder
 	versioned versionedBuckets
@@ -31,21 +34,20 @@ type subjects struct {
 type subject struct {
 	key     string
 	uploads []layout.UploadID
-	left    int                    // operations until it gives way
-	ended   int                    // operations without an answer
-	etag    atomic.Pointer[string] // of an object that was seen or made; nil: none
+	left    int                    // the number of operations until the subject is replaced
+	ended   int                    // the number of writes with an unknown outcome
+	etag    atomic.Pointer[string] // the ETag of the object that was last read or written, or nil
 }
 
 const (
 	subjectsAtOnce = 5
 	subjectUploads = 4
 	subjectParts   = 3
-	subjectLength  = 50 // operations
-	subjectUnknown = 4  // operations without an answer
+	subjectLength  = 50 // the maximum number of operations per subject
+	subjectUnknown = 4  // the maximum number of writes with an unknown outcome per subject
 )
 
-// pick returns a subject and one of its uploads, or none if it is time for
-// another one.
+// pick returns a subject and one of its uploads. It returns a zero ID if the caller should create a new upload.
 func (s *subjects) pick(rng *rand.Rand) (*subject, layout.UploadID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,8 +77,7 @@ func (s *subjects) unknown(x *subject) {
 	x.ended++
 }
 
-// client works through the process at its place, while it is up, until ctx
-// ends.
+// client sends random operations until ctx ends. place selects which of the running processes it uses.
 func (w *world) client(ctx context.Context, s *subjects, place int, seed uint64, think time.Duration) {
 	rng := rand.New(rand.NewPCG(w.seed, seed))
 	c := s.recorder.Client()
@@ -97,8 +98,8 @@ func (w *world) client(ctx context.Context, s *subjects, place int, seed uint64,
 	}
 }
 
-// ask makes one call and notes what was answered. A process that crashed
-// meanwhile has answered nothing.
+// ask performs one random operation and records its result. If the process crashed during the call, the outcome is
+// recorded as unknown.
 func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *process, rng *rand.Rand) {
 	x, id := s.pick(rng)
 	ref := UploadRef{Bucket: "b", Key: x.key, ID: id}
@@ -178,7 +179,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		call = func() (history.Output, error) {
 			_, err := find(ctx, ref)
 			if stale && err == nil {
-				err = ErrUnavailable // it may be as old as the copy: no statement
+				err = ErrUnavailable // a positive result of UploadOpen may be stale, so record the outcome as unknown
 			}
 			return history.Output{}, err
 		}
@@ -201,7 +202,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 	}
 }
 
-// askUnknown looks for an upload that never was.
+// askUnknown checks that an upload that was never created is not found and accepts no parts.
 func (w *world) askUnknown(ctx context.Context, p *process, key string, rng *rand.Rand) {
 	find := p.Upload
 	if rng.IntN(2) == 0 {
@@ -217,8 +218,8 @@ func (w *world) askUnknown(ctx context.Context, p *process, key string, rng *ran
 	}
 }
 
-// askWider widens what is narrow of an open upload. Nobody can tell by what is
-// answered afterwards.
+// askReencode re-encodes those parts of an open upload that were written with a smaller scheme. That must not
+// change the result of any other operation.
 func (w *world) askWider(ctx context.Context, p *process, ref UploadRef) {
 	page, err := p.Parts(ctx, ref, -1, 100)
 	if err != nil {
@@ -253,18 +254,18 @@ func (w *world) outcomeOf(k history.Kind, err error) history.Outcome {
 	case errors.Is(err, ErrPartNotFound), errors.Is(err, ErrPrecondition):
 		return history.Refused
 	case errors.Is(err, ErrNotYet):
-		// The node was wiped, and has not got as far as the version of its cluster.
+		// The node replaces a wiped node, and has not applied the cluster version yet.
 		return history.Unknown
 	case errors.Is(err, ErrAttemptFenced):
-		// The coordinator was slow, or has started anew. Nothing happened, and
-		// an operation that may not have happened says that.
+		// The upload attempt expired, or its node has restarted. The operation had no effect, which the outcome
+		// Unknown allows.
 		return history.Unknown
 	}
 	w.t.Errorf("seed %d: %s: %v", w.seed, k, err)
 	return history.Unknown
 }
 
-// part is a part of a fresh attempt, every third a narrow one.
+// part returns a part with a new attempt ID. Every third part uses a smaller scheme.
 func (p *process) part(n layout.PartNumber) Part {
 	sequence := p.sequence.Add(1)
 	shape := testPart

@@ -13,19 +13,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// virtualDisk is a node's disk in memory. It keeps what was synced; of the rest, a
-// crash takes all, or leaves some blocks and names by chance, whatever the order
-// in which they were written. The crash may come at a moment, or at a chosen write, sync or
-// rename from now on, in the middle of whatever the node does.
+// virtualDisk is a node's disk in memory. A crash preserves everything that was synced. It loses either all
+// unsynced data, or a random subset of the unsynced blocks and directory entries, regardless of the order in which
+// they were written. A test can crash the disk immediately, or at a chosen future write, sync or rename.
 type virtualDisk struct {
-	mu     sync.Mutex // held through each change: a crash sees all of one or nothing
+	mu     sync.Mutex // held during each change, so that a crash never splits a change
 	fs     *vfs.MemFS
 	log    *virtualLog
-	left   int    // changes until the crash; 0: none is planned
-	crash  func() // what the crash does besides; called once, with mu held
+	left   int    // the number of changes until the planned crash, or 0
+	crash  func() // called once at the crash, with mu held
 	rng    *rand.Rand
-	keeps  int  // per cent of what was not synced that the crash left
-	solid  bool // crashes take processes only: everything that was written stays
+	keeps  int  // the percentage of unsynced data that survived the crash
+	solid  bool // a crash only kills the process, so all written data survives
 	frozen *virtualDisk
 }
 
@@ -46,8 +45,7 @@ func (d *virtualDisk) openLog(path string, create bool) (journal.File, error) {
 	return o, o.change(func(r *logRows) { r.made = true })
 }
 
-// crashAfter plans a crash before the n-th change from now; what then calls is
-// told of it.
+// crashAfter plans a crash just before the n-th change from now. The crash calls what.
 func (d *virtualDisk) crashAfter(n int, what func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -56,7 +54,7 @@ func (d *virtualDisk) crashAfter(n int, what func()) {
 	}
 }
 
-// crashNow freezes what is durable, unless a planned crash did already.
+// crashNow crashes the disk and calls what, unless the disk has already crashed.
 func (d *virtualDisk) crashNow(what func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -68,7 +66,7 @@ func (d *virtualDisk) crashNow(what func()) {
 
 func (d *virtualDisk) freeze() {
 	d.left = 0
-	d.keeps = max(0, d.rng.IntN(200)-99) // nothing, every other time
+	d.keeps = max(0, d.rng.IntN(200)-99) // 0 in half of the crashes
 	if d.solid {
 		d.keeps = 100
 	}
@@ -76,13 +74,13 @@ func (d *virtualDisk) freeze() {
 	d.crash()
 }
 
-// clone is the disk as a crash now would leave it.
+// clone returns the disk as a crash at this moment would leave it.
 func (d *virtualDisk) clone() *virtualDisk {
 	left := d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: d.keeps, RNG: d.rng})
 	return &virtualDisk{fs: left, log: d.log.durable(), rng: d.rng, solid: d.solid}
 }
 
-// copy is what an operator has who copies the disk now.
+// copy returns a copy of the disk that includes unsynced data, like a VM snapshot.
 func (d *virtualDisk) copy() *virtualDisk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -95,15 +93,15 @@ func (d *virtualDisk) copy() *virtualDisk {
 	return d.clone()
 }
 
-// after returns the disk as the crash left it. The old one may still be written
-// to: nobody will know.
+// after returns the disk as the crash left it, and whether only some of the unsynced data survived. The crashed
+// process may still write to d, which does not affect the returned disk.
 func (d *virtualDisk) after() (left *virtualDisk, torn bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.frozen, d.keeps > 0 && d.keeps < 100
 }
 
-// change runs one change of the disk.
+// change runs one modification of the disk, and first triggers the planned crash if it is due.
 func (d *virtualDisk) change(do func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,7 +113,7 @@ func (d *virtualDisk) change(do func() error) error {
 	return do()
 }
 
-// virtualFS counts the changes made through it.
+// virtualFS passes every modification through virtualDisk.change.
 type virtualFS struct {
 	vfs.FS
 	d *virtualDisk
@@ -198,8 +196,7 @@ func (f virtualFile) WriteAt(b []byte, at int64) (n int, err error) {
 func (f virtualFile) Sync() error     { return f.d.change(f.File.Sync) }
 func (f virtualFile) SyncData() error { return f.d.change(f.File.SyncData) }
 
-// virtualLog is what bbolt keeps: the entries of Raft's log. Every change is
-// atomic and durable, as bbolt's are.
+// virtualLog replaces the bbolt file that stores the Raft log. As in bbolt, every change is atomic and durable.
 type virtualLog struct{ entries logRows }
 
 type logRows struct {
@@ -212,7 +209,7 @@ func newVirtualLog() *virtualLog {
 	return &virtualLog{logRows{logs: map[uint64]*raft.Log{}}}
 }
 
-// durable is the log as a crash would leave it.
+// durable returns the log as a crash would leave it.
 func (l *virtualLog) durable() *virtualLog {
 	entries := l.entries
 	entries.logs = maps.Clone(entries.logs)
@@ -230,8 +227,7 @@ func (r *logRows) store(logs []*raft.Log) {
 	}
 }
 
-// deleteRange keeps first and last by looking at both ends, as bbolt's cursor
-// does.
+// deleteRange deletes entries, and updates first and last to the remaining range.
 func (r *logRows) deleteRange(from, to uint64) {
 	for i := from; i <= to; i++ {
 		delete(r.logs, i)
@@ -247,7 +243,7 @@ func (r *logRows) deleteRange(from, to uint64) {
 	}
 }
 
-// openVirtualLog is a virtualLog as one process has it open.
+// openVirtualLog is one process's handle to a virtualLog.
 type openVirtualLog struct {
 	disk *virtualDisk
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A fault strikes once and is over when it returns.
+// A fault is one kind of failure that can be injected into a simulated cluster (see world). strike injects it
+// once, and returns when it is over. weight is its relative frequency.
 type fault struct {
 	name   string
 	weight int
@@ -31,7 +32,7 @@ var faults = []fault{
 	{"wiped disk", 2, (*world).strikeWipe},
 }
 
-// haunt lets faults strike until ctx ends and those under way are over.
+// injectFaults injects random faults, which may overlap, until ctx ends. It then waits until all are over.
 func (w *world) haunt(ctx context.Context, rng *rand.Rand) {
 	total := 0
 	for _, f := range faults {
@@ -50,19 +51,19 @@ func (w *world) haunt(ctx context.Context, rng *rand.Rand) {
 	w.striking.Wait()
 }
 
-// upTo is a random time, slowed to the world's pace.
+// upTo returns a random duration below d, scaled by the world's slowdown.
 func (w *world) upTo(rng *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(d * w.pace)))
 }
 
-// victim picks a process that nothing else is done to; done lets it go.
+// victim picks and locks a process that no other fault is using, or returns nil. Call done to unlock it.
 func (w *world) victim(rng *rand.Rand) (p *process, done func()) {
 	all := w.running()
 	if len(all) == 0 {
 		return nil, nil
 	}
 	p = all[rng.IntN(len(all))]
-	if rng.IntN(3) == 0 { // leaders suffer most
+	if rng.IntN(3) == 0 { // pick the leader more often than the others
 		if l := w.leaders(); len(l) > 0 {
 			p = l[0]
 		}
@@ -124,7 +125,7 @@ func (w *world) strikeRestart(rng *rand.Rand) {
 	w.start(p.node)
 }
 
-// blockFor cuts the links from every node of one list to every one of another.
+// blockFor blocks the messages from every node in from to every node in to, for the duration d.
 func (w *world) blockFor(d time.Duration, from, to []*virtualNode, bothWays bool) {
 	var links []way
 	for _, a := range from {
@@ -140,7 +141,7 @@ func (w *world) blockFor(d time.Duration, from, to []*virtualNode, bothWays bool
 	heal()
 }
 
-// split puts the nodes in two lists, the first of which has n.
+// split randomly divides the nodes into two lists, the first of which has n nodes.
 func (w *world) split(rng *rand.Rand, n int) (some, others []*virtualNode) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -237,21 +238,21 @@ func (w *world) strikeDemotion(rng *rand.Rand) {
 	defer w.wiping.Unlock()
 	who := all[rng.IntN(len(all))].node.id
 	if err := change(all[0], MembersChange{Verb: MembersDemote, Node: who}); err != nil {
-		return // refused, or nobody leads
+		return // the change was refused, or there is no leader
 	}
 	w.hit("demotion")
 	w.retry(settled)
 	w.retry(func(p *process) error {
 		err := change(p, MembersChange{Verb: MembersPromote, Node: who})
 		if errors.Is(err, ErrMembersUnsafe) {
-			err = nil // others have its vote by now
+			err = nil // another member has become a voter in its place
 		}
 		return err
 	})
 	w.retry(settled)
 }
 
-// change asks a process for a change of membership on what it is now.
+// change requests a membership change through a process, based on the current membership version.
 func change(p *process, c MembersChange) error {
 	m, err := p.Members(context.Background())
 	if err != nil {
@@ -261,7 +262,7 @@ func change(p *process, c MembersChange) error {
 	return p.ChangeMembers(context.Background(), c)
 }
 
-// settled is nil once the leader has nothing left to change.
+// settled returns nil once the leader has no membership change left to make.
 func settled(p *process) error {
 	m, err := p.Members(context.Background())
 	if err == nil && !m.Settled {
@@ -270,9 +271,8 @@ func settled(p *process) error {
 	return err
 }
 
-// strikeWipe takes a node's disk and has a new node take its place, as an
-// operator would. The next one waits until that is done and the new node votes:
-// a majority that has lost its disks has lost its memory.
+// strikeWipe destroys a node's disk and replaces the node with a new one, as an operator would. No other wipe
+// starts until the membership has settled, because data is lost if a majority loses its disks.
 func (w *world) strikeWipe(rng *rand.Rand) {
 	if !w.wiping.TryLock() {
 		return
@@ -296,9 +296,9 @@ func (w *world) strikeWipe(rng *rand.Rand) {
 	w.retry(settled)
 }
 
-// retry asks one running process after another until one does it.
+// retry calls do with one running process after another, until a call succeeds.
 func (w *world) retry(do func(*process) error) {
-	end := time.Now().Add(20 * time.Minute * w.pace) // faults are over long before
+	end := time.Now().Add(20 * time.Minute * w.pace) // all faults end long before this
 	var last error
 	for i := 0; ; i++ {
 		if time.Now().After(end) {
@@ -307,7 +307,7 @@ func (w *world) retry(do func(*process) error) {
 		}
 		if all := w.running(); len(all) > 0 {
 			last = do(all[i%len(all)])
-			if last == nil || errors.Is(last, ErrInvalid) { // it is so already
+			if last == nil || errors.Is(last, ErrInvalid) { // ErrInvalid means that the change was already made
 				return
 			}
 		}

@@ -19,10 +19,9 @@ import (
 
 var oldDisks = flag.Int("virtual.olddisks", 2, "lives of TestADiskThatWentBackInTimeShows")
 
-// Property: a node whose disk is taken back to an earlier copy of it has no say if a
-// voter that is up knows better: everything is there, and the node is filled anew.
-// Else it may make the others forget what was acknowledged, but not in silence:
-// everything is there, or somebody says that there is another history.
+// A node's disk is rolled back to a stale copy. If a running voter has a mark (see marks.go) that reveals this,
+// the node takes no part in Raft and resyncs, and nothing is lost. Otherwise the cluster may lose acknowledged
+// writes, but never silently: either all writes survive, or some node reports diverged metadata.
 func TestADiskThatWentBackInTimeShows(t *testing.T) {
 	rng := &seeds{t: t, rng: testrand.New(t)}
 	var known, lost, shown, whole atomic.Int64
@@ -56,7 +55,7 @@ func TestADiskThatWentBackInTimeShows(t *testing.T) {
 		whole.Load(), shown.Load(), lost.Load(), known.Load())
 }
 
-// seeds gives out those of lives.
+// seeds hands out the random seeds for the simulation runs.
 type seeds struct {
 	t    *testing.T
 	mu   sync.Mutex
@@ -74,12 +73,12 @@ func (s *seeds) next(of int) (seed uint64, ok bool) {
 	return s.rng.Uint64(), s.done <= of && !s.t.Failed()
 }
 
-// ledger is what was acknowledged.
+// ledger records the acknowledged bucket names and the result of one run.
 type ledger struct {
 	mu             sync.Mutex
 	names          []string
 	split, missing int
-	known          bool // by a voter that was up, that the disk is an earlier copy
+	known          bool // a running voter had a mark that revealed the stale copy
 }
 
 func goBack(t *testing.T, seed uint64) *ledger {
@@ -90,10 +89,10 @@ func goBack(t *testing.T, seed uint64) *ledger {
 		w.solid = true
 		short, forgetful := rng.IntN(2) == 0, rng.IntN(2) == 0
 		w.tune = func(c *Config) {
-			if short { // logs that do not reach back
+			if short { // keep the logs short, so that lagging nodes need snapshots
 				c.SnapshotEntries, c.TrailingEntries = 20, 5
 			}
-			if forgetful { // nobody but a leader knows how far the others were
+			if forgetful { // only a leader then knows the progress of the other nodes
 				c.MarksInterval = time.Hour
 			}
 		}
@@ -119,7 +118,7 @@ func goBack(t *testing.T, seed uint64) *ledger {
 	return l
 }
 
-// enter has names acknowledged until ctx ends.
+// createBuckets creates buckets until ctx ends, and records the acknowledged names.
 func (w *world) enter(ctx context.Context, l *ledger, rng *rand.Rand) {
 	for i := 0; ctx.Err() == nil; i++ {
 		time.Sleep(w.upTo(rng, 200*time.Millisecond))
@@ -140,7 +139,7 @@ func (w *world) enter(ctx context.Context, l *ledger, rng *rand.Rand) {
 	}
 }
 
-// bustle starts, kills and cuts off nodes, one at a time.
+// churn injects crashes, restarts, partitions and leadership transfers for the duration d, one at a time.
 func (w *world) bustle(rng *rand.Rand, d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(w.upTo(rng, 2*time.Second)) {
 		switch rng.IntN(4) {
@@ -156,8 +155,8 @@ func (w *world) bustle(rng *rand.Rand, d time.Duration) {
 	}
 }
 
-// strikeOldDisk takes a node's disk back to an earlier copy, while others may be
-// away. It reports whether one that is not knows better.
+// strikeOldDisk rolls a node's disk back to a stale copy, while some other nodes are offline. It reports whether a
+// running node has a mark that reveals the rollback.
 func (w *world) strikeOldDisk(rng *rand.Rand, victim *virtualNode, old *virtualDisk) (known bool) {
 	w.take(victim)
 	defer victim.busy.Unlock()
@@ -196,15 +195,15 @@ func (w *world) strikeOldDisk(rng *rand.Rand, victim *virtualNode, old *virtualD
 	return known
 }
 
-// settleHistory waits until all copies are equal, and then looks for what was
-// acknowledged; or until somebody says that there is another history.
+// settleHistory waits until all copies are equal, or until a node reports diverged metadata. It then counts the
+// acknowledged buckets that are missing, and fails the test if there are any although no node reported divergence.
 func (w *world) settleHistory(l *ledger) {
 	equal := func() bool {
 		return w.others.Load() > 0 || len(w.running()) == len(w.nodes) && len(w.leaders()) == 1 && w.copiesAreEqual()
 	}
 	w.within(5*time.Minute, "equal copies, and nobody with another history", equal)
 	w.done.Store(true)
-	for _, n := range w.nodes { // all that wait for a place have heard
+	for _, n := range w.nodes { // wait until the nodes that are trying to rejoin have seen w.done
 		w.take(n)
 		n.busy.Unlock()
 	}
@@ -215,7 +214,7 @@ func (w *world) settleHistory(l *ledger) {
 			if _, err := p.Bucket(w.t.Context(), name); errors.Is(err, ErrBucketNotFound) {
 				missing = append(missing, name)
 			} else if err != nil {
-				break // it does not say
+				break // this node is unavailable
 			}
 		}
 	}

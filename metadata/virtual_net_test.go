@@ -14,43 +14,43 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// virtualNet joins registries in a synctest bubble. It delays, loses, repeats
-// and reorders calls, holds back and resets streams, and sends what a stream
-// once carried again. Everything blocks on channels, so virtual time goes on.
+// virtualNet is a simulated network for registries in a synctest bubble. It carries calls (the Peers interface)
+// and streams (Raft's connections). It delays, loses, duplicates and reorders calls. It stalls and resets streams,
+// and replays their data on new connections. All waits use channels, so that virtual time can advance.
 type virtualNet struct {
 	mu        sync.Mutex
 	rng       *rand.Rand
 	hosts     map[layout.NodeID]*virtualHost
 	weather   weather
 	blocked   map[way]bool
-	callsPass bool          // where streams are blocked
+	callsPass bool          // blocked applies only to streams, not to calls
 	changed   chan struct{} // closed and replaced when blocked changes
 	streams   map[*virtualConn]bool
 	spoken    []spoken
 	hits      map[string]int
-	busy      sync.WaitGroup // calls and streams on their own
+	busy      sync.WaitGroup // tracks the goroutines that deliver calls and replay streams
 }
 
 // way is one direction between two nodes.
 type way struct{ from, to layout.NodeID }
 
-// weather is what may happen to any message.
+// weather describes the random faults that apply to every message.
 type weather struct {
-	delay      time.Duration // up to
-	loss, twin float64       // probability that a call is lost, or comes twice
-	late       time.Duration // a twin comes up to this much later
+	delay      time.Duration // the maximum delay
+	loss, twin float64       // the probabilities that a call is lost, and that it is delivered twice
+	late       time.Duration // the maximum extra delay of a duplicate
 }
 
-// virtualHost is a process that listens.
+// virtualHost is the network endpoint of one process.
 type virtualHost struct {
 	node   layout.NodeID
 	accept chan net.Conn
 	done   chan struct{}
 	once   sync.Once
-	raft   *Raft // nil until it is open
+	raft   *Raft // nil until the registry is open
 }
 
-// spoken is what a client once sent on a stream, from its begin.
+// recording is the data that the dialing side sent on a stream, from the start.
 type spoken struct {
 	way
 	data []byte
@@ -58,7 +58,7 @@ type spoken struct {
 
 const (
 	maxSpoken           = 64 << 10
-	raftInstallSnapshot = 2 // the byte that begins the request
+	raftInstallSnapshot = 2 // the first byte of Raft's InstallSnapshot request
 )
 
 var (
@@ -80,7 +80,7 @@ func (n *virtualNet) hit(what string) {
 	n.hits[what]++
 }
 
-// host makes a process reachable, in place of an earlier one of the node.
+// host creates the endpoint of a new process, which replaces the node's previous endpoint.
 func (n *virtualNet) host(node layout.NodeID) *virtualHost {
 	h := &virtualHost{node: node, accept: make(chan net.Conn, 64), done: make(chan struct{})}
 	n.mu.Lock()
@@ -95,9 +95,8 @@ func (n *virtualNet) opened(h *virtualHost, r *Raft) {
 	h.raft = r
 }
 
-// unplug makes a process unreachable. Its streams break: with a sound, as when
-// a process is killed, or silently, as when the power fails; then the other
-// ends notice only after a while.
+// unplug makes a process unreachable and breaks its streams. The other ends notice after the duration silent. Zero
+// simulates a killed process, whose connections are reset; a longer time simulates a power loss.
 func (n *virtualNet) unplug(h *virtualHost, silent time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -123,8 +122,8 @@ func (n *virtualNet) setWeather(w weather) {
 	n.weather = w
 }
 
-// block stops messages in the given directions until the returned function is
-// called. Streams hold theirs back; calls lose them.
+// block stops messages in the given directions until the returned function is called. Stream data is delayed until
+// then, and calls are lost.
 func (n *virtualNet) block(links ...way) (heal func()) {
 	set := func(on bool) {
 		n.mu.Lock()
@@ -143,8 +142,8 @@ func (n *virtualNet) block(links ...way) (heal func()) {
 	return func() { set(false) }
 }
 
-// held returns a channel that is closed when the blocking changes, if the way
-// is blocked now.
+// held returns nil if the direction is not blocked. Otherwise it returns a channel that is closed when the set of
+// blocked directions changes.
 func (n *virtualNet) held(l way) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -164,7 +163,7 @@ func (n *virtualNet) someDelay(most time.Duration) time.Duration {
 	return time.Duration(n.rng.Int64N(int64(most) + 1))
 }
 
-// passage decides what becomes of one message of a call.
+// passage decides whether one request or response is delayed, lost or duplicated.
 func (n *virtualNet) passage(l way) (delay time.Duration, lost bool, twin time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -200,8 +199,8 @@ type virtualPeers struct {
 
 type virtualHandler func(*Raft, context.Context, []byte) ([]byte, error)
 
-// call sends a request and waits for its answer. A lost message is never
-// noticed; a caller who leaves does not take the request back.
+// call sends a request and waits for the response. If a message is lost, the caller waits until ctx ends. A
+// request is still delivered after its caller has stopped waiting.
 func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h virtualHandler) ([]byte, error) {
 	type reply struct {
 		b   []byte
@@ -212,7 +211,7 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 	p.net.mu.Lock()
 	on := p.net.hosts[there.from] == p.host
 	p.net.mu.Unlock()
-	if !on { // a crashed process speaks to nobody
+	if !on { // a crashed process cannot send
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -251,7 +250,7 @@ func (n *virtualNet) deliver(delay time.Duration, to layout.NodeID, b []byte, h 
 	defer cancel()
 	answer, err := h(r, ctx, slices.Clone(b))
 	if n.find(to) != r {
-		return nil, errVirtualRefused // crashed meanwhile
+		return nil, errVirtualRefused // the receiver crashed during the call
 	}
 	return answer, err
 }
@@ -313,7 +312,7 @@ func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn,
 	}
 }
 
-// join makes a stream between two processes. The caller holds n.mu.
+// join creates a stream between two processes. The caller holds n.mu.
 func (n *virtualNet) join(a, b *virtualHost) (*virtualConn, *virtualConn) {
 	there, back := newVirtualPipe(n, way{a.node, b.node}), newVirtualPipe(n, way{b.node, a.node})
 	x := &virtualConn{host: a, in: back, out: there}
@@ -323,7 +322,7 @@ func (n *virtualNet) join(a, b *virtualHost) (*virtualConn, *virtualConn) {
 	return x, y
 }
 
-// resetOne breaks a stream with all that is under way in it.
+// resetOne resets a random stream, which discards the data in flight.
 func (n *virtualNet) resetOne() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -342,8 +341,7 @@ func (n *virtualNet) resetOne() {
 	n.hits["streams reset"]++
 }
 
-// speakAgain sends what some stream once carried on a new one, and throws the
-// answers away.
+// replayStream sends the recorded data of a random earlier stream on a new connection, and discards the responses.
 func (n *virtualNet) speakAgain(listen time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -376,7 +374,7 @@ type virtualConn struct {
 	in, out *virtualPipe
 	other   *virtualConn
 
-	record bool // keep what is written, to be spoken again; guarded by net.mu, as said is
+	record bool // record the written data in sent, for replayStream; both fields are guarded by virtualNet.mu
 	said   []byte
 }
 
@@ -387,14 +385,14 @@ func (c *virtualConn) Write(b []byte) (int, error) {
 	return c.out.write(b)
 }
 
-// note keeps what a client says, to be spoken again.
+// note records written data for replayStream.
 func (c *virtualConn) note(b []byte) {
 	n := c.in.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if c.record {
-		// A snapshot is not repeated: TCP could not do that, and Raft does not
-		// expect it. Its first byte is the kind of the request.
+		// Do not replay snapshots: TCP never duplicates a stream, and Raft does not handle a repeated snapshot.
+		// The first byte of a request identifies its type.
 		if len(c.said)+len(b) > maxSpoken || len(b) > 0 && b[0] == raftInstallSnapshot {
 			c.record, c.said = false, nil
 		} else {
@@ -433,8 +431,8 @@ func (c *virtualConn) SetWriteDeadline(time.Time) error  { return nil } // write
 func (c *virtualConn) SetReadDeadline(t time.Time) error { return c.in.setDeadline(t) }
 func (c *virtualConn) SetDeadline(t time.Time) error     { return c.in.setDeadline(t) }
 
-// virtualPipe is one direction of a stream: chunks that arrive in order, each
-// at its time, and none while the way is blocked.
+// virtualPipe is one direction of a stream. Chunks of data arrive in order, each after its delay. None arrive
+// while the direction is blocked.
 type virtualPipe struct {
 	net *virtualNet
 	way way
@@ -442,21 +440,21 @@ type virtualPipe struct {
 	mu       sync.Mutex
 	chunks   []virtualChunk
 	deadline time.Time
-	broken   bool // both ends fail at once
-	deaf     bool // the reader is gone
+	broken   bool // the stream was reset, so reads and writes fail immediately
+	deaf     bool // the reading end is closed
 	changed  chan struct{}
 }
 
 type virtualChunk struct {
 	at   time.Time
-	data []byte // nil: the end
+	data []byte // nil marks the end of the stream
 }
 
 func newVirtualPipe(n *virtualNet, l way) *virtualPipe {
 	return &virtualPipe{net: n, way: l, changed: make(chan struct{})}
 }
 
-// wake tells the reader that something is new. The caller holds p.mu.
+// wake tells a blocked reader that the state has changed. The caller holds p.mu.
 func (p *virtualPipe) wake() {
 	close(p.changed)
 	p.changed = make(chan struct{})

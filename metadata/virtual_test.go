@@ -18,7 +18,7 @@ import (
 
 var virtualSeed = flag.Uint64("virtual.seed", 0, "live the life of this seed alone")
 
-// mustHit are the faults and outcomes that a day does not pass without.
+// mustHit lists the faults and outcomes that must each occur at least once in a day of virtual time.
 var mustHit = []string{
 	"crashes", "crashes in the middle of writing", "crashes that tear", "power loss of all", "restart", "wiped disk",
 	"isolation", "one-way cut", "partition", "storm", "calls cut", "dials cut", "messages lost", "calls repeated",
@@ -27,13 +27,12 @@ var mustHit = []string{
 	"versioned: ok", "versioned: not found", "versioned: locked", "versioned: over quota", "versioned: unknown",
 }
 
-// The registry keeps its promises whatever the network, the disks and the
-// clocks do: all that clients see is linearizable, and an upload that never was
-// is never found. Once the faults end, the cluster becomes clean by itself: one
-// leader, every node reads and writes, all copies are equal, and no goroutine is
-// left behind.
+// The test runs a simulated cluster (see world) under random network, disk and clock faults. All results that
+// clients see must be linearizable, and an upload that was never created must never be found. When the faults end,
+// the cluster must recover automatically: it has one leader, every node reads and writes, and all copies are
+// equal. No goroutine may be left after Close.
 func TestRegistryInVirtualTime(t *testing.T) {
-	least := 2 // lives
+	least := 2 // the minimum number of simulation runs
 	if testing.Short() {
 		least = 1
 	}
@@ -41,7 +40,7 @@ func TestRegistryInVirtualTime(t *testing.T) {
 	hits := map[string]int{}
 	var done time.Duration
 	begun := 0
-	var mu sync.Mutex // of rng, hits, done and begun
+	var mu sync.Mutex // guards rng, hits, done and begun
 	next := func() (seed uint64, ok bool) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -80,8 +79,8 @@ func TestRegistryInVirtualTime(t *testing.T) {
 	}
 }
 
-// liveThrough is one world's life. It returns how long it lasted and how often
-// each fault hit.
+// runSimulation runs one simulated cluster. It returns the virtual duration of the run, and how often each fault
+// occurred.
 func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[string]int) {
 	real := time.Now()
 	hits = map[string]int{}
@@ -105,7 +104,7 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 			w.working.Go(func() { w.client(ctx, s, i, seed, w.pace*time.Second) })
 		}
 		w.haunt(faulty, rng)
-		w.becomeClean() // and nothing else is going on but the clients
+		w.becomeClean() // the faults are over, but the clients are still running
 		stop()
 		w.working.Wait()
 		w.close()
@@ -123,7 +122,8 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 	return lasted, hits
 }
 
-// becomeClean waits until the cluster is as if nothing had happened.
+// awaitRecovery waits until the cluster has one leader and equal copies, and checks that every node can read and
+// write.
 func (w *world) becomeClean() {
 	w.t.Helper()
 	w.net.setWeather(w.calm)
@@ -162,7 +162,7 @@ func (w *world) copiesAreEqual() bool {
 	return true
 }
 
-// checkHistory prints the operations on keys that nothing explains.
+// checkHistory checks that the operations on each key are linearizable, and prints them if they are not.
 func checkHistory(t *testing.T, seed uint64, operations []history.Operation) {
 	t.Helper()
 	byKey := map[string][]history.Operation{}

@@ -13,8 +13,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// versionedBuckets gives clients a bucket with versioning, object lock and a quota. It moves on to
-// a new bucket before the history of the old one becomes expensive to check.
+// versionedBuckets provides the simulated clients with a bucket that has versioning, object lock and a quota. It
+// switches to a new bucket before the recorded operations on the old one become expensive to check for
+// linearizability.
 type versionedBuckets struct {
 	mu      sync.Mutex
 	number  int
@@ -39,7 +40,7 @@ func (v *versionedBuckets) pick() *versionedBucket {
 	return v.current
 }
 
-// askVersioned is ask for a versioned bucket.
+// askVersioned performs one random operation on a versioned bucket, and records its result.
 func (w *world) askVersioned(ctx context.Context, c *history.Client, b *versionedBucket, p *process, rng *rand.Rand) {
 	if !b.created.Load() {
 		err := p.CreateBucket(ctx, Bucket{Name: b.name, Owner: "me", Versioning: VersioningEnabled, ObjectLock: true})

@@ -16,52 +16,52 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// world is a cluster of registries in a synctest bubble: virtual time, virtual
-// network, virtual disks, and everything that can go wrong with them.
+// world is a simulated cluster of registries in a synctest bubble. It has virtual time, a virtual network
+// (virtualNet) and virtual disks (virtualDisk), into which tests inject faults.
 type world struct {
 	t      *testing.T
 	seed   uint64
-	pace   time.Duration // how much slower than production everything is
+	pace   time.Duration // the factor by which all timeouts and intervals are multiplied
 	net    *virtualNet
 	id     layout.ClusterID
 	calm   weather
-	tune   func(*Config) // nil: as usual
-	mends  bool          // nodes are opened again after a fault of their disk
-	solid  bool          // disks keep what was written, whatever ends the process
-	others atomic.Int64  // processes that found another history
-	forked bool          // there may be one
-	done   atomic.Bool   // nodes without a place wait for one no more
-	wiping sync.Mutex    // a node is being replaced
+	tune   func(*Config) // if set, adjusts the configuration of each node
+	mends  bool          // reopen a registry after ErrDiskFault, instead of failing the test
+	solid  bool          // disks keep unsynced data in a crash
+	others atomic.Int64  // the number of processes that reported diverged metadata
+	forked bool          // stale copies and diverged metadata are expected, and do not fail the test
+	done   atomic.Bool   // nodes that are trying to rejoin should stop trying
+	wiping sync.Mutex    // held while a node is being replaced or demoted
 
 	mu       sync.Mutex
 	nodes    []*virtualNode
-	added    uint64 // nodes, so far
+	added    uint64 // the number of nodes added so far
 	hits     map[string]int
 	begun    time.Time
-	ending   sync.WaitGroup // what comes to its end with a process
-	striking sync.WaitGroup // faults
-	working  sync.WaitGroup // clients
+	ending   sync.WaitGroup // tracks the goroutines that end with a process
+	striking sync.WaitGroup // tracks the faults in progress
+	working  sync.WaitGroup // tracks the clients
 }
 
-// virtualNode is a place for a process with a disk. A process that crashed is
-// left to run out, cut off and unheard.
+// virtualNode is a simulated machine with a disk and at most one current process. The goroutines of a crashed
+// process may keep running for a while, but can no longer reach the network or that disk.
 type virtualNode struct {
 	id   layout.NodeID
 	disk *virtualDisk
-	busy sync.Mutex   // something is being done to it
-	jump atomic.Int64 // nanoseconds the monotonic clock is ahead
+	busy sync.Mutex   // held while a fault or a resync uses the node
+	jump atomic.Int64 // the offset of the node's monotonic clock, in nanoseconds
 
 	mu         sync.Mutex
-	process    *process   // nil: down
-	generation Generation // 0: the first
+	process    *process   // nil while the node is down
+	generation Generation // 0 means generation 1
 }
 
-// process is one life of a node.
+// process is one run of a node's registry, from Open until it stops or crashes.
 type process struct {
 	*Raft
 	node        *virtualNode
 	host        *virtualHost
-	dead        atomic.Bool // crashed: what it says from now on, nobody hears
+	dead        atomic.Bool // the process has crashed, so clients must ignore its results
 	incarnation atomic.Uint32
 	sequence    atomic.Uint64
 }
@@ -106,7 +106,7 @@ func (w *world) config(n *virtualNode, h *virtualHost) Config {
 
 func (w *world) logger() *slog.Logger { return testLogger() }
 
-// add makes a node with an empty disk and starts it.
+// add creates a node with an empty disk and starts it.
 func (w *world) add() *virtualNode {
 	w.mu.Lock()
 	w.added++
@@ -118,7 +118,7 @@ func (w *world) add() *virtualNode {
 	return n
 }
 
-// start begins a new life of a node that is down.
+// start starts a new process on a node that is down.
 func (w *world) start(n *virtualNode) {
 	h := w.net.host(n.id)
 	r, err := Open(w.config(n, h))
@@ -148,8 +148,8 @@ func (w *world) start(n *virtualNode) {
 	})
 }
 
-// refill has the others let in the next generation of a node whose registry is an
-// earlier copy, and then starts it with an empty disk, as a node does.
+// resync handles a stale copy as a real node does. It asks the other members to add the node's next generation,
+// and then starts that generation with an empty disk.
 func (w *world) refill(p *process) {
 	n := p.node
 	w.take(n)
@@ -157,7 +157,7 @@ func (w *world) refill(p *process) {
 	n.mu.Lock()
 	if n.process != p {
 		n.mu.Unlock()
-		return // ended meanwhile; the next one will find the same
+		return // the process has stopped in the meantime; the next one will detect the stale copy again
 	}
 	n.process = nil
 	n.mu.Unlock()
@@ -175,8 +175,7 @@ func (w *world) refill(p *process) {
 	w.start(n)
 }
 
-// take waits until nothing else is done to a node. Who waits for a lock stops
-// virtual time.
+// take locks n.busy. It polls, because virtual time cannot advance while a goroutine waits for a mutex.
 func (w *world) take(n *virtualNode) {
 	for !n.busy.TryLock() {
 		time.Sleep(time.Millisecond)
@@ -192,7 +191,7 @@ func (w *world) letIn(s codec.Server) bool {
 	return false
 }
 
-// reopen opens the registry of a node anew whose disk had a fault.
+// reopen closes and reopens a node's registry after a disk fault.
 func (w *world) reopen(p *process) {
 	w.hit("disk fault")
 	p.node.mu.Lock()
@@ -202,10 +201,10 @@ func (w *world) reopen(p *process) {
 	w.start(p.node)
 }
 
-// register takes an incarnation, as a node does when it starts.
+// register obtains an incarnation number, as a real node does at each start.
 func (w *world) register(p *process) {
 	for p.ctx.Err() == nil {
-		// A request of an earlier life may come late and take ours away.
+		// A delayed request from an earlier process may be applied later, and supersede this incarnation.
 		s := StartNode{Request: layout.NewRequestID(), Node: p.node.id}
 		inc, err := p.StartNode(context.Background(), s)
 		if err == nil {
@@ -239,7 +238,7 @@ func (w *world) running() (all []*process) {
 	return all
 }
 
-// stop ends a process in good order.
+// stop shuts a process down cleanly.
 func (w *world) stop(p *process) {
 	p.node.mu.Lock()
 	p.node.process = nil
@@ -257,12 +256,12 @@ func (p *process) shut(w *world) {
 	w.net.unplug(p.host, 0)
 }
 
-// crash ends a process at this moment or, with in > 0, at that many changes of
-// its disk from now, or at the latest after patience. What was not synced is
-// gone. It returns once the node is down.
+// crash kills a process and discards unsynced data on its disk. If in is 0, it does so immediately. Otherwise it
+// does so at the in-th change to the disk from now, or after timeout if that comes first. Peers notice the broken
+// connections after the duration silent. crash returns once the node is down.
 func (w *world) crash(p *process, in int, silent, patience time.Duration) {
 	crashed := make(chan struct{})
-	die := func() { // the disk calls it at the very moment
+	die := func() { // the disk calls this at the moment of the crash
 		p.dead.Store(true)
 		w.net.unplug(p.host, silent)
 		close(crashed)
@@ -289,11 +288,11 @@ func (w *world) crash(p *process, in int, silent, patience time.Duration) {
 		w.hit("crashes that tear")
 	}
 	w.ending.Go(func() {
-		_ = p.Close() // to end its goroutines; the disk it closes is no more
+		_ = p.Close() // only to end its goroutines; the node no longer uses that disk
 	})
 }
 
-// leaders returns the processes that may act as leader now.
+// leaders returns the processes that consider themselves ready leaders.
 func (w *world) leaders() (all []*process) {
 	for _, p := range w.running() {
 		if _, ok := p.leads(); ok {
@@ -338,7 +337,7 @@ func (w *world) describe() (text string) {
 	return text
 }
 
-// close ends everything; the bubble then shows whether any goroutine is left.
+// close stops all processes. The synctest bubble then fails the test if any goroutine is left.
 func (w *world) close() {
 	for _, p := range w.running() {
 		p.node.mu.Lock()
@@ -350,7 +349,7 @@ func (w *world) close() {
 	w.net.busy.Wait()
 }
 
-// form starts n nodes as one cluster with bucket "b" and stores to commit to.
+// form bootstraps a cluster of n nodes, and creates bucket "b", drives and placement groups.
 func (w *world) form(n int) {
 	var voters []layout.NodeID
 	for range n {

@@ -11,17 +11,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Messages between registries. Every request names the cluster and both ends;
-// every answer repeats the request's number and says who answers, so an answer
-// that strayed is never counted. An end is a generation of a node: what one has
-// promised says nothing about another.
+// wireVersion is the version of the messages that registries exchange through Peers.
 //
-//	request  version, kind, cluster (16), from, to, number, term, body
-//	answer   version, kind, from, number, status, body
-//	end      node (16), generation
+// Every request names the cluster, the sender and the receiver. Every response repeats the request's number and
+// names the responder, so a misdirected response is never accepted. A server is identified by node and generation,
+// because each generation of a node is a separate Raft server with its own log and votes.
 //
-// Integers are varints, lists carry their length first. Nothing is
-// larger than MaxMessageSize.
+//	request   version, kind, cluster (16 bytes), from, to, number, term, body
+//	response  version, kind, from, number, status, body
+//	from, to  node (16 bytes), generation
+//
+// Integers are varints, and lists start with their length. No message is larger than MaxMessageSize.
 const wireVersion = 2
 
 type messageKind uint8
@@ -30,24 +30,26 @@ const (
 	messagePropose   messageKind = 1
 	messageReadIndex messageKind = 2
 	messageTerm      messageKind = 3
-	messageMembers   messageKind = 4 // change of membership; travels as a proposal
-	messageDigest    messageKind = 5 // of the rows at an index; travels as a question for the term
-	messageMark      messageKind = 6 // how far the sender is, and once was; travels as a question for the term
-	messageReach     messageKind = 7 // how many of some servers the receiver can call; travels as a question for the term; since Version7
-	messageLogEnd    messageKind = 8 // the last entry of the receiver's log; travels as a question for the term; since Version7
+	messageMembers   messageKind = 4 // changes the membership; sent through Peers.Propose
+	messageDigest    messageKind = 5 // exchanges the hashes of the rows at an index; sent through Peers.Term
+	// reports the sender's progress and asks for the receiver's record of it (see marks.go); sent through
+	// Peers.Term
+	messageMark   messageKind = 6
+	messageReach  messageKind = 7 // asks how many of the listed servers the receiver can call; sent through Peers.Term; since Version7
+	messageLogEnd messageKind = 8 // asks for the last entry of the receiver's log; sent through Peers.Term; since Version7
 )
 
-// maxServers bounds a list of servers in a message.
+// maxServers limits the length of a list of servers in a message.
 const maxServers = 1 << 16
 
 type status uint8
 
 const (
 	statusOK        status = 0
-	statusNotLeader status = 1 // or not yet, or of another term: ask again
-	statusRefused   status = 2 // ErrInvalid: asking again will not help
+	statusNotLeader status = 1 // the receiver is not the leader, is not ready, or is in another term; retry
+	statusRefused   status = 2 // ErrInvalid; a retry will not help
 
-	statusMembersChanged status = 3 // these three answer messageMembers
+	statusMembersChanged status = 3 // this status and the next two are only for messageMembers
 	statusMembersUnsafe  status = 4
 	statusRemoved        status = 5
 )
@@ -58,15 +60,15 @@ type request struct {
 	from    codec.Server
 	to      codec.Server
 	number  uint64
-	term    uint64 // of the sender
+	term    uint64 // the sender's term
 
 	commands [][]byte       // messagePropose
 	members  membersRequest // messageMembers
-	index    uint64         // messageDigest: and what the sender found there
-	digest   [32]byte       // messageDigest
-	mark     mark           // messageMark: how far the sender is
+	index    uint64         // messageDigest: the log index of the digest
+	digest   [32]byte       // messageDigest: the sender's hash at that index
+	mark     mark           // messageMark: the sender's current progress
 	servers  []codec.Server // messageReach
-	bothWays bool           // messageReach: count only those that can call the receiver, too
+	bothWays bool           // messageReach: count only servers that can also call the receiver
 }
 
 func (q *request) code(c *codec.Coder) {
@@ -102,11 +104,13 @@ type answer struct {
 	number uint64
 	status status
 
-	results []txn.Result  // messagePropose
-	index   uint64        // messageReadIndex: read index; messageTerm: applied index; messageDigest: of the digest, or 0; messageLogEnd
+	results []txn.Result // messagePropose
+	// the read index (messageReadIndex), applied index (messageTerm), digest's index or 0 (messageDigest), or last
+	// log index (messageLogEnd)
+	index   uint64
 	term    uint64        // messageTerm, messageLogEnd
 	room    room          // messageTerm
-	pace    time.Duration // messageTerm: of the log; 0: not known
+	pace    time.Duration // messageTerm: the latency of log appends, or 0 if unknown
 	reason  string        // messageMembers, if refused
 	digest  [32]byte      // messageDigest
 	mark    mark          // messageMark
@@ -156,7 +160,7 @@ func codeVersion(c *codec.Coder) {
 
 func codeCommandBytes(b *[]byte, c *codec.Coder) { c.Bytes(b, txn.MaxCommandSize) }
 
-// receive reads a request and checks that it is meant for this registry.
+// receive decodes a request, and checks that it is addressed to this server and is of one of the given kinds.
 func (r *Raft) receive(b []byte, kinds ...messageKind) (request, error) {
 	var q request
 	if err := r.inService(); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The same for the messages between registries.
+// Several goroutines can encode the same message concurrently, so encoding must not write to it.
 func TestOneMessageIsEncodedByMany(t *testing.T) {
 	var values []func(*codec.Coder)
 	for _, kind := range []messageKind{messageReadIndex, messageTerm} {
@@ -38,7 +38,7 @@ func encodeConcurrently(t *testing.T, values []func(*codec.Coder)) {
 	}
 }
 
-// requestSamples has one message of every kind, with every field set.
+// requestSamples returns one request of every kind, with the fields of that kind set.
 func requestSamples() []request {
 	return []request{
 		{kind: messagePropose, number: 3, term: 300, commands: [][]byte{{1, 2}, nil}},
@@ -52,7 +52,7 @@ func requestSamples() []request {
 	}
 }
 
-// answerSamples are answers to them.
+// responseSamples returns one response of every kind.
 func answerSamples() []answer {
 	return []answer{
 		{kind: messagePropose, results: []txn.Result{{Code: 3}, {Payload: []byte("x")}}},

@@ -15,17 +15,18 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// These tests run the garbage collector against the real state machine. They are in this package
-// because they damage its rows; metadata/internal/catalog/txn/DESIGN.md lists the keys.
+// These tests run the garbage collector against the real state machine. They are in this package because they
+// corrupt its rows directly. metadata/internal/catalog/txn/DESIGN.md lists the key prefixes: 'g' is the garbage
+// queue, 'j' the index of references to an upload, and 'N' an upload's reference count.
 
-// collected is a registry and a collector that finds all chunks on one drive.
+// collected is a registry and a garbage collector. It also simulates the single drive that holds all chunks.
 type collected struct {
 	*Registry
 	t           *testing.T
 	collector   *repair.Collector
 	incarnation layout.Incarnation
 	attempts    uint64
-	chunks      map[layout.AttemptID]layout.UploadID // on the drive
+	chunks      map[layout.AttemptID]layout.UploadID // the chunks on that drive
 }
 
 var (
@@ -49,7 +50,8 @@ func newCollected(t *testing.T) *collected {
 	return c
 }
 
-// withAndWithoutIndex runs a test at version 7 with a complete index, and with one that is being built.
+// withAndWithoutIndex runs a test twice at cluster version 7: with a complete index, and with an index that is
+// still being built.
 func withAndWithoutIndex(t *testing.T, test func(c *collected)) {
 	for _, complete := range []bool{true, false} {
 		t.Run(fmt.Sprint("index=", complete), func(t *testing.T) {
@@ -99,7 +101,7 @@ func (c *collected) copyTo(key string, source metadata.Object) {
 
 func (c *collected) remove(key string) { c.must(c.DeleteObject(c.t.Context(), "b", key)) }
 
-// plant adds a queue entry for a whole upload, and its index row if indexed is set.
+// plant adds a garbage queue entry for a whole upload, and the entry's index row if indexed is set.
 func (c *collected) plant(sequence uint64, id layout.UploadID, indexed bool) {
 	key := binary.BigEndian.AppendUint64(append([]byte{'g'}, make([]byte, 8)...), 1<<40+sequence)
 	c.must(c.db.Set(key, append(id[:], 0), pebble.NoSync))
@@ -108,13 +110,14 @@ func (c *collected) plant(sequence uint64, id layout.UploadID, indexed bool) {
 	}
 }
 
-// lose deletes the rows of a kind that belong to an upload.
+// lose deletes an upload's rows with the given key prefix.
 func (c *collected) lose(kind byte, id layout.UploadID) {
 	prefix := append([]byte{kind}, id[:]...)
 	c.must(c.db.DeleteRange(prefix, append(slices.Clone(prefix), 0xff), pebble.NoSync))
 }
 
-// sweep runs the collector, and checks that exactly the chunks and part rows of live are left.
+// sweep runs the collector. It checks that the collector refused the given number of queue entries, and that only
+// the chunks and parts of the live objects are left.
 func (c *collected) sweep(refused int, live ...metadata.Object) {
 	c.t.Helper()
 	swept, err := c.collector.Sweep(c.t.Context())
@@ -171,7 +174,7 @@ func TestMissingIndexRowsFreeNothingLive(t *testing.T) {
 	c.lose('j', deleted.ID)
 	c.sweep(0, shared)
 
-	// An index that lacks the queue entry too is not believed.
+	// If the index lacks the row of the queue entry too, the collector must not trust the index.
 	c.plant(0, shared.ID, false)
 	c.sweep(1, shared)
 }
@@ -193,7 +196,7 @@ func TestDiscardFilterKeepsLiveParts(t *testing.T) {
 	})
 }
 
-// The collector refuses such an entry, so the part must still be healed.
+// The collector refuses a queue entry for a live part, so the healer must not treat that part as deleted.
 func TestPlantedGarbageDoesNotDiscardALivePart(t *testing.T) {
 	c := newCollected(t)
 	c.plant(0, c.put("live").ID, true)

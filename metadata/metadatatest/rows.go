@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/memory"
 )
 
-// RowsRead runs task and returns how many rows all queries read meanwhile. It counts in Pebble's
-// reader: each point lookup, each iterator, and each key that an iterator passes, including deleted
-// keys that have not been compacted yet. Commands are not counted.
+// RowsRead runs task and returns how many rows (key-value pairs of the registry) all queries read in that time. It
+// counts each point lookup in Pebble, each new iterator, and each key that an iterator passes, including deleted
+// keys that have not been compacted yet. Reads made by commands are not counted.
 func (r *Registry) RowsRead(task func()) int64 {
 	var rows atomic.Int64
 	memory.ReadThrough(r.Memory, countedDB{r.db, &rows})
@@ -64,7 +64,8 @@ func (r countedReader) NewIterWithContext(ctx context.Context, o *pebble.IterOpt
 	return r.Reader.NewIterWithContext(ctx, r.counting(o))
 }
 
-// counting uses SkipPoint, which an iterator calls for every version of every key that it meets.
+// counting returns a copy of o that counts each distinct key that the iterator passes. It uses the SkipPoint hook,
+// which Pebble calls for every version of every key.
 func (r countedReader) counting(o *pebble.IterOptions) *pebble.IterOptions {
 	r.rows.Add(1)
 	var counted pebble.IterOptions

@@ -23,7 +23,7 @@ func upload(bucket string) metadata.Upload {
 	return metadata.Upload{UploadRef: metadata.UploadRef{Bucket: bucket, Key: "k", ID: layout.NewUploadID()}}
 }
 
-// newCoordinator returns a function that makes empty parts.
+// newCoordinator registers a node, and returns a function that creates empty parts uploaded by that node.
 func newCoordinator(t *testing.T, r *metadatatest.Registry) func(number int) metadata.Part {
 	incarnation, err := r.StartNode(t.Context(), metadata.StartNode{Request: layout.NewRequestID(), Node: layout.NodeID{1}, Name: "node"})
 	must(t, err)
@@ -43,7 +43,7 @@ func TestPinnedBucketIsNeverConfusedWithItsSuccessor(t *testing.T) {
 			return err
 		}
 		looked, created := metadata.PinBuckets(ctx, time.Unix(1, 0)), metadata.PinBuckets(ctx, time.Unix(1, 0))
-		late := metadata.PinBuckets(ctx, time.Unix(3, 0)) // as on a node that lags
+		late := metadata.PinBuckets(ctx, time.Unix(3, 0)) // this request began after the bucket was recreated, but sees the old bucket, as on a lagging node
 		must(t, r.CreateBucket(created, metadata.Bucket{Name: "b", Owner: "usr-a", Created: time.Unix(1, 999)}))
 		_, err := r.BucketRights(looked, "b")
 		_, errLate := r.BucketRights(late, "b")
