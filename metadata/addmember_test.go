@@ -13,15 +13,15 @@ import (
 
 // A leader that is partitioned while it adds a member must not report success. The entry is not committed, so the
 // next leader may not have it.
-func TestAMemberIsOneOnceThatIsCommitted(t *testing.T) {
+func TestAddMemberWaitsForTheCommit(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		w.within(time.Minute, "a leader", func() bool { return len(w.leaders()) == 1 })
 		lead := w.leaders()[0]
-		var all []way
+		var all []direction
 		for _, p := range w.running() {
-			all = append(all, way{lead.node.id, p.node.id}, way{p.node.id, lead.node.id})
+			all = append(all, direction{lead.node.id, p.node.id}, direction{p.node.id, lead.node.id})
 		}
 		heal := w.net.block(all...)
 		fresh := codec.Server{Node: layout.NewNodeID(), Generation: 1}
@@ -57,7 +57,7 @@ func TestServersAreChangedOneAfterTheOther(t *testing.T) {
 		go func() { adding <- lead.AddMember(t.Context(), layout.NewNodeID(), 1) }()
 		time.Sleep(lead.cfg.Timeout / 2)
 		if n := len(lead.servers()); n != 3 {
-			t.Errorf("%d servers while somebody else has the turn, want 3", n)
+			t.Errorf("%d servers while another change holds the lock, want 3", n)
 		}
 		done()
 		if err := <-adding; err != nil || len(lead.servers()) != 4 {

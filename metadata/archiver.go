@@ -117,7 +117,7 @@ func (a *archiver) add(before uint64, logs []*raft.Log) {
 	if a.file != nil && a.write(records) != nil {
 		a.closeFile()
 	}
-	if members || a.due() || a.space.now() != roomEnough {
+	if members || a.due() || a.space.now() != spaceEnough {
 		tick.Wake(a.check)
 	}
 }
@@ -176,7 +176,7 @@ func (r *Raft) keepArchive() {
 			return
 		case <-a.check:
 		}
-		if err := r.tendArchive(); err == nil {
+		if err := r.maintainArchive(); err == nil {
 			pause = archivePause
 		} else if r.ctx.Err() == nil {
 			pause = min(4*pause, maxArchivePause)
@@ -188,7 +188,7 @@ func (r *Raft) keepArchive() {
 	}
 }
 
-func (r *Raft) tendArchive() error {
+func (r *Raft) maintainArchive() error {
 	a := r.fsm.archiver
 	if !onlyVoter(r.servers(), r.self) || !r.Knows(Version7) {
 		r.removeArchive()
@@ -198,7 +198,7 @@ func (r *Raft) tendArchive() error {
 	due := a.due()
 	a.mu.Unlock()
 	err := errArchiveSpace
-	if r.space.now() == roomEnough {
+	if r.space.now() == spaceEnough {
 		if !due {
 			return nil
 		}

@@ -101,7 +101,7 @@ func auditDue(since, interval, work time.Duration) bool {
 
 // runAudits keeps the copy of the recorded result up to date. While this node leads, it also starts audits and
 // records their results.
-func (r *Raft) tendAudits() {
+func (r *Raft) runAudits() {
 	d := &r.fsm.digests
 	interval := max(min(r.cfg.DigestInterval/4, time.Second), 1)
 	r.workers.Go(func() {

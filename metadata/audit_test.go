@@ -51,8 +51,8 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
-			stock(t, c.nodes[0])
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			setUpRegistry(t, c.nodes[0])
 			plantIndexRow(c)
 			c.takeDigest()
 			c.eventually("a recorded failure", func() bool {
@@ -93,8 +93,8 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
-			stock(t, c.nodes[0])
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			setUpRegistry(t, c.nodes[0])
 			plantRow(c, "N0123456789abcdef", []byte{2})
 			c.takeDigest()
 			for _, n := range c.nodes {
@@ -112,8 +112,8 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 
 func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
-	stock(t, c.nodes[0])
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+	setUpRegistry(t, c.nodes[0])
 	plantIndexRow(c)
 	var backup bytes.Buffer
 	if err := c.nodes[0].Backup(t.Context(), &backup); err != nil {

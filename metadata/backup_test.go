@@ -14,7 +14,7 @@ func verifyBytes(b []byte) (BackupReport, error) {
 func TestBackupOfARunningClusterIsConsistent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	worst, stop := commitForever(t, c.nodes[1], inc)
 	defer stop()
 	for i := range 5 {

@@ -84,7 +84,7 @@ type benchCluster struct {
 func newBenchCluster(b *testing.B, voters int) *benchCluster {
 	b.Helper()
 	c := newCluster(b, voters, nil)
-	inc := stock(b, c.nodes[0])
+	inc := setUpRegistry(b, c.nodes[0])
 	ref := newUpload(b, c.nodes[0], "b", "k")
 	c.leader()
 	return &benchCluster{c, ref, inc}

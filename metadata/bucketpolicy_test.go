@@ -13,7 +13,7 @@ func TestCreateBucketWithPolicyInEachVersion(t *testing.T) {
 	for _, version := range []Version{Version6, Version7} {
 		testbubble.Run(t, func(t *testing.T) {
 			w := newWorld(t, 1, 1)
-			promisesOf(w)
+			trackMinVersions(w)
 			w.form(1)
 			defer w.close()
 			lead := w.theLeader()

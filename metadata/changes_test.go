@@ -7,7 +7,7 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-func TestCommandsAreChangesAndTimeIsNone(t *testing.T) {
+func TestCommandsCountAsChangesButTicksDoNot(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		p := w.theLeader()

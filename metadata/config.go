@@ -213,7 +213,7 @@ func (r *Raft) observe(do string, began time.Time) {
 
 // rows returns the configuration of the database that stores the rows.
 func (c Config) rows(fs vfs.FS, fail func(error)) snapshot.StateConfig {
-	return snapshot.StateConfig{FS: fs, Dir: filepath.Join(c.Dir, rowsName), Log: c.Logger, CacheBytes: c.CacheBytes, Fail: fail, Follows: followsRows}
+	return snapshot.StateConfig{FS: fs, Dir: filepath.Join(c.Dir, rowsName), Log: c.Logger, CacheBytes: c.CacheBytes, Fail: fail, Follows: checkSnapshotRows}
 }
 
 // snapshots returns the configuration of the snapshot store.
@@ -240,7 +240,7 @@ func (c Config) withDefaults() Config {
 		c.Now = time.Now
 	}
 	if c.Pledges == nil {
-		c.Pledges = noPledges{}
+		c.Pledges = fixedVersion{}
 	}
 	if c.fs == nil {
 		c.fs = disk.LinkFS{FS: vfs.Default}

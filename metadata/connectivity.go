@@ -80,17 +80,17 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 		return false
 	}
 	defer done()
-	seats, err := r.seats(r.ctx)
+	servers, err := r.serverStates(r.ctx)
 	if err != nil {
 		return false
 	}
-	seats = slices.DeleteFunc(seats, func(s seat) bool {
-		return counts[s.server.ID] <= own || !s.votes || !s.caughtUp || s.hangs || s.room == roomNone
+	servers = slices.DeleteFunc(servers, func(s serverState) bool {
+		return counts[s.server.ID] <= own || !s.votes || !s.caughtUp || s.transferBlocked || s.freeSpace == spaceNone
 	})
-	if len(seats) == 0 {
+	if len(servers) == 0 {
 		return false
 	}
-	to := slices.MaxFunc(seats, func(a, b seat) int { return counts[a.server.ID] - counts[b.server.ID] })
+	to := slices.MaxFunc(servers, func(a, b serverState) int { return counts[a.server.ID] - counts[b.server.ID] })
 	err = r.takeStep(changeHandOver, to)
 	r.log.Warn("transferring leadership to a voter that more nodes can reach; check the firewall rules for the peer port",
 		"peer", to.node, "own_connections", own, "its_connections", counts[to.server.ID], "err", err)
@@ -99,29 +99,29 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 
 // withoutWorseConnected returns a copy of servers in which transferBlocked is set for voters that have fewer
 // connections than this leader. Such a voter would only transfer leadership back.
-func (r *Raft) withoutWorseConnected(seats []seat) []seat {
+func (r *Raft) withoutWorseConnected(servers []serverState) []serverState {
 	if !r.Knows(Version7) {
-		return seats
+		return servers
 	}
 	all, own := r.allServers(), 0
-	counts := make([]int, len(seats))
+	counts := make([]int, len(servers))
 	var asking sync.WaitGroup
 	asking.Go(func() { own = len(all) - len(r.disconnected(r.ctx, all, true)) })
-	for i, s := range seats {
+	for i, s := range servers {
 		if s.votes && s.caughtUp && s.node != r.cfg.Node {
 			asking.Go(func() { counts[i] = r.askConnections(codec.ServerOf(s.server.ID), all) })
 		}
 	}
 	asking.Wait()
-	seats = slices.Clone(seats)
-	for i := range seats {
-		seats[i].hangs = seats[i].hangs || counts[i] < own
+	servers = slices.Clone(servers)
+	for i := range servers {
+		servers[i].transferBlocked = servers[i].transferBlocked || counts[i] < own
 	}
-	return seats
+	return servers
 }
 
 // probeTimeout is the timeout for checking one connection.
-func (r *Raft) probeTimeout() time.Duration { return max(callTimeout/2, r.patience.now()) }
+func (r *Raft) probeTimeout() time.Duration { return max(callTimeout/2, r.adaptive.now()) }
 
 // disconnected returns the servers that this server cannot call. With bothWays, it also returns those that cannot
 // call this server.
@@ -158,8 +158,8 @@ func (r *Raft) askConnections(voter codec.Server, servers []codec.Server) int {
 	return a.reached
 }
 
-func (r *Raft) answerReach(ctx context.Context, q request) answer {
-	return answer{reached: len(q.servers) - len(r.disconnected(ctx, q.servers, q.bothWays))}
+func (r *Raft) answerReach(ctx context.Context, q request) response {
+	return response{reached: len(q.servers) - len(r.disconnected(ctx, q.servers, q.bothWays))}
 }
 
 // allServers returns the voters and non-voters of the latest configuration.

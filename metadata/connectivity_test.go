@@ -16,12 +16,12 @@ import (
 // in the opposite direction still work.
 type firewall struct {
 	mu      sync.Mutex
-	rules   []way
-	streams map[net.Conn]way
+	rules   []direction
+	streams map[net.Conn]direction
 }
 
 // set replaces the rules, and breaks the streams that they forbid.
-func (f *firewall) set(rules ...way) {
+func (f *firewall) set(rules ...direction) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.rules = rules
@@ -32,7 +32,7 @@ func (f *firewall) set(rules ...way) {
 	}
 }
 
-func (f *firewall) drops(l way) bool {
+func (f *firewall) drops(l direction) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Contains(f.rules, l)
@@ -47,7 +47,7 @@ type walledNode struct {
 }
 
 func (n walledNode) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
-	if n.wall.drops(way{n.self, to}) {
+	if n.wall.drops(direction{n.self, to}) {
 		time.Sleep(timeout)
 		return nil, errVirtualLost
 	}
@@ -55,13 +55,13 @@ func (n walledNode) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, err
 	if err == nil {
 		n.wall.mu.Lock()
 		defer n.wall.mu.Unlock()
-		n.wall.streams[conn] = way{n.self, to}
+		n.wall.streams[conn] = direction{n.self, to}
 	}
 	return conn, err
 }
 
 func (n walledNode) call(ctx context.Context, to layout.NodeID, b []byte, send func(context.Context, layout.NodeID, []byte) ([]byte, error)) ([]byte, error) {
-	if n.wall.drops(way{n.self, to}) {
+	if n.wall.drops(direction{n.self, to}) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -83,11 +83,11 @@ func (n walledNode) Term(ctx context.Context, to layout.NodeID, b []byte) ([]byt
 // newWalledWorld starts an idle simulated cluster at the newest cluster version, behind a firewall. It also
 // returns the cluster's processes, with the leader first.
 func newWalledWorld(t *testing.T, nodes int) (*world, *firewall, []*process) {
-	w, wall := newWorld(t, 1, 1), &firewall{streams: map[net.Conn]way{}}
-	pledges := promisesOf(w)
+	w, wall := newWorld(t, 1, 1), &firewall{streams: map[net.Conn]direction{}}
+	versions := trackMinVersions(w)
 	w.tune = func(c *Config) {
 		walled := walledNode{c.Raft, c.Peers, wall, c.Node}
-		c.Raft, c.Peers, c.Pledges = walled, walled, ownPromises{pledges, c.Node}
+		c.Raft, c.Peers, c.Pledges = walled, walled, nodeMinVersions{versions, c.Node}
 		c.HeartbeatTimeout, c.MembersInterval = DefaultHeartbeatTimeout, time.Second
 	}
 	w.calm = weather{delay: time.Millisecond}
@@ -135,9 +135,9 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
 				w, wall, all := newWalledWorld(t, tc.nodes)
-				var ways []way
+				var ways []direction
 				for _, b := range tc.blocked {
-					ways = append(ways, way{all[b[0]].node.id, all[b[1]].node.id})
+					ways = append(ways, direction{all[b[0]].node.id, all[b[1]].node.id})
 				}
 				term := all[0].raft.CurrentTerm()
 				wall.set(ways...)
@@ -175,14 +175,14 @@ func TestLeadershipGoesWhereMostNodesCanUseIt(t *testing.T) {
 }
 
 // A slow leader does not transfer leadership to a voter with fewer connections, which would only transfer it back.
-func TestASlowLeaderKeepsLeadingIfNobodyIsAsWellConnected(t *testing.T) {
+func TestASlowLeaderStaysIfOtherVotersAreWorseConnected(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w, wall, all := newWalledWorld(t, 3)
-		for range 2 * paceAppends {
+		for range 2 * latencySamples {
 			newUpload(t, all[0], "b", "k") // collect enough samples of the append latency
 		}
-		wall.set(way{all[1].node.id, all[2].node.id})
-		term, p := all[0].raft.CurrentTerm(), all[0].patience
+		wall.set(direction{all[1].node.id, all[2].node.id})
+		term, p := all[0].raft.CurrentTerm(), all[0].adaptive
 		p.mu.Lock()
 		for range slowStalls {
 			p.stalls[p.stalled%slowStalls] = stall{time.Now(), time.Second}

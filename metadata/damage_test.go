@@ -23,7 +23,7 @@ func TestATermThatCannotBeSavedEndsTheRegistryOnly(t *testing.T) {
 		broken[cfg.Node] = &atomic.Bool{}
 		cfg.Timeout, cfg.fs = 10*time.Second, brokenFS{vfs.Default, broken[cfg.Node], journal.VoteName}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	n := c.follower()
 	broken[n.id].Store(true)
 	c.eventually("new term on every node", func() bool {
@@ -56,7 +56,7 @@ func TestDamageUnderARunningRegistry(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })
 	n := c.leader()
-	stock(t, n)
+	setUpRegistry(t, n)
 	harmLog(t, filepath.Join(n.dir, journal.LogName))
 	_ = n.CreateBucket(t.Context(), Bucket{Name: "c", Owner: "me"})
 	if err := n.Run(t.Context()); !errors.Is(err, ErrDamaged) {
@@ -72,7 +72,7 @@ func TestACorruptRowTakesTheNodeOutOfService(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })
 	n := c.leader()
-	stock(t, n)
+	setUpRegistry(t, n)
 	if err := n.state.DB().Flush(); err != nil {
 		t.Fatal(err)
 	}

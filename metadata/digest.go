@@ -277,10 +277,10 @@ func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (member
 		}
 		unknown = append(unknown, s) // ask even if its digest just arrived, so that it learns this node's digest
 	}
-	answers := fanout.Map(unknown, func(s codec.Server) answer {
+	answers := fanout.Map(unknown, func(s codec.Server) response {
 		a, err := r.call(ctx, s, request{kind: messageDigest, index: mine.Index, digest: mine.Sum}, r.cfg.Peers.Term)
 		if err != nil {
-			return answer{}
+			return response{}
 		}
 		return a
 	})
@@ -294,14 +294,14 @@ func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (member
 
 // answerDigest records the sender's digest, and responds with this node's digest for the same index. The response
 // has index 0 if this node has no such digest.
-func (r *Raft) answerDigest(q request) answer {
+func (r *Raft) answerDigest(q request) response {
 	d := &r.fsm.digests
 	d.hear(q.from.Node, Digest{Index: q.index, Sum: q.digest})
 	mine, ok := d.find(q.index)
 	if !ok {
-		return answer{}
+		return response{}
 	}
-	return answer{index: mine.Index, digest: mine.Sum}
+	return response{index: mine.Index, digest: mine.Sum}
 }
 
 func (d *digests) hear(from layout.NodeID, digest Digest) {

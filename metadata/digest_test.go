@@ -52,7 +52,7 @@ func TestEqualStateHasEqualDigests(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 5, 10*time.Millisecond
 	})
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	ref := newUpload(t, c.nodes[0], "b", "k")
 	write := func(n *testNode, from uint64) {
 		for s := from; s < from+40; s++ {
@@ -95,7 +95,7 @@ func TestAlteredRowsAreFoundAndOnlyThatNodeLeaves(t *testing.T) {
 		t.Run(victim, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, nil)
-			stock(t, c.nodes[0])
+			setUpRegistry(t, c.nodes[0])
 			bad := c.leader()
 			switch victim {
 			case "follower":
@@ -129,10 +129,10 @@ func TestAlteredRowsAreFoundAndOnlyThatNodeLeaves(t *testing.T) {
 	}
 }
 
-func TestWithoutAMajorityNobodyLeaves(t *testing.T) {
+func TestWithoutAMajorityDigestAllCopiesStayInService(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	other := c.join()
 	c.equalDigests(2)
 	tamper(t, other)
@@ -162,8 +162,8 @@ func TestTallyWantsAMajorityOfAllMembers(t *testing.T) {
 		{"one other", "aaaab", false, 4, 1},
 		{"this one against all", "abbbb", true, 1, 4},
 		{"this one against a bare majority", "aabbb", true, 2, 3},
-		{"this one against two, two away", "abb..", false, 1, 2},
-		{"everybody finds another", "abcde", false, 1, 4},
+		{"this one against two, two offline", "abb..", false, 1, 2},
+		{"all differ", "abcde", false, 1, 4},
 		{"no majority among the others", "abbcc", false, 1, 4},
 	}
 	for _, tc := range tests {

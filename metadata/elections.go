@@ -21,10 +21,10 @@ import (
 // watchElections runs until the registry closes. In each iteration, it lets r.adaptive measure stalls of this
 // process, updates the library's timeouts, and notifies campaignWhenDeposed if this node has stepped down in its
 // own term.
-func (r *Raft) tendElections() {
+func (r *Raft) watchElections() {
 	led := uint64(0) // the last term in which this node was the leader
-	for r.patience.await(r.ctx) {
-		r.followUp()
+	for r.adaptive.await(r.ctx) {
+		r.reloadTimeouts()
 		switch term := r.raft.CurrentTerm(); {
 		case r.raft.State() == raft.Leader:
 			led = term
@@ -46,13 +46,13 @@ func (r *Raft) tendElections() {
 //     10% to 20% of it, so this halves their number.
 //
 // It also sets the number of trailing log entries, because the library reloads all these settings together.
-func (r *Raft) followUp() {
+func (r *Raft) reloadTimeouts() {
 	r.lead.reloading.Lock()
 	defer r.lead.reloading.Unlock()
 	want := r.libraryTimeout(r.cfg.HeartbeatTimeout)
 	switch state := r.raft.State(); {
 	case state == raft.Follower:
-		want = r.libraryTimeout(r.patience.now())
+		want = r.libraryTimeout(r.adaptive.now())
 	case state == raft.Leader && !r.lead.transfers.Load():
 		want = 2 * r.cfg.HeartbeatTimeout
 	}
@@ -79,7 +79,7 @@ const minLibraryTimeout = 5 * time.Millisecond
 
 // campaignIfOnlyVoter starts an election immediately if this node is the only voter. The library would first wait
 // for a timeout, although no other leader can exist.
-func (r *Raft) standAlone() {
+func (r *Raft) campaignIfOnlyVoter() {
 	if r.isOnlyVoter() && r.raft.State() == raft.Follower {
 		r.transport.CallElection()
 	}
@@ -87,15 +87,15 @@ func (r *Raft) standAlone() {
 
 // campaignPause is the minimum time between two elections that campaignWhenDeposed starts. A node that stalls more
 // often than that should let another node lead.
-const standPause = 5 * time.Second
+const campaignPause = 5 * time.Second
 
 // campaignWhenDeposed starts an election as soon as this node has stepped down, unless another node has become the
 // leader. Otherwise the cluster would have no leader until a follower times out.
-func (r *Raft) standWhenDeposed() {
+func (r *Raft) campaignWhenDeposed() {
 	for stood := (time.Time{}); ; {
 		select {
 		case term := <-r.lead.deposed:
-			if time.Since(stood) > standPause && r.standAgain(term) {
+			if time.Since(stood) > campaignPause && r.campaignAgain(term) {
 				stood = time.Now()
 			}
 		case <-r.ctx.Done():
@@ -112,7 +112,7 @@ func (r *Raft) standWhenDeposed() {
 // A node that steps down because of a candidate with a later term appears as a follower in the old term until it
 // has stored the new term. The library's main loop handles no request during that time. The VerifyLeader call
 // below goes through that loop, so it waits until the new term is visible.
-func (r *Raft) standAgain(term uint64) bool {
+func (r *Raft) campaignAgain(term uint64) bool {
 	if r.lead.transferredTerm.Load() == term {
 		return false // this node transferred leadership, and the new leader may not have reached the other voters yet
 	}
@@ -121,7 +121,7 @@ func (r *Raft) standAgain(term uint64) bool {
 			return false
 		}
 		_, leader := r.raft.LeaderWithID()
-		return r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term && leader == "" && r.space.now() != roomNone
+		return r.raft.State() == raft.Follower && r.raft.CurrentTerm() == term && leader == "" && r.space.now() != spaceNone
 	}
 	voters, self := r.otherVoters()
 	if !self || !vacant() || r.confirmTerm(r.ctx, term, voters, (len(voters)+1)/2) != nil || !vacant() {

@@ -37,7 +37,7 @@ func TestElectionsFollowBusyMachines(t *testing.T) {
 			one, others := w.split(rng, 1)
 			w.blockFor(200*time.Millisecond+w.upTo(rng, 1800*time.Millisecond), one, others, true)
 		}
-		w.becomeClean()
+		w.awaitRecovery()
 		if terms := w.leaders()[0].raft.CurrentTerm() - before; terms > 10 {
 			t.Errorf("%d terms after %d stalls", terms, stalls)
 		}
@@ -104,8 +104,8 @@ func TestAnIdleLeaderPacesItsHeartbeats(t *testing.T) {
 			if len(contacts) > 180 {
 				t.Errorf("%d messages in 10 s", len(contacts))
 			}
-			if got := p.patience.now(); got != p.cfg.HeartbeatTimeout {
-				t.Errorf("patience is %s on a quiet network", got)
+			if got := p.adaptive.now(); got != p.cfg.HeartbeatTimeout {
+				t.Errorf("the timeout is %s on a quiet network", got)
 			}
 		}
 		w.close()
@@ -134,16 +134,16 @@ func TestTheOnlyVoterLeadsAtOnce(t *testing.T) {
 
 // A leader steps down because it gets no responses, while the other voters still follow it. It starts an election
 // immediately instead of waiting for a timeout.
-func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
+func TestADeposedLeaderCampaignsAgainIfNotReplaced(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
 		time.Sleep(10 * time.Second)
 		lead := w.leaders()[0]
 		term := lead.raft.CurrentTerm()
-		var answers []way
+		var answers []direction
 		for _, p := range w.running() {
 			if p != lead {
-				answers = append(answers, way{p.node.id, lead.node.id})
+				answers = append(answers, direction{p.node.id, lead.node.id})
 			}
 		}
 		w.net.callsPass = true // term requests still succeed, as they would when a stalled leader resumes
@@ -170,10 +170,10 @@ func TestADeposedLeaderThatNobodyReplacedStandsAgain(t *testing.T) {
 	})
 }
 
-func TestPatience(t *testing.T) {
+func TestAdaptiveTimeout(t *testing.T) {
 	const least = 400 * time.Millisecond
 	testbubble.Run(t, func(t *testing.T) {
-		p := newPatience(least)
+		p := newAdaptiveTimeout(least)
 		sleep := func(d time.Duration) { // sleeps without counting as a stall
 			for end := time.Now().Add(d); time.Now().Before(end); p.beat() {
 				time.Sleep(min(p.interval(), time.Until(end)))
@@ -186,7 +186,7 @@ func TestPatience(t *testing.T) {
 		want := func(when string, want time.Duration) {
 			t.Helper()
 			if got := p.now(); got != want {
-				t.Errorf("patience %s is %s, want %s", when, got, want)
+				t.Errorf("the timeout %s is %s, want %s", when, got, want)
 			}
 		}
 		hear(0, 1)
@@ -196,27 +196,27 @@ func TestPatience(t *testing.T) {
 		want("with the next leader", least)
 		hear(300*time.Millisecond, 2)
 		want("after a delay", 800*time.Millisecond)
-		hear(patienceMost*least, 2)
+		hear(maxTimeoutFactor*least, 2)
 		want("after an outage", 800*time.Millisecond)
 		time.Sleep(1500 * time.Millisecond) // no call of beat, so this is a local stall
 		p.beat()
 		hear(0, 2)
 		want("after a stall", 800*time.Millisecond)
 		hear(1500*time.Millisecond, 2)
-		want("after a long delay", patienceMost*least)
+		want("after a long delay", maxTimeoutFactor*least)
 		for range 2 * time.Minute / p.interval() {
 			hear(p.interval(), 2)
 		}
-		want("when words are in time again", least)
+		want("when messages are on time again", least)
 		hear(time.Second, 2)
 		sleep(3 * time.Minute)
 		want("when all is quiet again", least)
 	})
 }
 
-func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
+func TestRepeatedStallsMakeANodeSlow(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		p := newPatience(400 * time.Millisecond)
+		p := newAdaptiveTimeout(400 * time.Millisecond)
 		for i, took := range []time.Duration{1000, 700, 900, 1200, 2000} {
 			time.Sleep(took * time.Millisecond)
 			p.beat()
@@ -236,11 +236,11 @@ func TestANodeIsSlowThatStandsStillAgainAndAgain(t *testing.T) {
 func TestASlowNodeDoesNotLead(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newQuietWorld(t, 3)
-		for range 2 * paceAppends {
+		for range 2 * latencySamples {
 			newUpload(t, w.running()[0], "b", "k") // collect enough samples of the append latency
 		}
 		slow := w.leaders()[0]
-		p := slow.patience
+		p := slow.adaptive
 		p.mu.Lock()
 		for range slowStalls {
 			p.stalls[p.stalled%slowStalls] = stall{time.Now(), time.Second}
@@ -302,7 +302,7 @@ func TestATransferIsNotUndoneByTheOldLeader(t *testing.T) {
 		w.net.setWeather(w.calm)
 		w.form(3)
 		for round := range 5 {
-			time.Sleep(2 * standPause)
+			time.Sleep(2 * campaignPause)
 			old := w.theLeader()
 			next := slices.DeleteFunc(w.running(), func(p *process) bool { return p == old })[0]
 			slow.Store(next)

@@ -25,7 +25,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 	t.Helper()
 	members, err := r.Members(t.Context())
 	raise, err2 := catalog.EncodeCommand(&catalog.RaiseVersion{To: v, Members: members.Version})
-	_, err3 := r.proposePack(txn.Pack{Commands: [][]byte{raise.Command}})
+	_, err3 := r.proposeBatch(txn.Pack{Commands: [][]byte{raise.Command}})
 	if err := errors.Join(err, err2, err3); err != nil {
 		t.Fatal(err)
 	}
@@ -67,8 +67,8 @@ func TestFeedEntriesWaitForTheOtherCopy(t *testing.T) {
 		}
 
 		w.crash(voter, 0, 0, 0)
-		next, heir := w.succeed(other.node)
-		if status, err := heir.FeedStatus(); err != nil || len(status) != 1 || !status[0].Paused || status[0].BacklogEntries != 1 {
+		next, restored := w.recoverFrom(other.node)
+		if status, err := restored.FeedStatus(); err != nil || len(status) != 1 || !status[0].Paused || status[0].BacklogEntries != 1 {
 			t.Errorf("FeedStatus after a recovery = %+v, %v", status, err)
 		}
 		next.close()
@@ -84,7 +84,7 @@ func TestASnapshotClosesListeners(t *testing.T) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 10, 1, 10*time.Millisecond
 	})
 	leader := c.nodes[0]
-	stock(t, leader)
+	setUpRegistry(t, leader)
 	testwait.Until(t, "a truncated log", func() bool {
 		abortOne(t, leader.Raft, Origin{})
 		return leader.journal.Log.First() > 10

@@ -27,7 +27,7 @@ func (f *futures) add(n int) {
 }
 
 // drain waits until no future is pending, or until the timeout expires.
-func (f *futures) drain(patience time.Duration) {
+func (f *futures) drain(timeout time.Duration) {
 	f.mu.Lock()
 	if f.open == 0 {
 		f.mu.Unlock()
@@ -38,7 +38,7 @@ func (f *futures) drain(patience time.Duration) {
 	}
 	idle := f.idle
 	f.mu.Unlock()
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-idle:

@@ -35,7 +35,7 @@ func TestAWipedVoterLosesNothingAcknowledged(t *testing.T) {
 		t.Run(fmt.Sprintf("back as generation %d", gen), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, func(cfg *Config) { cfg.Timeout = 2 * time.Second })
-			stock(t, c.nodes[0])
+			setUpRegistry(t, c.nodes[0])
 			a := c.leader()
 			var others []*testNode
 			for _, n := range c.nodes {
@@ -155,7 +155,7 @@ func TestAGenerationAnswersForItselfOnly(t *testing.T) {
 		if err := codec.Decode(b, q.code); err != nil {
 			return nil, err
 		}
-		a := answer{kind: q.kind, from: codec.Server{Node: other.id, Generation: 2}, number: q.number, term: q.term}
+		a := response{kind: q.kind, from: codec.Server{Node: other.id, Generation: 2}, number: q.number, term: q.term}
 		return codec.Encode(a.code)
 	}
 	if _, err := lead.call(t.Context(), other.self, request{kind: messageTerm}, liar); !errors.Is(err, codec.ErrMalformed) {

@@ -121,7 +121,7 @@ func putIntoEnvelopes(t *testing.T, entries ...*raft.Log) {
 func (w *world) outsider(met *virtualNode) (*link.Transport, raft.RPCHeader) {
 	h := w.net.host(layout.NewNodeID())
 	self := codec.Server{Node: h.node, Generation: 1}
-	met.up().admission.met.Store(self, nil)
+	met.up().admission.verified.Store(self, nil)
 	return link.New(w.t.Context(), link.Config{
 		Servers: func() []raft.Server { return nil },
 		Self:    codec.Owner{Cluster: w.id, Server: self}, Layer: virtualStreams{w.net, h}, Logger: newRaftLogger(testLogger()),

@@ -18,11 +18,11 @@ func TestIndexWaitsForSpace(t *testing.T) {
 	var free atomic.Uint64
 	free.Store(1 << 30)
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Pledges, cfg.fs = willing{}, roomFS{vfs.Default, &free}
+		cfg.Pledges, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
 		cfg.LowSpace, cfg.SpaceInterval = 1000, 5*time.Millisecond
 	})
 	n := c.follower()
-	inc := stock(t, n)
+	inc := setUpRegistry(t, n)
 	ref := newUpload(t, n, "b", "k")
 	if err := n.CommitPart(t.Context(), ref, testPart(1, MinPartSize, layout.NewAttemptID(inc, n.Now(), 1))); err != nil {
 		t.Fatal(err)

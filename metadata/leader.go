@@ -41,16 +41,16 @@ type leadership struct {
 	handedOver time.Time   // the last automatic transfer attempt; used only by reconcileMembers
 	better     betterLeader
 	allWell    bool // all members were healthy at the last check of reconcileMembers
-	elsewhere  elsewhere
+	secondCopy secondCopy
 
 	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
 	deposed  chan uint64   // receives the term in which this node led, after it has stepped down
 
-	mu    sync.Mutex
-	base  layout.RegistryTime // the registry time when the fence was applied
-	since time.Duration       // the value of Config.elapsed at that moment
-	known knownLeader
-	hung  map[raft.ServerID]uint64 // the index that each server must reach after a failed transfer; see Raft.transfer
+	mu              sync.Mutex
+	base            layout.RegistryTime // the registry time when the fence was applied
+	since           time.Duration       // the value of Config.elapsed at that moment
+	known           knownLeader
+	failedTransfers map[raft.ServerID]uint64 // the index that each server must reach after a failed transfer; see Raft.transfer
 }
 
 // knownLeader is the server that this node believes to be the leader. ctx is cancelled when that belief changes,
@@ -105,7 +105,7 @@ func (r *Raft) leadWhileElected() {
 		case <-r.ctx.Done():
 			return
 		case <-r.raft.LeaderCh(): // the channel keeps only the latest change, so becomeReady checks the state itself
-			r.patience.lookNow()
+			r.adaptive.wakeNow()
 			r.becomeReady()
 		case <-retry:
 			r.becomeReady()
@@ -141,14 +141,14 @@ func (r *Raft) becomeReady() {
 	if ready || r.raft.State() != raft.Leader {
 		return
 	}
-	if _, err := r.proposePack(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {
+	if _, err := r.proposeBatch(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {
 		return
 	}
 	r.lead.mu.Lock()
 	r.lead.base, r.lead.since = r.Now(), r.cfg.elapsed()
 	r.lead.mu.Unlock()
 	r.lead.readyTerm.Store(term)
-	r.lookAfterMirror()
+	r.wakeMirrorWorker()
 	r.log.Info("this node is now the registry leader", "term", term, "index", r.fsm.applied.load())
 }
 

@@ -173,7 +173,7 @@ func (m *marks) close() error {
 func (r *Raft) keepMarks() {
 	r.every(r.cfg.MarksInterval, func() {
 		voters, _ := r.otherVoters()
-		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.asker(v).join(r.ctx) }) // askTerm records the response as a mark
+		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.termRounds(v).join(r.ctx) }) // askTerm records the response as a mark
 		r.saveMarks(voters)
 	})
 }

@@ -57,7 +57,7 @@ func TestMarksAreKept(t *testing.T) {
 
 // A voter that restarts from a stale copy goes out of service before it takes part in Raft. It then rejoins as a
 // generation that was never used, and resyncs.
-func TestAnEarlierCopyHasNoSay(t *testing.T) {
+func TestAStaleCopyIsNotAdmitted(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.solid, w.forked = true, true
@@ -82,8 +82,8 @@ func TestAnEarlierCopyHasNoSay(t *testing.T) {
 			victim.disk, victim.generation = old.copy(), 1
 			w.start(victim)
 			p := victim.up()
-			if w.within(time.Minute, "end of the roll call", func() bool { return p.admission.given() || p.ctx.Err() != nil }); !errors.Is(p.failure(), ErrEarlierCopy) {
-				t.Errorf("an earlier copy goes on: %v", p.failure())
+			if w.within(time.Minute, "end of admission", func() bool { return p.admission.granted() || p.ctx.Err() != nil }); !errors.Is(p.failure(), ErrEarlierCopy) {
+				t.Errorf("a stale copy stays in service: %v", p.failure())
 			}
 			w.within(time.Minute, "next generation with all there is", func() bool {
 				now := victim.up()
@@ -94,8 +94,8 @@ func TestAnEarlierCopyHasNoSay(t *testing.T) {
 				return err == nil
 			})
 		}
-		if found := w.hits["earlier copies"]; found != 2 {
-			t.Errorf("%d copies were found out, want 2: a generation began anew", found)
+		if found := w.hits["stale copies"]; found != 2 {
+			t.Errorf("%d copies were detected, want 2: a generation was reused", found)
 		}
 		w.close()
 	})

@@ -57,7 +57,7 @@ func (c MembersChange) takesOver() layout.NodeID {
 	return layout.NodeID{}
 }
 
-func (c MembersChange) wishes() []topology.MemberWish {
+func (c MembersChange) roles() []topology.MemberWish {
 	switch c.Verb {
 	case MembersPromote:
 		return []topology.MemberWish{{Node: c.Node, Wish: WishVote}}
@@ -122,19 +122,19 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	if err != nil {
 		return m, err
 	}
-	wishes, err := topology.ReadWishes(rows)
+	roles, err := topology.ReadWishes(rows)
 	if err != nil {
 		return m, err
 	}
-	m.Version = wishes.Version
+	m.Version = roles.Version
 	for _, s := range c.Servers {
-		member := RaftMember{Node: codec.NodeOf(s.ID), Voter: s.Suffrage == raft.Voter, Wish: wishes.Of[codec.NodeOf(s.ID)]}
+		member := RaftMember{Node: codec.NodeOf(s.ID), Voter: s.Suffrage == raft.Voter, Wish: roles.Of[codec.NodeOf(s.ID)]}
 		m.Members = append(m.Members, member)
-		delete(wishes.Of, member.Node)
+		delete(roles.Of, member.Node)
 	}
-	m.Settled = atRest(m.Members)
-	for node, wish := range wishes.Of {
-		if wish == WishGone {
+	m.Settled = rolesSatisfied(m.Members)
+	for node, role := range roles.Of {
+		if role == WishGone {
 			m.Removed = append(m.Removed, node)
 		}
 	}
@@ -145,8 +145,8 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 // rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
 // After other members have been demoted or removed, more members may have the role WishVote than there should be
 // voters. The surplus members then remain non-voters.
-func atRest(members []RaftMember) bool {
-	mayVote, voters, wished, waits := 0, 0, 0, false
+func rolesSatisfied(members []RaftMember) bool {
+	mayVote, voters, chosen, waits := 0, 0, 0, false
 	for _, m := range members {
 		if m.Voter {
 			voters++
@@ -157,13 +157,13 @@ func atRest(members []RaftMember) bool {
 		case m.Wish == WishNoVote:
 			continue
 		case m.Wish == WishVote && m.Voter:
-			wished++
+			chosen++
 		case m.Wish == WishVote:
 			waits = true
 		}
 		mayVote++
 	}
-	return voters%2 == 1 && (!waits || wished >= wantVoters(mayVote))
+	return voters%2 == 1 && (!waits || chosen >= wantVoters(mayVote))
 }
 
 // Bootstrap creates a new registry whose voters are generation 1 of the given nodes. One of those nodes calls it
@@ -182,7 +182,7 @@ func (r *Raft) Bootstrap(voters []layout.NodeID) error {
 	if err != nil {
 		return fmt.Errorf("bootstrap registry: %w", err)
 	}
-	r.standAlone()
+	r.campaignIfOnlyVoter()
 	return nil
 }
 
@@ -307,12 +307,12 @@ func (r *Raft) forwardMembers(q membersRequest) error {
 
 // answerMembers handles a forwarded request on the leader. For a refusal, the response carries the status of the
 // sentinel error and the rest of the error text.
-func (r *Raft) answerMembers(ctx context.Context, q membersRequest) answer {
+func (r *Raft) answerMembers(ctx context.Context, q membersRequest) response {
 	err := r.decideMembers(ctx, q)
 	if err == nil {
-		return answer{}
+		return response{}
 	}
-	a := answer{status: refusedMembers(err)}
+	a := response{status: refusedMembers(err)}
 	for _, row := range membersErrors {
 		if row.status == a.status {
 			a.reason = reasonAfter(err, row.err)
@@ -338,11 +338,11 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		return errNotLeader
 	}
 	var repeated bool
-	var wishes topology.WishList
+	var roles topology.WishList
 	err := r.view(func(rows pebble.Reader) (err error) {
 		repeated, err = topology.Decided(rows, q.id)
 		if err == nil {
-			wishes, err = topology.ReadWishes(rows)
+			roles, err = topology.ReadWishes(rows)
 		}
 		return err
 	})
@@ -350,22 +350,22 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	case err != nil:
 		return err
 	case q.verb == 0:
-		return r.addServer(ctx, codec.Server{Node: q.node, Generation: q.generation}, wishes)
-	case !repeated && q.version != wishes.Version:
+		return r.addServer(ctx, codec.Server{Node: q.node, Generation: q.generation}, roles)
+	case !repeated && q.version != roles.Version:
 		return ErrMembersChanged
-	case !repeated && q.verb == MembersUnwish && wishes.Of[q.node] == WishNone:
+	case !repeated && q.verb == MembersUnwish && roles.Of[q.node] == WishNone:
 		return fmt.Errorf("%w: node %s has no desired role to clear", ErrInvalid, q.node)
 	case !repeated && q.verb != MembersUnwish: // clearing a desired role needs no safety check
-		seats, err := r.seats(ctx)
+		servers, err := r.serverStates(ctx)
 		if err != nil {
 			return err
 		}
-		if err := vet(seats, r.cfg.Node, q.change()); err != nil {
+		if err := validateChange(servers, r.cfg.Node, q.change()); err != nil {
 			return r.refusal(err, q.version)
 		}
 	}
 	change := q.change()
-	_, err = r.propose(ctx, &topology.SetWishes{Request: q.id, Version: q.version, Wishes: change.wishes()})
+	_, err = r.propose(ctx, &topology.SetWishes{Request: q.id, Version: q.version, Wishes: change.roles()})
 	if err == nil && !repeated {
 		r.log.Info("changing registry membership at an operator's request", "verb", q.verb.String(), "peer", q.node, "by", q.by, "version", q.version)
 	}
@@ -376,22 +376,22 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 // change may be the cause of err.
 func (r *Raft) refusal(err error, version uint64) error {
 	var now topology.WishList
-	look := r.view(func(rows pebble.Reader) (err error) {
+	readErr := r.view(func(rows pebble.Reader) (err error) {
 		now, err = topology.ReadWishes(rows)
 		return err
 	})
-	if look == nil && now.Version != version {
+	if readErr == nil && now.Version != version {
 		return ErrMembersChanged
 	}
 	return err
 }
 
-func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes topology.WishList) error {
-	if wishes.Of[s.Node] == WishGone {
+func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.WishList) error {
+	if roles.Of[s.Node] == WishGone {
 		return ErrRemoved
 	}
-	pledged := r.cfg.Pledges.Own()
-	if err := r.askNewcomer(ctx, s.Node, pledged); err != nil {
+	minVersion := r.cfg.Pledges.Own()
+	if err := r.askNewcomer(ctx, s.Node, minVersion); err != nil {
 		return err
 	}
 	done, err := r.changeServers(ctx)
@@ -399,10 +399,10 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, wishes topology.Wi
 		return err
 	}
 	defer done()
-	if r.space.now() == roomNone {
+	if r.space.now() == spaceNone {
 		return ErrFull // a kind of ErrUnavailable, because a previous attempt may have changed the configuration
 	}
-	if r.cfg.Pledges.Own() != pledged {
+	if r.cfg.Pledges.Own() != minVersion {
 		return errNotLeader // the minimum version rose after askNewcomer; this error makes the caller retry
 	}
 	servers := r.servers()
@@ -448,7 +448,7 @@ func (r *Raft) removeEarlier(ctx context.Context, s codec.Server, earlier raft.S
 	case was == r.self:
 		return fmt.Errorf("%w: generation %d of node %s is the leader", ErrInvalid, was.Generation, s.Node)
 	}
-	if _, err := r.asker(codec.ServerOf(earlier.ID)).join(ctx); err == nil {
+	if _, err := r.termRounds(codec.ServerOf(earlier.ID)).join(ctx); err == nil {
 		return fmt.Errorf("%w: generation %d of node %s is still running", ErrInvalid, codec.ServerOf(earlier.ID).Generation, s.Node)
 	}
 	if err := r.await(ctx, func() raft.Future { return r.raft.RemoveServer(earlier.ID, 0, callTimeout) }); err != nil {
@@ -479,19 +479,19 @@ func (r *Raft) TransferLeadership(ctx context.Context) error {
 // handOver makes one attempt to transfer leadership. It chooses the target itself, because Raft would choose the
 // voter to which it has sent the most entries, even if that voter is now offline.
 func (r *Raft) handOver(ctx context.Context) error {
-	seats, err := r.seats(ctx)
+	servers, err := r.serverStates(ctx)
 	if err != nil {
 		return err
 	}
-	others := make([]bool, len(seats))
-	for i, s := range seats {
+	others := make([]bool, len(servers))
+	for i, s := range servers {
 		others[i] = s.node != r.cfg.Node
 	}
-	next := heir(seats, others)
+	next := transferTarget(servers, others)
 	if next < 0 {
-		return errNoHeir
+		return errNoTransferTarget
 	}
-	return r.transfer(ctx, seats[next])
+	return r.transfer(ctx, servers[next])
 }
 
-var errNoHeir = errors.New("no other voter can become the leader now")
+var errNoTransferTarget = errors.New("no other voter can become the leader now")

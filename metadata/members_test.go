@@ -67,8 +67,8 @@ func (c *cluster) join() *testNode {
 	}
 	has := c.leader().fsm.applied.load() // wait for this index too, so that the member still counts as caught up later
 	c.eventually("a member that has caught up", func() bool {
-		seats, err := c.leader().seats(c.t.Context())
-		return err == nil && slices.ContainsFunc(seats, func(s seat) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
+		servers, err := c.leader().serverStates(c.t.Context())
+		return err == nil && slices.ContainsFunc(servers, func(s serverState) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
 	})
 	return n
 }
@@ -87,10 +87,10 @@ func TestARepeatedJoinKeepsTheVersion(t *testing.T) {
 	}
 }
 
-func TestOfOperatorsAtOnceOneWins(t *testing.T) {
+func TestOneOfConcurrentMembershipChangesWins(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	for round := range 5 {
 		m := c.settled()
 		var work sync.WaitGroup
@@ -115,7 +115,7 @@ func TestOfOperatorsAtOnceOneWins(t *testing.T) {
 func TestDemotedMemberStaysDemoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	for _, victim := range []*testNode{c.leader(), c.follower()} {
 		if err := c.change(spare, MembersChange{Verb: MembersDemote, Node: victim.id}); err != nil {
@@ -178,10 +178,10 @@ func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 	}
 }
 
-func TestRemovedNodeStaysAway(t *testing.T) {
+func TestRemovedNodeCannotRejoin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	gone := c.join()
 	if err := c.change(gone, MembersChange{Verb: MembersRemove, Node: gone.id}); err != nil {
 		t.Fatalf("remove: %v", err)
@@ -207,10 +207,10 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 
 // Clearing a desired role undoes its effect. A demoted member can be promoted when a voter is needed, and a
 // removed node can rejoin with its existing copy.
-func TestAWishIsTakenBack(t *testing.T) {
+func TestADesiredRoleCanBeCleared(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	n := c.join()
 	for _, verb := range []MembersVerb{MembersDemote, MembersRemove} {
 		if err := c.change(n, MembersChange{Verb: verb, Node: n.id}); err != nil {
@@ -220,25 +220,25 @@ func TestAWishIsTakenBack(t *testing.T) {
 		if removed := verb == MembersRemove; slices.Contains(m.Removed, n.id) != removed || m.has(n.id) == removed {
 			t.Errorf("after %s: %+v", verb, m)
 		}
-		unwish := MembersChange{Verb: MembersUnwish, Node: n.id, Version: m.Version - 1}
-		if err := c.leader().ChangeMembers(t.Context(), unwish); !errors.Is(err, ErrMembersChanged) {
-			t.Errorf("unwish on an older version = %v, want ErrMembersChanged", err)
+		clearRole := MembersChange{Verb: MembersUnwish, Node: n.id, Version: m.Version - 1}
+		if err := c.leader().ChangeMembers(t.Context(), clearRole); !errors.Is(err, ErrMembersChanged) {
+			t.Errorf("clearing the role on an older version = %v, want ErrMembersChanged", err)
 		}
-		if err := c.change(c.follower(), unwish); err != nil {
-			t.Fatalf("unwish after %s: %v", verb, err)
+		if err := c.change(c.follower(), clearRole); err != nil {
+			t.Fatalf("clearing the role after %s: %v", verb, err)
 		}
-		if err := c.change(c.leader(), unwish); !errors.Is(err, ErrInvalid) {
-			t.Errorf("unwish where nothing is wished = %v, want ErrInvalid", err)
+		if err := c.change(c.leader(), clearRole); !errors.Is(err, ErrInvalid) {
+			t.Errorf("clear a role that is not set = %v, want ErrInvalid", err)
 		}
 		if verb == MembersRemove {
 			if err := c.leader().AddMember(t.Context(), n.id, 1); err != nil {
-				t.Fatalf("AddMember after unwish: %v", err)
+				t.Fatalf("AddMember after clearing the role: %v", err)
 			}
 		}
 		m = c.settled()
 		at := slices.IndexFunc(m.Members, func(o RaftMember) bool { return o.Node == n.id })
 		if at < 0 || m.Members[at].Wish != WishNone || len(m.Removed) != 0 || len(m.voters()) != 3 {
-			t.Errorf("after %s and unwish: %+v", verb, m)
+			t.Errorf("after %s and clearing the role: %+v", verb, m)
 		}
 	}
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "since"}); err != nil {
@@ -255,7 +255,7 @@ func TestAWishIsTakenBack(t *testing.T) {
 func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	ref := newUpload(t, c.nodes[0], "b", "k")
 	var mu sync.Mutex // guards serving
 	serving := slices.Clone(c.nodes)
@@ -369,7 +369,7 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 			}
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	lead := c.leader()
 	if err := c.change(lead, MembersChange{Verb: MembersPromote, Node: spare.id}); err != nil {
@@ -391,17 +391,17 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 
 // A voter misses a membership change. It must still vote for the next leader, although in its outdated
 // configuration that candidate is a non-voter or not a member.
-func TestAVoterThatWasAwayElectsWhomItDoesNotKnow(t *testing.T) {
+func TestAVoterWithAnOldConfigurationElectsAnUnknownCandidate(t *testing.T) {
 	t.Parallel()
 	for _, knows := range []string{"a member without a vote", "no member"} {
 		t.Run(knows, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, nil)
-			stock(t, c.nodes[0])
+			setUpRegistry(t, c.nodes[0])
 			lead := c.leader()
-			away := c.voterExcept(lead)
-			replaced := c.voterExcept(lead, away)
-			leave := func() { c.net.separate(lead.id, away.id, cutAll) }
+			offline := c.voterExcept(lead)
+			replaced := c.voterExcept(lead, offline)
+			leave := func() { c.net.separate(lead.id, offline.id, cutAll) }
 			if knows == "no member" {
 				leave()
 			}
@@ -414,8 +414,8 @@ func TestAVoterThatWasAwayElectsWhomItDoesNotKnow(t *testing.T) {
 				voters := next.voterIDs()
 				return slices.Contains(voters, next.id) && !slices.Contains(voters, replaced.id)
 			})
-			if voters := away.voterIDs(); !slices.Contains(voters, replaced.id) || slices.Contains(voters, next.id) {
-				t.Fatalf("the voter that was away knows of %v; the test shows nothing", voters)
+			if voters := offline.voterIDs(); !slices.Contains(voters, replaced.id) || slices.Contains(voters, next.id) {
+				t.Fatalf("the voter that was offline knows of %v; the test shows nothing", voters)
 			}
 			c.net.isolate(replaced.id, cutAll)
 			c.net.isolate(lead.id, cutAll)
@@ -442,7 +442,7 @@ func loseLeaderAtStep(t *testing.T, decide func(*cluster, *testNode) MembersChan
 			}
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	change := decide(c, spare)
 	armed.Store(1)

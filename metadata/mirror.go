@@ -41,7 +41,7 @@ var ErrOlder = journal.ErrOlder
 
 // mirroring holds the registry's current mirror and its state.
 type mirroring struct {
-	look chan struct{} // signals that keepMirror should run now
+	wake chan struct{} // signals that keepMirror should run now
 
 	mu    sync.Mutex
 	now   *mirror // the current mirror, or nil
@@ -83,11 +83,11 @@ func (m *mirror) close() error {
 }
 
 // mirrorCloseTimeout limits how long closeOrAbandon waits for the mirror's drive.
-const mirrorPatience = time.Second
+const mirrorCloseTimeout = time.Second
 
 // closeOrAbandon closes a mirror. If the drive does not respond in time, it returns and lets the close continue in
 // the background.
-func (r *Raft) closeSoon(m *mirror) {
+func (r *Raft) closeOrAbandon(m *mirror) {
 	closed := make(chan error, 1)
 	go func() { closed <- m.close() }() // ends when the drive completes its pending operations
 	select {
@@ -95,7 +95,7 @@ func (r *Raft) closeSoon(m *mirror) {
 		if err != nil {
 			r.log.Warn("cannot close the registry mirror", "dir", m.dir, "err", err)
 		}
-	case <-time.After(mirrorPatience):
+	case <-time.After(mirrorCloseTimeout):
 		r.log.Warn("the drive of the registry mirror is not responding", "dir", m.dir)
 	}
 }
@@ -130,7 +130,7 @@ func (r *Raft) learnFromMirrors() error {
 			return errors.Join(fmt.Errorf("registry in %s, mirror in %s: %w", r.cfg.Dir, dir, err), m.close())
 		}
 		if r.mirroring.now != nil || r.beginMirror(m) != nil {
-			r.closeSoon(m)
+			r.closeOrAbandon(m)
 		}
 	}
 	return nil
@@ -193,11 +193,11 @@ func (r *Raft) loseMirror(m *mirror, err error) {
 	}
 	r.mirroring.fault = err
 	r.log.Warn("the registry mirror failed; the registry is now on one drive only", "dir", m.dir, "err", err)
-	r.lookAfterMirror()
+	r.wakeMirrorWorker()
 }
 
 // wakeMirrorWorker makes keepMirror check the mirror now. It does not block.
-func (r *Raft) lookAfterMirror() { tick.Wake(r.mirroring.look) }
+func (r *Raft) wakeMirrorWorker() { tick.Wake(r.mirroring.wake) }
 
 // mirrored returns the directory of the working mirror, or the reason why there is none. Both results are zero if
 // no mirror is needed or no drive is available for one.
@@ -219,7 +219,7 @@ func (r *Raft) keepMirror() {
 		return
 	}
 	for pause := r.cfg.MirrorInterval; ; {
-		if err := r.tendMirror(); err == nil {
+		if err := r.maintainMirror(); err == nil {
 			pause = r.cfg.MirrorInterval
 		} else if r.ctx.Err() == nil {
 			r.log.Warn("cannot mirror the registry; will retry", "again_in", pause, "err", err)
@@ -228,13 +228,13 @@ func (r *Raft) keepMirror() {
 		select {
 		case <-r.ctx.Done():
 			return
-		case <-r.mirroring.look:
+		case <-r.mirroring.wake:
 		case <-time.After(pause):
 		}
 	}
 }
 
-func (r *Raft) tendMirror() error {
+func (r *Raft) maintainMirror() error {
 	dirs := r.mirrorDirs()
 	others, votes := r.otherVoters()
 	r.mirroring.mu.Lock()
@@ -243,7 +243,7 @@ func (r *Raft) tendMirror() error {
 	enough := len(others) >= 2
 	if m != nil && (fault != nil || enough || !slices.Contains(dirs, m.dir)) {
 		r.setMirror(nil, fault)
-		r.closeSoon(m)
+		r.closeOrAbandon(m)
 		m = nil
 	}
 	if m != nil {
@@ -317,7 +317,7 @@ func (r *Raft) mirrorTo(dir string) error {
 		return err
 	}
 	if claim := m.snapshots.Claim(); claim > r.journal.Log.Last() {
-		r.closeSoon(m)
+		r.closeOrAbandon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
 	for range 3 { // retry, because the log may be compacted again while the snapshot is copied
@@ -329,7 +329,7 @@ func (r *Raft) mirrorTo(dir string) error {
 		}
 	}
 	if err != nil {
-		r.closeSoon(m)
+		r.closeOrAbandon(m)
 	}
 	return err
 }

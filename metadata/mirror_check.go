@@ -14,7 +14,7 @@ import (
 func (r *Raft) VerifyMirror(dir string) {
 	if m := r.mirrorAt(dir); m != nil {
 		m.verify.Store(true)
-		r.lookAfterMirror()
+		r.wakeMirrorWorker()
 	}
 }
 
@@ -33,11 +33,11 @@ func (r *Raft) CloseMirror(dir string) {
 		r.loseMirror(m, errDriveClosed)
 		m.journal.Abandon()
 	}
-	r.lookAfterMirror()
+	r.wakeMirrorWorker()
 }
 
 // PlaceMirror makes the registry check now whether it needs to create a mirror. Call it when a drive is opened.
-func (r *Raft) PlaceMirror() { r.lookAfterMirror() }
+func (r *Raft) PlaceMirror() { r.wakeMirrorWorker() }
 
 // RemoveStaleMirror deletes the mirror in dir, on a drive that is no longer used, so that a recovery cannot
 // mistake it for the current mirror. It does nothing unless a working mirror exists in another directory.
@@ -80,6 +80,6 @@ func (r *Raft) checkMirror(m *mirror) error {
 func (r *Raft) discardMirror(m *mirror, damage error) error {
 	r.log.Warn("the registry mirror is damaged or missing; rebuilding it", "dir", m.dir, "err", damage)
 	r.setMirror(nil, damage)
-	r.closeSoon(m)
+	r.closeOrAbandon(m)
 	return r.removeMirror(m.dir)
 }

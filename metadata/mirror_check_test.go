@@ -21,7 +21,7 @@ func TestADamagedMirrorIsRebuilt(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "mirror")
 			c := newCluster(t, 1, func(cfg *Config) { mirrorIn(cfg, dir) })
 			n := c.nodes[0]
-			stock(t, n)
+			setUpRegistry(t, n)
 			c.raise(Version8)
 			c.mirrored(n)
 			u, old := newUpload(t, n, "b", "key"), n.mirrorAt(dir)
@@ -67,7 +67,7 @@ func TestAStaleMirrorIsRemovedOnceThereIsAnother(t *testing.T) {
 		cfg.Mirrors.Dirs = func() []string { return *dirs.Load() }
 	})
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	for _, tc := range []struct {
 		dirs   []string
 		mirror string

@@ -27,7 +27,7 @@ func mirrorIn(cfg *Config, dir string) {
 }
 
 // anyVersion implements Pledges so that a cluster can raise its version.
-type anyVersion struct{ noPledges }
+type anyVersion struct{ fixedVersion }
 
 func (anyVersion) Ask(context.Context, layout.NodeID, Version) error { return nil }
 
@@ -45,7 +45,7 @@ func (c *cluster) mirrored(n *testNode) {
 
 // The mirror has every acknowledged write, even after snapshots and log compaction. The registry that is restored
 // from it is the same server.
-func TestARegistryIsMadeOfItsMirror(t *testing.T) {
+func TestARegistryIsRestoredFromItsMirror(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
 	c := newCluster(t, 1, func(cfg *Config) {
@@ -53,7 +53,7 @@ func TestARegistryIsMadeOfItsMirror(t *testing.T) {
 		mirrorIn(cfg, dir)
 	})
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	var uploads []UploadRef
 	fill := func() {
 		for range 50 {
@@ -153,7 +153,7 @@ func (l *lone) check(acked int, when string) {
 // The power fails at random points while a mirror is being created, catching up or in use. With both disks, every
 // acknowledged write survives. If the registry reported a mirror, every acknowledged write also survives with the
 // mirror alone.
-func TestNoCrashTakesWhatTheMirrorHas(t *testing.T) {
+func TestMirroredWritesSurviveCrashes(t *testing.T) {
 	t.Parallel()
 	for _, v := range []Version{Version7, Version8} {
 		t.Run(fmt.Sprint("version ", v), func(t *testing.T) { crashWithMirror(t, v) })
@@ -168,7 +168,7 @@ func crashWithMirror(t *testing.T, v Version) {
 	}
 	l.c = newCluster(t, 1, l.use)
 	l.n = l.c.nodes[0]
-	stock(t, l.n)
+	setUpRegistry(t, l.n)
 	l.c.raise(v)
 	alone := 0
 	for round := range 45 {
@@ -223,7 +223,7 @@ func TestARegistryGoesOnWithoutItsMirror(t *testing.T) {
 				}
 			})
 			n := c.nodes[0]
-			stock(t, n)
+			setUpRegistry(t, n)
 			c.mirrored(n)
 			broken.Store(true)
 			newUpload(t, n, "b", "without a mirror")
@@ -267,7 +267,7 @@ func (l brokenLog) StoreLogs(entries []*raft.Log) error {
 
 // A stale copy of the registry's directory is brought up to date from the mirror. If the mirror's log does not
 // reach back to the stale copy, Open refuses the copy.
-func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
+func TestAStaleCopyCatchesUpFromItsMirrorOrIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, reaches := range []bool{true, false} {
 		t.Run(fmt.Sprint("the mirror reaches back: ", reaches), func(t *testing.T) {
@@ -280,7 +280,7 @@ func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
 				}
 			})
 			n := c.nodes[0]
-			stock(t, n)
+			setUpRegistry(t, n)
 			c.mirrored(n)
 			c.stop(n)
 			earlier := n.dir + "-earlier"
@@ -315,7 +315,7 @@ func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := n.Upload(t.Context(), first); err != nil {
-				t.Errorf("what the earlier copy did not have: %v", err)
+				t.Errorf("what the stale copy did not have: %v", err)
 			}
 		})
 	}
@@ -326,18 +326,18 @@ func TestAnEarlierCopyMeetsItsMirror(t *testing.T) {
 func TestAMirrorThatHasMoreIsKept(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
-	var away atomic.Bool
+	var offline atomic.Bool
 	c := newCluster(t, 1, func(cfg *Config) {
 		mirrorIn(cfg, dir)
 		cfg.Mirrors.Dirs = func() []string {
-			if away.Load() {
+			if offline.Load() {
 				return nil
 			}
 			return []string{dir}
 		}
 	})
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	c.mirrored(n)
 	c.stop(n)
 	earlier := n.dir + "-earlier"
@@ -354,10 +354,10 @@ func TestAMirrorThatHasMoreIsKept(t *testing.T) {
 	if err := errors.Join(err, os.RemoveAll(n.dir), os.Rename(earlier, n.dir)); err != nil {
 		t.Fatal(err)
 	}
-	away.Store(true)
+	offline.Store(true)
 	c.start(n)
-	newUpload(t, n, "b", "another history")
-	away.Store(false)
+	newUpload(t, n, "b", "diverged")
+	offline.Store(false)
 	c.eventually("the reason why there is no mirror", func() bool { return errors.Is(n.Status().MirrorFault, ErrOlder) })
 	if got, err := LookAtMirror(dir); err != nil || got.Last != want.Last {
 		t.Errorf("the mirror ends at entry %d, %v; want %d", got.Last, err, want.Last)
@@ -366,7 +366,7 @@ func TestAMirrorThatHasMoreIsKept(t *testing.T) {
 
 // A mirror that another cluster left behind is replaced. Once there are three voters, the mirror is removed, so
 // that it cannot become stale.
-func TestAMirrorIsForTheLonely(t *testing.T) {
+func TestAMirrorIsRemovedWithThreeVoters(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mirror")
 	first := true
@@ -377,14 +377,14 @@ func TestAMirrorIsForTheLonely(t *testing.T) {
 		}
 	}
 	former := newCluster(t, 1, tune)
-	stock(t, former.nodes[0])
+	setUpRegistry(t, former.nodes[0])
 	former.mirrored(former.nodes[0])
 	former.stop(former.nodes[0])
 
 	first = true
 	c := newCluster(t, 1, tune)
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	c.mirrored(n)
 	if info, err := LookAtMirror(dir); err != nil || info.Cluster != c.id {
 		t.Errorf("the mirror is of cluster %s, %v; want %s", info.Cluster, err, c.id)
@@ -408,7 +408,7 @@ func TestAMirrorWhoseRowsAreAheadOfItsLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "mirror")
 	c := newCluster(t, 1, nil)
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	var last UploadRef
 	for range 20 {
 		last = newUpload(t, n, "b", "last")

@@ -33,7 +33,7 @@ func TestSnapshotsWithoutLinks(t *testing.T) {
 		fresh := w.add()
 		w.retry(func(p *process) error { return p.AddMember(t.Context(), fresh.id, 1) })
 		w.within(time.Minute, "copy made of a snapshot", func() bool { return fresh.up().Status().SnapshotIndex > 0 })
-		w.becomeClean()
+		w.awaitRecovery()
 		w.close()
 	})
 	if _, ok := (Config{}).withDefaults().fs.(disk.LinkFS); !ok {

@@ -20,7 +20,7 @@ func crc32Of(text string) Checksum {
 func TestOptionalFieldsWaitForTheirVersion(t *testing.T) {
 	t.Parallel()
 	r := newCluster(t, 1, nil).nodes[0]
-	inc := stock(t, r)
+	inc := setUpRegistry(t, r)
 	put := func(optional Optional) (Object, error) {
 		part := testPart(0, 5, layout.NewAttemptID(inc, r.Now(), 1))
 		return r.PutObject(t.Context(), PutObject{Bucket: "b", Key: "k", ID: layout.NewUploadID(), Part: part, Optional: optional})

@@ -26,7 +26,7 @@ import (
 // pitfalls lists the features of hashicorp/raft that this package must not use, and the reason for each.
 var pitfalls = map[string]string{
 	"VerifyLeader":         "counts non-voters, and answers to heartbeats sent before it was called",
-	"Barrier":              "never reaches the rows: who waits for its index waits for ever",
+	"Barrier":              "never reaches the rows: a wait for its index never ends",
 	"AppliedIndex":         "is what was handed to the state machine, not what it has applied",
 	"RestoreCommittedLogs": "loses the configuration, or hangs, when it starts from a long log",
 	"LastContact":          "says nothing about what the leader has done since",
@@ -51,7 +51,7 @@ func TestPitfallsAreNotUsed(t *testing.T) {
 					t.Errorf("%s: %s %s", set.Position(n.Pos()), s.Sel.Name, pitfalls[s.Sel.Name])
 				}
 				if s.Sel.Name == "FormatNewest" {
-					t.Errorf("%s: FormatNewest is another format with the next Pebble, which older programs refuse", set.Position(n.Pos()))
+					t.Errorf("%s: FormatNewest is another format with the next Pebble, which older releases refuse", set.Position(n.Pos()))
 				}
 			}
 			return true
@@ -63,8 +63,8 @@ func TestPitfallsAreNotUsed(t *testing.T) {
 // is the command that raises the cluster version.
 func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 	ways := map[string][]string{ // the allowed callers of each function
-		"Apply":       {"proposePack"},
-		"proposePack": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // advanceTime and becomeReady propose empty batches
+		"Apply":        {"proposeBatch"},
+		"proposeBatch": {"RaiseVersion", "advanceTime", "becomeReady", "flushToLog"}, // advanceTime and becomeReady propose empty batches
 	}
 	set := token.NewFileSet()
 	packages, err := parser.ParseDir(set, ".", func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
@@ -84,7 +84,7 @@ func TestCommandsHaveOneWayIntoTheLog(t *testing.T) {
 					return true
 				}
 				x, of := s.X.(*ast.SelectorExpr)
-				if s.Sel.Name == "proposePack" || strings.HasPrefix(s.Sel.Name, "Apply") && of && x.Sel.Name == "raft" {
+				if s.Sel.Name == "proposeBatch" || strings.HasPrefix(s.Sel.Name, "Apply") && of && x.Sel.Name == "raft" {
 					found[s.Sel.Name] = append(found[s.Sel.Name], f.Name.Name)
 				}
 				return true
@@ -179,10 +179,10 @@ func TestPitfallNonVotersConfirmNothing(t *testing.T) {
 		if nonVoter == nil || len(without) != 2 {
 			t.Fatalf("%d nodes without the leader, non-voter %v", len(without), nonVoter)
 		}
-		var links []way
+		var links []direction
 		for _, a := range with {
 			for _, b := range without {
-				links = append(links, way{a.id, b.id}, way{b.id, a.id})
+				links = append(links, direction{a.id, b.id}, direction{b.id, a.id})
 			}
 		}
 		heal := w.net.block(links...)
@@ -212,7 +212,7 @@ func (p *Raft) voterIDs() (ids []layout.NodeID) {
 
 // Raft may leave futures pending when it shuts down. All callers must still return, and the synctest bubble checks
 // that no goroutine keeps waiting for such a future.
-func TestPitfallShutdownLeavesNobodyWaiting(t *testing.T) {
+func TestPitfallShutdownLeavesNoCallerWaiting(t *testing.T) {
 	for seed := range uint64(3) {
 		testbubble.Run(t, func(t *testing.T) {
 			w := newWorld(t, seed, 1)
@@ -263,7 +263,7 @@ func TestCommandsOfAnotherTermAreRefused(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			var a answer
+			var a response
 			if b, err = lead.HandlePropose(t.Context(), b); err != nil || codec.Decode(b, a.code) != nil {
 				t.Fatalf("HandlePropose = %v", err)
 			}

@@ -12,7 +12,7 @@ import (
 )
 
 // setUpAccess raises the cluster to Version7, and creates access key K for a user with policy p.
-func (c *cluster) stockAccess() (leader *testNode, policy NamedPolicy) {
+func (c *cluster) setUpAccess() (leader *testNode, policy NamedPolicy) {
 	c.t.Helper()
 	leader, ctx := c.leader(), c.t.Context()
 	policy = NamedPolicy{Name: "p", Document: []byte("first")}
@@ -36,10 +36,10 @@ func TestCachedPrincipalsFollowTheCluster(t *testing.T) {
 	t.Parallel()
 	var elapsed atomic.Int64
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Pledges, cfg.elapsed = willing{}, func() time.Duration { return time.Duration(elapsed.Load()) }
+		cfg.Pledges, cfg.elapsed = acceptAllVersions{}, func() time.Duration { return time.Duration(elapsed.Load()) }
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 1, 10*time.Millisecond
 	})
-	leader, policy := c.stockAccess()
+	leader, policy := c.setUpAccess()
 	node, ctx := c.follower(), t.Context()
 	change := func(document string) {
 		t.Helper()
@@ -107,10 +107,10 @@ func TestAccessCanBeRevokedInAFullRegistry(t *testing.T) {
 	var free atomic.Uint64
 	free.Store(1 << 30)
 	c := newCluster(t, 1, func(cfg *Config) {
-		cfg.Pledges, cfg.fs = willing{}, roomFS{vfs.Default, &free}
+		cfg.Pledges, cfg.fs = acceptAllVersions{}, freeSpaceFS{vfs.Default, &free}
 		cfg.LowSpace, cfg.SpaceInterval = 1000, 5*time.Millisecond
 	})
-	n, policy := c.stockAccess()
+	n, policy := c.setUpAccess()
 	ctx := t.Context()
 	user, err := n.User(ctx, "usr-1")
 	root, err2 := n.User(ctx, RootUser)

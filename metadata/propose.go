@@ -67,7 +67,7 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		if out.err == nil {
 			return out.result.Payload, out.result.Err()
 		}
-		if errors.Is(out.err, ErrOneCopy) && r.hopeless() {
+		if errors.Is(out.err, ErrOneCopy) && r.secondCopyOverdue() {
 			return nil, out.err
 		}
 		if last == nil || !expired {
@@ -98,16 +98,16 @@ func (r *Raft) flushToLog(commands []*waiting) {
 		answerAll(commands, errNotLeader)
 		return
 	}
-	if commands = r.refuseAlone(r.refuseGrowth(r.refuseNewer(commands))); len(commands) == 0 {
+	if commands = r.refuseWithoutSecondCopy(r.refuseGrowth(r.refuseNewer(commands))); len(commands) == 0 {
 		return
 	}
 	p := txn.Pack{Time: r.clock(), Commands: make([][]byte, len(commands))}
 	for i, w := range commands {
 		p.Commands[i] = w.Command
 	}
-	results, err := r.proposePack(p)
+	results, err := r.proposeBatch(p)
 	if err == nil {
-		err = r.awaitOther(r.ctx)
+		err = r.awaitSecondCopy(r.ctx)
 	}
 	for i, w := range commands {
 		if err == nil || errors.Is(err, ErrOneCopy) && w.Mends() {
@@ -120,7 +120,7 @@ func (r *Raft) flushToLog(commands []*waiting) {
 
 // proposeBatch appends p as one log entry and returns the results of its commands. It does not check the cluster
 // version, free space or second copy, so ordinary commands must go through flushToLog.
-func (r *Raft) proposePack(p txn.Pack) ([]txn.Result, error) {
+func (r *Raft) proposeBatch(p txn.Pack) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
 		future = r.raft.Apply(txn.EncodePack(p), callTimeout)

@@ -44,8 +44,8 @@ type Raft struct {
 	entries   raft.LogStore // the log, with the cache through which Raft reads it
 	state     *snapshot.State
 	space     *space
-	pace      pace // the latency of log appends
-	patience  *patience
+	latency   appendLatency // the latency of log appends
+	adaptive  *adaptiveTimeout
 	fsm       *fsm
 	snapshots *snapshot.Store
 	mirroring mirroring
@@ -53,8 +53,8 @@ type Raft struct {
 
 	lead       leadership
 	idle       idleness
-	local      *packer         // on the leader, appends the commands of all nodes to the log
-	remote     *packer         // on a follower, forwards this node's commands to the leader
+	local      *batcher        // on the leader, appends the commands of all nodes to the log
+	remote     *batcher        // on a follower, forwards this node's commands to the leader
 	confirms   *rounds[uint64] // on the leader, confirms read indexes with the voters
 	fetches    *rounds[uint64] // on a follower, requests read indexes from the leader
 	contacts   contacts
@@ -101,11 +101,11 @@ func Open(cfg Config) (_ *Raft, err error) {
 func newRaft(cfg Config) *Raft {
 	r := &Raft{cfg: cfg, self: cfg.owner().Server, log: cfg.Logger.With("component", "registry"), started: make(chan struct{})}
 	r.Catalog = catalog.New(replica{r})
-	r.patience = newPatience(cfg.HeartbeatTimeout)
+	r.adaptive = newAdaptiveTimeout(cfg.HeartbeatTimeout)
 	r.lead.changing, r.lead.deposed = make(chan struct{}, 1), make(chan uint64)
 	r.idle.wake = make(chan struct{}, 1)
 	r.admission.open = make(chan struct{})
-	r.mirroring.look = make(chan struct{}, 1)
+	r.mirroring.wake = make(chan struct{}, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.close = sync.OnceValue(r.shutdown)
 	return r
@@ -145,7 +145,7 @@ func (r *Raft) openCopy() (err error) {
 	if err := r.learnFromMirrors(); err != nil {
 		return err
 	}
-	return r.settle()
+	return r.reconcileCopy()
 }
 
 // start starts the transport and the Raft library.
@@ -154,7 +154,7 @@ func (r *Raft) start() error {
 		return err
 	}
 	r.admission.opened = r.fsm.applied.load()
-	entries, err := raft.NewLogCache(256, dutyLog{r.journal.Log, r.space, &r.pace, r.fail, r.observe})
+	entries, err := raft.NewLogCache(256, guardedLog{r.journal.Log, r.space, &r.latency, r.fail, r.observe})
 	if err != nil {
 		return err
 	}
@@ -175,21 +175,21 @@ func (r *Raft) link() link.Config {
 		Self:      r.cfg.owner(),
 		Layer:     r.cfg.Raft,
 		Logger:    newRaftLogger(r.cfg.Logger),
-		Meet:      r.meetSoon,
+		Meet:      r.verifyWithPeerTimeout,
 		Admitted:  r.admission.open,
 		Servers:   r.latestServers,
 		Committed: r.commitIndex,
-		BringsUp:  r.bringsUp,
+		BringsUp:  r.replicatesTo,
 		Stuck:     r.stuck,
-		Tolerates: r.patience.tolerates,
+		Tolerates: r.adaptive.tolerates,
 		Interval:  r.cfg.HeartbeatTimeout / 5,
 		InTerm:    r.journal.Votes.InTerm,
-		Check:     r.checkTwins,
+		Check:     r.checkConflictingEntries,
 		Electable: r.checkCandidate,
-		Heard:     r.patience.hear,
+		Heard:     r.adaptive.hear,
 		Sending:   r.resyncs.begin,
 		Stored: func(member raft.ServerID, index, term uint64) {
-			r.lead.elsewhere.note(index, term)
+			r.lead.secondCopy.note(index, term)
 			r.marks.note(codec.ServerOf(member), min(index, r.commitIndex()), term)
 		},
 	}
@@ -197,7 +197,7 @@ func (r *Raft) link() link.Config {
 
 // checkConflictingEntries takes the registry out of service if a leader sends an entry that differs from the local
 // entry with the same index and term. That means that the metadata has diverged (see diverged.go).
-func (r *Raft) checkTwins(entries []*raft.Log) error {
+func (r *Raft) checkConflictingEntries(entries []*raft.Log) error {
 	err := r.journal.Log.CheckTwins(entries)
 	if err != nil {
 		r.fail(err)
@@ -242,24 +242,24 @@ func (r *Raft) work() {
 	// A single server keeps only one batch in flight. Elsewhere, a second batch is written while the first waits
 	// for the network. On a single server, it would only wait for the log, and later commands would have to wait
 	// for one more append.
-	r.local = newPacker(r.ctx, &r.workers, r.isOnlyServer, &r.pace, r.flushToLog)
-	r.remote = newPacker(r.ctx, &r.workers, func() bool { return false }, &r.pace, r.flushToLeader)
+	r.local = newBatcher(r.ctx, &r.workers, r.isOnlyServer, &r.latency, r.flushToLog)
+	r.remote = newBatcher(r.ctx, &r.workers, func() bool { return false }, &r.latency, r.flushToLeader)
 	r.confirms = newRounds(r.ctx, &r.workers, r.confirmReadIndex)
 	r.fetches = newRounds(r.ctx, &r.workers, r.fetchReadIndex)
 	r.workers.Go(r.watchLeader)
 	r.workers.Go(r.leadWhileElected)
 	r.workers.Go(r.spreadCommits)
-	r.workers.Go(r.tendElections)
-	r.workers.Go(r.standWhenDeposed)
-	r.workers.Go(r.tendMembers)
+	r.workers.Go(r.watchElections)
+	r.workers.Go(r.campaignWhenDeposed)
+	r.workers.Go(r.reconcileMembers)
 	r.workers.Go(r.watchConnectivity)
-	r.workers.Go(r.callRoll)
+	r.workers.Go(r.runAdmission)
 	r.workers.Go(r.keepMarks)
 	r.workers.Go(r.keepMirror)
 	r.workers.Go(r.keepArchive)
 	r.workers.Go(r.flushRows)
 	r.workers.Go(r.keepIndex)
-	r.workers.Go(r.tendAudits)
+	r.workers.Go(r.runAudits)
 	r.workers.Go(r.digestWhileOpen)
 	r.workers.Go(r.watchSpace)
 	r.workers.Go(r.leaveWhenFailed)
@@ -328,7 +328,7 @@ func (r *Raft) closeListeners() {
 
 // drainFutures waits for pending Raft requests, which may never complete after Shutdown is called. The wait is
 // long enough for a partitioned leader to step down, which fails its pending requests.
-func (r *Raft) drainFutures() { r.futures.drain(r.cfg.HeartbeatTimeout + r.patience.now()) }
+func (r *Raft) drainFutures() { r.futures.drain(r.cfg.HeartbeatTimeout + r.adaptive.now()) }
 
 // failure returns the reason why this node's registry is out of service, or nil.
 func (r *Raft) failure() error {
@@ -357,7 +357,7 @@ func (r *Raft) shutdown() error {
 		errs = append(errs, r.cfg.Raft.Close())
 	}
 	if m := r.mirroring.now; m != nil {
-		r.closeSoon(m)
+		r.closeOrAbandon(m)
 	}
 	if r.fsm != nil {
 		r.fsm.archiver.close()
@@ -373,16 +373,16 @@ func (r *Raft) shutdown() error {
 		errs = append(errs, r.state.Close())
 	}
 	if r.space != nil {
-		r.space.giveUpSpares() // keep the ballast file (reserved disk space) for the next start, unless the registry has failed
+		r.space.releaseSpares() // keep the ballast file (reserved disk space) for the next start, unless the registry has failed
 		if r.failure() != nil {
-			r.space.giveUpBallast()
+			r.space.releaseBallast()
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // shutdownTimeout limits the wait for Raft's goroutines after Pebble has failed.
-const endPatience = 3 * time.Second
+const shutdownTimeout = 3 * time.Second
 
 // endRaft shuts Raft down and waits for its goroutines. If Pebble fails fatally while a write is waiting for a
 // flush, the goroutine that applies entries blocks forever. endRaft then abandons it after shutdownTimeout, which
@@ -390,14 +390,14 @@ const endPatience = 3 * time.Second
 func (r *Raft) endRaft() error {
 	ended := make(chan error, 1)
 	go func() { ended <- r.raft.Shutdown().Error() }()
-	var patience <-chan time.Time // nil, so there is no timeout, unless Pebble has failed
+	var timeout <-chan time.Time // nil, so there is no timeout, unless Pebble has failed
 	if r.state.GaveUp() {
-		patience = time.After(endPatience)
+		timeout = time.After(shutdownTimeout)
 	}
 	select {
 	case err := <-ended:
 		return err
-	case <-patience:
+	case <-timeout:
 		r.log.Error("closed the registry while a write to its database is still blocked")
 		return nil
 	}

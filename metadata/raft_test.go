@@ -79,21 +79,21 @@ func TestEveryNodeAnswersWhatAnyNodeWrote(t *testing.T) {
 
 // setUpRegistry creates bucket "b", a node with drives, and placement groups. It returns the node's incarnation,
 // which the attempt IDs of parts need.
-func stock(t testing.TB, r interface {
+func setUpRegistry(t testing.TB, r interface {
 	CreateBucket(ctx context.Context, b Bucket) error
 	StartNode(ctx context.Context, s StartNode) (layout.Incarnation, error)
 	CreateGroups(ctx context.Context, scheme layout.Scheme, groups []layout.Group) error
 }) (inc layout.Incarnation) {
 	t.Helper()
-	decide(t, "CreateBucket", ErrBucketExists, func() error {
+	retryUntilKnown(t, "CreateBucket", ErrBucketExists, func() error {
 		return r.CreateBucket(t.Context(), Bucket{Name: "b", Owner: "me"})
 	})
 	start := testStart(1)
-	decide(t, "StartNode", nil, func() (err error) {
+	retryUntilKnown(t, "StartNode", nil, func() (err error) {
 		inc, err = r.StartNode(t.Context(), start)
 		return err
 	})
-	decide(t, "CreateGroups", ErrGroupsExist, func() error {
+	retryUntilKnown(t, "CreateGroups", ErrGroupsExist, func() error {
 		return r.CreateGroups(t.Context(), testScheme, testGroups())
 	})
 	return inc
@@ -101,7 +101,7 @@ func stock(t testing.TB, r interface {
 
 // retryUntilKnown repeats call while it returns ErrUnavailable, so that a test's short Config.Timeout does not
 // fail its setup. A repeated call may return done, which means that an earlier call took effect.
-func decide(t testing.TB, what string, done error, call func() error) {
+func retryUntilKnown(t testing.TB, what string, done error, call func() error) {
 	t.Helper()
 	repeated := false
 	testwait.Until(t, what, func() bool {
@@ -120,7 +120,7 @@ func decide(t testing.TB, what string, done error, call func() error) {
 func TestLeaderLossIsAPauseNotAnError(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	victim := c.leader()
 	ref := newUpload(t, c.follower(), "b", "k")
 	missing := UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
@@ -166,7 +166,7 @@ func TestLeaderLossIsAPauseNotAnError(t *testing.T) {
 func TestCutOffNodeKnowsNothing(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	ref := newUpload(t, c.leader(), "b", "k")
 	for _, cut := range []*testNode{c.follower(), c.leader()} {
 		if _, err := cut.Upload(t.Context(), ref); err != nil {
@@ -209,7 +209,7 @@ func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 		}
 	})
 	old := c.nodes[2]
-	stock(t, c.nodes[1])
+	setUpRegistry(t, c.nodes[1])
 	if lead := c.leader(); lead != old {
 		transfer := lead.raft.LeadershipTransferToServer(old.self.ID(), old.self.Address())
 		if err := lead.await(t.Context(), func() raft.Future { return transfer }); err != nil {
@@ -268,7 +268,7 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 			return gatedLog{l, g}, err
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	c.sameState()
 	old, next := c.leader(), c.follower()
 	voter := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != old && n != next })]
@@ -314,29 +314,29 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 func TestLeadershipIsHandedToAVoterThatAnswers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
-	for away := range c.nodes {
+	setUpRegistry(t, c.nodes[0])
+	for offline := range c.nodes {
 		old := c.leader()
-		if c.nodes[away] == old {
+		if c.nodes[offline] == old {
 			continue
 		}
-		c.net.isolate(c.nodes[away].id, cutAll)
+		c.net.isolate(c.nodes[offline].id, cutAll)
 		before, _ := old.leads()
 		if err := old.TransferLeadership(t.Context()); err != nil {
-			t.Fatalf("with node %d away: %v", away, err)
+			t.Fatalf("with node %d offline: %v", offline, err)
 		}
 		c.eventually("a leader of a later term", func() bool { // on a busy machine, the old leader may be elected again
 			next := c.leader()
 			if term, leads := next.leads(); !leads || term <= before {
 				return false
 			}
-			if next == c.nodes[away] {
-				t.Errorf("node %d leads, which is away", away)
+			if next == c.nodes[offline] {
+				t.Errorf("node %d leads, which is offline", offline)
 			}
 			return true
 		})
-		c.net.isolate(c.nodes[away].id, cutNothing)
-		newUpload(t, c.nodes[away], "b", "k") // wait until the node is back in service
+		c.net.isolate(c.nodes[offline].id, cutNothing)
+		newUpload(t, c.nodes[offline], "b", "k") // wait until the node is back in service
 	}
 }
 
@@ -346,7 +346,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 1, 10*time.Millisecond
 	})
 	first := c.nodes[0]
-	stock(t, first)
+	setUpRegistry(t, first)
 	ref := newUpload(t, first, "b", "k")
 	for range 60 {
 		newUpload(t, first, "b", "other")
@@ -431,7 +431,7 @@ func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 10, 1, 10*time.Millisecond
 	})
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	ref := newUpload(t, n, "b", "k")
 	testwait.Until(t, "a snapshot", func() bool {
 		newUpload(t, n, "b", "more")
@@ -462,9 +462,9 @@ func TestIdleConfigurationEntriesDoNotBlockReads(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.MembersInterval = time.Hour })
 	n := c.nodes[0]
-	stock(t, n)
-	away := layout.NewNodeID()
-	if err := n.AddMember(t.Context(), away, 1); err != nil {
+	setUpRegistry(t, n)
+	offline := layout.NewNodeID()
+	if err := n.AddMember(t.Context(), offline, 1); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.Bucket(t.Context(), "b"); err != nil {
@@ -482,7 +482,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })
 	n := c.nodes[0]
 	c.leader()
-	stock(t, n)
+	setUpRegistry(t, n)
 	// Append a command in a format that only a newer release would write.
 	n.raft.Apply(txn.EncodePack(txn.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
 	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
@@ -527,7 +527,7 @@ func TestTopologyIsAnnounced(t *testing.T) {
 		t.Errorf("LocalTopology of an empty registry = %+v", top)
 	}
 	changed := n.TopologyChanged(version)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	<-changed
 	if got, err := n.Topology(t.Context()); err != nil || len(got.Stores) != 6 || len(got.Groups) != 2 || got.Scheme().Data != 4 {
 		t.Errorf("Topology = %+v, %v", got, err)
@@ -567,7 +567,7 @@ func TestStrayMessagesAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var a answer
+	var a response
 	if b, err = n.HandleTerm(t.Context(), b); err != nil || codec.Decode(b, a.code) != nil || a.from != n.self || a.number != 4 || a.term == 0 {
 		t.Errorf("HandleTerm = %+v, %v", a, err)
 	}

@@ -36,7 +36,7 @@ func (r replica) AwaitCopy(ctx context.Context, index uint64) error {
 	if !r.Leads() {
 		return nil
 	}
-	return r.awaitOtherAt(ctx, index)
+	return r.awaitSecondCopyAt(ctx, index)
 }
 
 func (r replica) Generations() *txn.Generations { return &r.fsm.generations }
@@ -68,7 +68,7 @@ func (r replica) ReadFailed(err error) error {
 }
 
 // view calls read with this node's local rows, which may lag behind the leader's.
-func (r *Raft) view(look func(pebble.Reader) error) error { return txn.View(replica{r}, look) }
+func (r *Raft) view(read func(pebble.Reader) error) error { return txn.View(replica{r}, read) }
 
 // inService returns an error that wraps ErrUnavailable if the registry is closed or out of service.
 func (r *Raft) inService() error {

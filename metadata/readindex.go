@@ -125,15 +125,15 @@ func (r *Raft) confirmTerm(ctx context.Context, term uint64, voters []codec.Serv
 	if need == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.patience.now())
+	ctx, cancel := context.WithTimeout(ctx, r.adaptive.now())
 	defer cancel()
 	answers := make(chan bool, len(voters))
 	asked, left := 0, len(voters)
 	ask := func(count int) {
 		for ; asked < count; asked++ {
-			asker := r.asker(voters[asked])
+			terms := r.termRounds(voters[asked])
 			r.workers.Go(func() {
-				a, err := asker.join(ctx)
+				a, err := terms.join(ctx)
 				answers <- err == nil && a.term == term
 			})
 		}

@@ -25,7 +25,7 @@ func repeatAll(t *testing.T, old *released.Reader) {
 			old.Repeats("request", mustEncodeValue(t, q.code))
 		}
 	}
-	for _, a := range answerSamples() {
+	for _, a := range responseSamples() {
 		if knows(a.kind) {
 			old.Repeats("answer", mustEncodeValue(t, a.code))
 		}

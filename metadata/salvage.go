@@ -281,7 +281,7 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	}
 	b.term = at.Term
 	s.rows, s.rest = b.write, func(visit func(*raft.Log) error) error { return v.entries(b, visit) }
-	if err := s.look(at, decodeServers(servers)); err != nil {
+	if err := s.fillReport(at, decodeServers(servers)); err != nil {
 		return err
 	}
 	r := &s.report

@@ -154,10 +154,10 @@ func (f *filler) openMachine(db *pebble.DB) *catalog.Machine {
 }
 
 // apply applies log entries, whose commands must all succeed, and returns the number of commands.
-func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
+func (f *filler) apply(m *catalog.Machine, batches ...[]byte) (commands int) {
 	m.Begin()
-	for _, pack := range packs {
-		results, err := m.ApplyPack(pack)
+	for _, batch := range batches {
+		results, err := m.ApplyPack(batch)
 		for _, r := range results {
 			err = errors.Join(err, r.Err())
 		}
@@ -166,7 +166,7 @@ func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
 		}
 		commands += len(results)
 	}
-	if err := m.Commit(m.Position().Index+uint64(len(packs)), 1); err != nil {
+	if err := m.Commit(m.Position().Index+uint64(len(batches)), 1); err != nil {
 		f.t.Fatal(err)
 	}
 	return commands
@@ -174,8 +174,8 @@ func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
 
 // preparePuts sends to batches the log entries that create the objects numbered from first up to end. It stops
 // early if ctx ends.
-func preparePuts(ctx context.Context, first, end int, groups []layout.Group, packs chan<- []byte) error {
-	defer close(packs)
+func preparePuts(ctx context.Context, first, end int, groups []layout.Group, batches chan<- []byte) error {
+	defer close(batches)
 	for ; first < end && ctx.Err() == nil; first += txn.MaxPackCommands {
 		p := txn.Pack{Time: fillClock(first)}
 		for _, cmd := range commandsOf(func(c *catalog.Catalog) {
@@ -190,7 +190,7 @@ func preparePuts(ctx context.Context, first, end int, groups []layout.Group, pac
 			p.Commands = append(p.Commands, b.Command)
 		}
 		select {
-		case packs <- txn.EncodePack(p):
+		case batches <- txn.EncodePack(p):
 		case <-ctx.Done():
 		}
 	}
@@ -205,9 +205,9 @@ func (f *filler) fill(ctx context.Context) {
 	first, began, cpu := f.objects, time.Now(), cpuTime()
 	lastDay := min(objectsPerDay, *fillObjects/2)
 	f.put(ctx, *fillObjects-lastDay, f.applyStaged)
-	f.put(f.t.Context(), min(*fillObjects, f.objects+lastDay), func(packs <-chan []byte, applied func(int)) {
-		for pack := range packs {
-			applied(f.apply(f.machine, pack))
+	f.put(f.t.Context(), min(*fillObjects, f.objects+lastDay), func(batches <-chan []byte, applied func(int)) {
+		for batch := range batches {
+			applied(f.apply(f.machine, batch))
 		}
 	})
 	if err := f.db.Flush(); err != nil {
@@ -220,14 +220,14 @@ func (f *filler) fill(ctx context.Context) {
 }
 
 // put creates the objects up to number end by passing their log entries to apply, and prints the progress.
-func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byte, applied func(objects int))) {
+func (f *filler) put(ctx context.Context, end int, apply func(batches <-chan []byte, applied func(objects int))) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	packs, prepared := make(chan []byte, stagePacks), make(chan error, 1)
+	batches, prepared := make(chan []byte, stageBatches), make(chan error, 1)
 	first, groups := f.objects, f.machine.Topology(scaleCluster).Groups
-	go func() { prepared <- preparePuts(ctx, first, end, groups, packs) }()
+	go func() { prepared <- preparePuts(ctx, first, end, groups, batches) }()
 	last, lastAt := first, time.Now()
-	apply(packs, func(objects int) {
+	apply(batches, func(objects int) {
 		if f.objects += objects; f.objects/1_000_000 == last/1_000_000 {
 			return
 		}
@@ -246,7 +246,7 @@ func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byt
 }
 
 const (
-	stagePacks = 16
+	stageBatches = 16
 
 	// Key prefixes of the kinds of rows; see internal/catalog/txn/DESIGN.md.
 	objectRows   = "jopy"
@@ -259,14 +259,14 @@ const (
 // It applies a few entries at a time to an in-memory database (a stage) that has all rows except those of objects,
 // and copies the result to the large database. It omits the deduplication rows, which would expire before the fill
 // ends.
-func (f *filler) applyStaged(packs <-chan []byte, applied func(int)) {
+func (f *filler) applyStaged(batches <-chan []byte, applied func(int)) {
 	var copier errgroup.Group
 	copier.SetLimit(1) // copy the stages in order, while the next stage is applied
 	stage := f.newStage(f.db)
-	for pack := range packs {
-		group := [][]byte{pack}
-		for pack := range packs {
-			if group = append(group, pack); len(group) == stagePacks {
+	for batch := range batches {
+		group := [][]byte{batch}
+		for batch := range batches {
+			if group = append(group, batch); len(group) == stageBatches {
 				break
 			}
 		}

@@ -53,7 +53,7 @@ func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
 		w, d := slowWorld(t, 1)
 		log := w.theLeader().journal.Log
 		d.takes.Store(int64(latency))
-		writeConcurrently(t, w.running(), 1, paceAppends, 0)
+		writeConcurrently(t, w.running(), 1, latencySamples, 0)
 		before := log.Last()
 		writeConcurrently(t, w.running(), 16, writes, 30*time.Millisecond)
 		if appends := log.Last() - before; appends > writes+5 {
@@ -68,7 +68,7 @@ func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
 
 		d.takes.Store(0)
 		writeConcurrently(t, w.running(), 1, 1, 0)
-		if wait := w.theLeader().pace.gatherTime(); wait != 0 {
+		if wait := w.theLeader().latency.gatherTime(); wait != 0 {
 			t.Errorf("batches wait %s on a fast drive", wait)
 		}
 	})
@@ -92,14 +92,14 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 }
 
 func TestLeadershipMovesBetweenBusyDrivesOnlyForALastingDifference(t *testing.T) {
-	seats := make([]seat, 2)
+	servers := make([]serverState, 2)
 	for i, latency := range []time.Duration{840 * time.Millisecond, 180 * time.Millisecond} {
-		seats[i].votes, seats[i].caughtUp, seats[i].room, seats[i].pace = true, true, roomEnough, latency
+		servers[i].votes, servers[i].caughtUp, servers[i].freeSpace, servers[i].latency = true, true, spaceEnough, latency
 	}
 	var better betterLeader
-	for look := 1; look <= busyLooks; look++ {
-		if to, _ := better.look(seats, 0); (to == 1) != (look == busyLooks) {
-			t.Fatalf("check %d chose seat %d", look, to)
+	for check := 1; check <= busyChecks; check++ {
+		if to, _ := better.choose(servers, 0); (to == 1) != (check == busyChecks) {
+			t.Fatalf("check %d chose server %d", check, to)
 		}
 	}
 }

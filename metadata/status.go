@@ -77,8 +77,8 @@ func (r *Raft) Status() Status {
 		RegistryTime: r.Now(),
 		LastContact:  since(r.raft.LastContact()),
 		CutOff:       r.cutOff(),
-		Alone:        r.alone(),
-		Slow:         r.patience.slow(),
+		Alone:        r.lacksSecondCopy(),
+		Slow:         r.adaptive.slow(),
 		Room:         r.space.now().String(),
 		Digest:       r.fsm.digests.newest(),
 		Audit:        r.fsm.digests.audits.status(),
@@ -90,11 +90,11 @@ func (r *Raft) Status() Status {
 	if leads {
 		s.LastContact = 0
 	}
-	backers := r.backers()
+	holders := r.secondCopyServers()
 	for _, server := range r.servers() {
 		of := codec.ServerOf(server.ID)
 		entry := Server{Node: of.Node, Generation: of.Generation, Voter: server.Suffrage == raft.Voter, LastContact: -1}
-		entry.Backs = slices.Contains(backers, of)
+		entry.Backs = slices.Contains(holders, of)
 		if entry.Node == r.cfg.Node {
 			entry.LastContact, entry.AppliedIndex = 0, s.AppliedIndex
 		} else if at, applied := r.contacts.last(of); leads {

@@ -21,7 +21,7 @@ const (
 // stretch extends a timeout to cover the given number of log appends, each as slow as the slowest recent one. The
 // result is at most maxStretch times timeout.
 func (r *Raft) stretch(timeout time.Duration, appends int) time.Duration {
-	return min(max(timeout, time.Duration(appends)*r.pace.slowest()), maxStretch*timeout)
+	return min(max(timeout, time.Duration(appends)*r.latency.slowest()), maxStretch*timeout)
 }
 
 // driveTimeout returns how long an operation waits for a command to be committed or applied. A single node allows

@@ -13,13 +13,13 @@ func TestTrimmedEntriesFollow(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.form(3)
 		lead := w.leaders()[0]
-		var away *process
+		var offline *process
 		for _, p := range w.running() {
 			if p != lead {
-				away = p
+				offline = p
 			}
 		}
-		heal := w.net.block(way{lead.node.id, away.node.id}, way{away.node.id, lead.node.id})
+		heal := w.net.block(direction{lead.node.id, offline.node.id}, direction{offline.node.id, lead.node.id})
 		for i := range 3 << 20 / MaxSettingSize {
 			document := make([]byte, MaxSettingSize)
 			document[1] = byte(i) // byte 0 selects the format of the setting, so vary byte 1
@@ -28,8 +28,8 @@ func TestTrimmedEntriesFollow(t *testing.T) {
 			}
 		}
 		heal()
-		w.within(10*time.Second, "entries", func() bool { return away.fsm.applied.load() >= lead.fsm.applied.load() })
-		w.becomeClean()
+		w.within(10*time.Second, "entries", func() bool { return offline.fsm.applied.load() >= lead.fsm.applied.load() })
+		w.awaitRecovery()
 		w.close()
 	})
 }

@@ -10,13 +10,13 @@ import (
 
 // Keys and permissions are confirmed with the leader once per RightsAge. A partitioned node keeps using them for
 // that long, and then returns ErrUnavailable.
-func TestRightsAreYoung(t *testing.T) {
+func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 	t.Parallel()
 	var elapsed atomic.Int64 // the monotonic clock of all nodes
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	leader, node := c.leader(), c.follower()
 	ctx := t.Context()
 	key := AccessKey{ID: "K", User: "usr-1", Created: time.Unix(1, 0).UTC(), Sealed: []byte("sealed")}

@@ -115,7 +115,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		}
 	case n < 10:
 		part := p.part(layout.PartNumber(rng.IntN(subjectParts)))
-		in.Kind, in.Parts = history.PutPart, []history.Part{tell(part)}
+		in.Kind, in.Parts = history.PutPart, []history.Part{historyPart(part)}
 		call = func() (history.Output, error) {
 			return history.Output{ETag: in.Parts[0].ETag}, p.CommitPart(ctx, ref, part)
 		}
@@ -123,7 +123,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		in.Kind = history.ListParts
 		call = func() (history.Output, error) {
 			page, err := p.Parts(ctx, ref, -1, 100)
-			return history.Output{Parts: tellAll(page.Parts, true)}, err
+			return history.Output{Parts: historyParts(page.Parts, true)}, err
 		}
 	case n < 17:
 		complete := CompleteUpload{UploadRef: ref}
@@ -143,7 +143,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		call = func() (history.Output, error) { return history.Output{}, p.AbortUpload(ctx, ref) }
 	case n < 22:
 		part := p.part(0)
-		in = history.Input{Kind: history.PutObject, Key: x.key, Parts: []history.Part{tell(part)}}
+		in = history.Input{Kind: history.PutObject, Key: x.key, Parts: []history.Part{historyPart(part)}}
 		put := PutObject{Bucket: "b", Key: x.key, ID: layout.NewUploadID(), Part: part}
 		if etag := x.etag.Load(); etag != nil && rng.IntN(2) == 0 {
 			in.IfETag, put.If = *etag, Condition{Kind: IfETag, ETag: *etag}
@@ -158,7 +158,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		in = history.Input{Kind: history.GetObject, Key: x.key}
 		call = func() (history.Output, error) {
 			o, parts, err := p.ObjectParts(ctx, "b", x.key)
-			return history.Output{ETag: o.ETag, Size: o.Size, Parts: tellAll(parts, false)}, err
+			return history.Output{ETag: o.ETag, Size: o.Size, Parts: historyParts(parts, false)}, err
 		}
 	case n < 28:
 		in = history.Input{Kind: history.DeleteObject, Key: x.key}
@@ -167,7 +167,7 @@ func (w *world) ask(ctx context.Context, c *history.Client, s *subjects, p *proc
 		w.askUnknown(ctx, p, x.key, rng)
 		return
 	case n < 32:
-		w.askWider(ctx, p, ref)
+		w.askReencode(ctx, p, ref)
 		return
 	default:
 		in.Kind = history.FindUpload
@@ -220,7 +220,7 @@ func (w *world) askUnknown(ctx context.Context, p *process, key string, rng *ran
 
 // askReencode re-encodes those parts of an open upload that were written with a smaller scheme. That must not
 // change the result of any other operation.
-func (w *world) askWider(ctx context.Context, p *process, ref UploadRef) {
+func (w *world) askReencode(ctx context.Context, p *process, ref UploadRef) {
 	page, err := p.Parts(ctx, ref, -1, 100)
 	if err != nil {
 		return
@@ -275,13 +275,13 @@ func (p *process) part(n layout.PartNumber) Part {
 	return shape(n, MinPartSize, layout.NewAttemptID(layout.Incarnation(p.incarnation.Load()), p.Now(), sequence))
 }
 
-func tell(p Part) history.Part {
+func historyPart(p Part) history.Part {
 	return history.Part{Number: int(p.Number), Size: p.Size, ETag: hex.EncodeToString(p.ETag[:])}
 }
 
-func tellAll(parts []Part, numbered bool) (told []history.Part) {
+func historyParts(parts []Part, numbered bool) (told []history.Part) {
 	for _, p := range parts {
-		h := tell(p)
+		h := historyPart(p)
 		if !numbered {
 			h.Number = 0
 		}

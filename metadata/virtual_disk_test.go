@@ -35,7 +35,7 @@ func newVirtualDisk(rng *rand.Rand) *virtualDisk {
 func (d *virtualDisk) openLog(path string, create bool) (journal.File, error) {
 	o := &openVirtualLog{disk: d}
 	var made bool
-	o.look(func(r *logRows) { made = r.made })
+	o.read(func(r *logRows) { made = r.made })
 	switch {
 	case made:
 		return o, nil
@@ -257,24 +257,24 @@ func (o *openVirtualLog) change(do func(*logRows)) error {
 	})
 }
 
-func (o *openVirtualLog) look(at func(*logRows)) {
+func (o *openVirtualLog) read(at func(*logRows)) {
 	o.disk.mu.Lock()
 	defer o.disk.mu.Unlock()
 	at(&o.disk.log.entries)
 }
 
 func (o *openVirtualLog) FirstIndex() (i uint64, _ error) {
-	o.look(func(r *logRows) { i = r.first })
+	o.read(func(r *logRows) { i = r.first })
 	return i, nil
 }
 
 func (o *openVirtualLog) LastIndex() (i uint64, _ error) {
-	o.look(func(r *logRows) { i = r.last })
+	o.read(func(r *logRows) { i = r.last })
 	return i, nil
 }
 
 func (o *openVirtualLog) GetLog(index uint64, l *raft.Log) (err error) {
-	o.look(func(r *logRows) {
+	o.read(func(r *logRows) {
 		if entry := r.logs[index]; entry != nil {
 			*l = *entry
 		} else {

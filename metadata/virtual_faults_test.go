@@ -33,7 +33,7 @@ var faults = []fault{
 }
 
 // injectFaults injects random faults, which may overlap, until ctx ends. It then waits until all are over.
-func (w *world) haunt(ctx context.Context, rng *rand.Rand) {
+func (w *world) injectFaults(ctx context.Context, rng *rand.Rand) {
 	total := 0
 	for _, f := range faults {
 		total += f.weight
@@ -53,7 +53,7 @@ func (w *world) haunt(ctx context.Context, rng *rand.Rand) {
 
 // upTo returns a random duration below d, scaled by the world's slowdown.
 func (w *world) upTo(rng *rand.Rand, d time.Duration) time.Duration {
-	return time.Duration(rng.Int64N(int64(d * w.pace)))
+	return time.Duration(rng.Int64N(int64(d * w.slowdown)))
 }
 
 // victim picks and locks a process that no other fault is using, or returns nil. Call done to unlock it.
@@ -88,7 +88,7 @@ func (w *world) strikeCrash(rng *rand.Rand) {
 	if rng.IntN(4) > 0 {
 		in = 1 + rng.IntN(1<<rng.IntN(9))
 	}
-	w.crash(p, in, w.upTo(rng, 5*time.Second), 3*time.Second*w.pace)
+	w.crash(p, in, w.upTo(rng, 5*time.Second), 3*time.Second*w.slowdown)
 	time.Sleep(w.upTo(rng, 8*time.Second))
 	w.start(p.node)
 }
@@ -127,12 +127,12 @@ func (w *world) strikeRestart(rng *rand.Rand) {
 
 // blockFor blocks the messages from every node in from to every node in to, for the duration d.
 func (w *world) blockFor(d time.Duration, from, to []*virtualNode, bothWays bool) {
-	var links []way
+	var links []direction
 	for _, a := range from {
 		for _, b := range to {
-			links = append(links, way{a.id, b.id})
+			links = append(links, direction{a.id, b.id})
 			if bothWays {
-				links = append(links, way{b.id, a.id})
+				links = append(links, direction{b.id, a.id})
 			}
 		}
 	}
@@ -184,7 +184,7 @@ func (w *world) strikePartition(rng *rand.Rand) {
 func (w *world) strikeStorm(rng *rand.Rand) {
 	w.hit("storm")
 	w.net.setWeather(weather{
-		delay: 1 + w.upTo(rng, 200*time.Millisecond), loss: rng.Float64() / 3, twin: rng.Float64() / 3,
+		delay: 1 + w.upTo(rng, 200*time.Millisecond), loss: rng.Float64() / 3, duplicate: rng.Float64() / 3,
 		late: 1 + w.upTo(rng, 5*time.Second),
 	})
 	time.Sleep(w.upTo(rng, 10*time.Second))
@@ -200,14 +200,14 @@ func (w *world) strikeReset(rng *rand.Rand) {
 
 func (w *world) strikeRepeat(rng *rand.Rand) {
 	for range 1 + rng.IntN(5) {
-		w.net.speakAgain(w.pace * time.Second)
+		w.net.replayStream(w.slowdown * time.Second)
 		time.Sleep(w.upTo(rng, 500*time.Millisecond))
 	}
 }
 
 func (w *world) strikeTransfer(*rand.Rand) {
 	for _, p := range w.leaders() {
-		ctx, cancel := context.WithTimeout(context.Background(), w.pace*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), w.slowdown*time.Second)
 		if p.TransferLeadership(ctx) == nil {
 			w.hit("leadership transfer")
 		}
@@ -236,14 +236,14 @@ func (w *world) strikeDemotion(rng *rand.Rand) {
 		return
 	}
 	defer w.wiping.Unlock()
-	who := all[rng.IntN(len(all))].node.id
-	if err := change(all[0], MembersChange{Verb: MembersDemote, Node: who}); err != nil {
+	node := all[rng.IntN(len(all))].node.id
+	if err := change(all[0], MembersChange{Verb: MembersDemote, Node: node}); err != nil {
 		return // the change was refused, or there is no leader
 	}
 	w.hit("demotion")
 	w.retry(settled)
 	w.retry(func(p *process) error {
-		err := change(p, MembersChange{Verb: MembersPromote, Node: who})
+		err := change(p, MembersChange{Verb: MembersPromote, Node: node})
 		if errors.Is(err, ErrMembersUnsafe) {
 			err = nil // another member has become a voter in its place
 		}
@@ -298,7 +298,7 @@ func (w *world) strikeWipe(rng *rand.Rand) {
 
 // retry calls do with one running process after another, until a call succeeds.
 func (w *world) retry(do func(*process) error) {
-	end := time.Now().Add(20 * time.Minute * w.pace) // all faults end long before this
+	end := time.Now().Add(20 * time.Minute * w.slowdown) // all faults end long before this
 	var last error
 	for i := 0; ; i++ {
 		if time.Now().After(end) {
@@ -311,6 +311,6 @@ func (w *world) retry(do func(*process) error) {
 				return
 			}
 		}
-		time.Sleep(100 * time.Millisecond * w.pace)
+		time.Sleep(100 * time.Millisecond * w.slowdown)
 	}
 }

@@ -22,23 +22,23 @@ type virtualNet struct {
 	rng       *rand.Rand
 	hosts     map[layout.NodeID]*virtualHost
 	weather   weather
-	blocked   map[way]bool
+	blocked   map[direction]bool
 	callsPass bool          // blocked applies only to streams, not to calls
 	changed   chan struct{} // closed and replaced when blocked changes
 	streams   map[*virtualConn]bool
-	spoken    []spoken
+	recording []recording
 	hits      map[string]int
 	busy      sync.WaitGroup // tracks the goroutines that deliver calls and replay streams
 }
 
-// way is one direction between two nodes.
-type way struct{ from, to layout.NodeID }
+// direction is one direction between two nodes.
+type direction struct{ from, to layout.NodeID }
 
 // weather describes the random faults that apply to every message.
 type weather struct {
-	delay      time.Duration // the maximum delay
-	loss, twin float64       // the probabilities that a call is lost, and that it is delivered twice
-	late       time.Duration // the maximum extra delay of a duplicate
+	delay           time.Duration // the maximum delay
+	loss, duplicate float64       // the probabilities that a call is lost, and that it is delivered twice
+	late            time.Duration // the maximum extra delay of a duplicate
 }
 
 // virtualHost is the network endpoint of one process.
@@ -51,13 +51,13 @@ type virtualHost struct {
 }
 
 // recording is the data that the dialing side sent on a stream, from the start.
-type spoken struct {
-	way
+type recording struct {
+	direction
 	data []byte
 }
 
 const (
-	maxSpoken           = 64 << 10
+	maxRecording        = 64 << 10
 	raftInstallSnapshot = 2 // the first byte of Raft's InstallSnapshot request
 )
 
@@ -69,7 +69,7 @@ var (
 
 func newVirtualNet(rng *rand.Rand) *virtualNet {
 	return &virtualNet{
-		rng: rng, hosts: map[layout.NodeID]*virtualHost{}, blocked: map[way]bool{},
+		rng: rng, hosts: map[layout.NodeID]*virtualHost{}, blocked: map[direction]bool{},
 		changed: make(chan struct{}), streams: map[*virtualConn]bool{}, hits: map[string]int{},
 	}
 }
@@ -124,7 +124,7 @@ func (n *virtualNet) setWeather(w weather) {
 
 // block stops messages in the given directions until the returned function is called. Stream data is delayed until
 // then, and calls are lost.
-func (n *virtualNet) block(links ...way) (heal func()) {
+func (n *virtualNet) block(links ...direction) (heal func()) {
 	set := func(on bool) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -144,7 +144,7 @@ func (n *virtualNet) block(links ...way) (heal func()) {
 
 // held returns nil if the direction is not blocked. Otherwise it returns a channel that is closed when the set of
 // blocked directions changes.
-func (n *virtualNet) held(l way) <-chan struct{} {
+func (n *virtualNet) held(l direction) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.blocked[l] {
@@ -164,12 +164,12 @@ func (n *virtualNet) someDelay(most time.Duration) time.Duration {
 }
 
 // passage decides whether one request or response is delayed, lost or duplicated.
-func (n *virtualNet) passage(l way) (delay time.Duration, lost bool, twin time.Duration) {
+func (n *virtualNet) passage(l direction) (delay time.Duration, lost bool, duplicate time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.weather
-	if n.rng.Float64() < w.twin {
-		twin = 1 + n.someDelay(w.late)
+	if n.rng.Float64() < w.duplicate {
+		duplicate = 1 + n.someDelay(w.late)
 	}
 	switch {
 	case n.blocked[l] && !n.callsPass:
@@ -179,7 +179,7 @@ func (n *virtualNet) passage(l way) (delay time.Duration, lost bool, twin time.D
 		n.hits["messages lost"]++
 		lost = true
 	}
-	return n.someDelay(w.delay), lost, twin
+	return n.someDelay(w.delay), lost, duplicate
 }
 
 func (n *virtualNet) find(node layout.NodeID) *Raft {
@@ -206,7 +206,7 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 		b   []byte
 		err error
 	}
-	there, back := way{p.host.node, to}, way{to, p.host.node}
+	there, back := direction{p.host.node, to}, direction{to, p.host.node}
 	replies := make(chan reply, 1)
 	p.net.mu.Lock()
 	on := p.net.hosts[there.from] == p.host
@@ -216,10 +216,10 @@ func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h vi
 		return nil, ctx.Err()
 	}
 	b = slices.Clone(b)
-	delay, lost, twin := p.net.passage(there)
-	if twin > 0 {
+	delay, lost, duplicate := p.net.passage(there)
+	if duplicate > 0 {
 		p.net.hit("calls repeated")
-		p.net.busy.Go(func() { p.net.deliver(delay+twin, to, b, h) })
+		p.net.busy.Go(func() { p.net.deliver(delay+duplicate, to, b, h) })
 	}
 	if !lost {
 		p.net.busy.Go(func() {
@@ -288,7 +288,7 @@ func (s virtualStreams) Close() error {
 }
 
 func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
-	there, back := way{s.host.node, to}, way{to, s.host.node}
+	there, back := direction{s.host.node, to}, direction{to, s.host.node}
 	if s.net.held(there) != nil || s.net.held(back) != nil {
 		s.net.hit("dials cut")
 		time.Sleep(timeout)
@@ -314,7 +314,7 @@ func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn,
 
 // join creates a stream between two processes. The caller holds n.mu.
 func (n *virtualNet) join(a, b *virtualHost) (*virtualConn, *virtualConn) {
-	there, back := newVirtualPipe(n, way{a.node, b.node}), newVirtualPipe(n, way{b.node, a.node})
+	there, back := newVirtualPipe(n, direction{a.node, b.node}), newVirtualPipe(n, direction{b.node, a.node})
 	x := &virtualConn{host: a, in: back, out: there}
 	y := &virtualConn{host: b, in: there, out: back}
 	x.other, y.other = y, x
@@ -342,13 +342,13 @@ func (n *virtualNet) resetOne() {
 }
 
 // replayStream sends the recorded data of a random earlier stream on a new connection, and discards the responses.
-func (n *virtualNet) speakAgain(listen time.Duration) {
+func (n *virtualNet) replayStream(listen time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.spoken) == 0 {
+	if len(n.recording) == 0 {
 		return
 	}
-	old := n.spoken[n.rng.IntN(len(n.spoken))]
+	old := n.recording[n.rng.IntN(len(n.recording))]
 	from, to := &virtualHost{node: old.from}, n.hosts[old.to]
 	if to == nil {
 		return
@@ -375,7 +375,7 @@ type virtualConn struct {
 	other   *virtualConn
 
 	record bool // record the written data in sent, for replayStream; both fields are guarded by virtualNet.mu
-	said   []byte
+	sent   []byte
 }
 
 func (c *virtualConn) Read(b []byte) (int, error) { return c.in.read(b) }
@@ -393,10 +393,10 @@ func (c *virtualConn) note(b []byte) {
 	if c.record {
 		// Do not replay snapshots: TCP never duplicates a stream, and Raft does not handle a repeated snapshot.
 		// The first byte of a request identifies its type.
-		if len(c.said)+len(b) > maxSpoken || len(b) > 0 && b[0] == raftInstallSnapshot {
-			c.record, c.said = false, nil
+		if len(c.sent)+len(b) > maxRecording || len(b) > 0 && b[0] == raftInstallSnapshot {
+			c.record, c.sent = false, nil
 		} else {
-			c.said = append(c.said, b...)
+			c.sent = append(c.sent, b...)
 		}
 	}
 }
@@ -408,13 +408,13 @@ func (c *virtualConn) Close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.streams, c)
-	if c.record && len(c.said) > 0 {
-		s := spoken{c.out.way, c.said}
+	if c.record && len(c.sent) > 0 {
+		s := recording{c.out.direction, c.sent}
 		c.record = false
-		if len(n.spoken) < 32 {
-			n.spoken = append(n.spoken, s)
+		if len(n.recording) < 32 {
+			n.recording = append(n.recording, s)
 		} else {
-			n.spoken[n.rng.IntN(len(n.spoken))] = s
+			n.recording[n.rng.IntN(len(n.recording))] = s
 		}
 	}
 	return nil
@@ -425,8 +425,8 @@ func (c *virtualConn) reset() {
 	c.out.reset()
 }
 
-func (c *virtualConn) LocalAddr() net.Addr               { return virtualAddr(c.out.way.from) }
-func (c *virtualConn) RemoteAddr() net.Addr              { return virtualAddr(c.out.way.to) }
+func (c *virtualConn) LocalAddr() net.Addr               { return virtualAddr(c.out.direction.from) }
+func (c *virtualConn) RemoteAddr() net.Addr              { return virtualAddr(c.out.direction.to) }
 func (c *virtualConn) SetWriteDeadline(time.Time) error  { return nil } // writes do not block
 func (c *virtualConn) SetReadDeadline(t time.Time) error { return c.in.setDeadline(t) }
 func (c *virtualConn) SetDeadline(t time.Time) error     { return c.in.setDeadline(t) }
@@ -434,15 +434,15 @@ func (c *virtualConn) SetDeadline(t time.Time) error     { return c.in.setDeadli
 // virtualPipe is one direction of a stream. Chunks of data arrive in order, each after its delay. None arrive
 // while the direction is blocked.
 type virtualPipe struct {
-	net *virtualNet
-	way way
+	net       *virtualNet
+	direction direction
 
-	mu       sync.Mutex
-	chunks   []virtualChunk
-	deadline time.Time
-	broken   bool // the stream was reset, so reads and writes fail immediately
-	deaf     bool // the reading end is closed
-	changed  chan struct{}
+	mu           sync.Mutex
+	chunks       []virtualChunk
+	deadline     time.Time
+	broken       bool // the stream was reset, so reads and writes fail immediately
+	readerClosed bool // the reading end is closed
+	changed      chan struct{}
 }
 
 type virtualChunk struct {
@@ -450,8 +450,8 @@ type virtualChunk struct {
 	data []byte // nil marks the end of the stream
 }
 
-func newVirtualPipe(n *virtualNet, l way) *virtualPipe {
-	return &virtualPipe{net: n, way: l, changed: make(chan struct{})}
+func newVirtualPipe(n *virtualNet, l direction) *virtualPipe {
+	return &virtualPipe{net: n, direction: l, changed: make(chan struct{})}
 }
 
 // wake tells a blocked reader that the state has changed. The caller holds p.mu.
@@ -464,7 +464,7 @@ func (p *virtualPipe) write(b []byte) (int, error) {
 	delay := p.net.delay()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.broken || p.deaf {
+	if p.broken || p.readerClosed {
 		return 0, errVirtualReset
 	}
 	p.push(delay, slices.Clone(b))
@@ -490,7 +490,7 @@ func (p *virtualPipe) closeWriter() {
 func (p *virtualPipe) closeReader() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.deaf = true
+	p.readerClosed = true
 	p.wake()
 }
 
@@ -511,11 +511,11 @@ func (p *virtualPipe) setDeadline(t time.Time) error {
 
 func (p *virtualPipe) read(b []byte) (int, error) {
 	for {
-		held := p.net.held(p.way)
+		held := p.net.held(p.direction)
 		p.mu.Lock()
 		now, changed, until := time.Now(), p.changed, p.deadline
 		switch {
-		case p.deaf:
+		case p.readerClosed:
 			p.mu.Unlock()
 			return 0, net.ErrClosed
 		case p.broken:

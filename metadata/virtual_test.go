@@ -16,7 +16,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-var virtualSeed = flag.Uint64("virtual.seed", 0, "live the life of this seed alone")
+var virtualSeed = flag.Uint64("virtual.seed", 0, "run only this seed")
 
 // mustHit lists the faults and outcomes that must each occur at least once in a day of virtual time.
 var mustHit = []string{
@@ -48,7 +48,7 @@ func TestRegistryInVirtualTime(t *testing.T) {
 		return rng.Uint64(), begun <= least && !t.Failed() || more()
 	}
 	live := func(t *testing.T, seed uint64) {
-		lasted, hit := liveThrough(t, seed)
+		lasted, hit := runSimulation(t, seed)
 		mu.Lock()
 		defer mu.Unlock()
 		done += lasted
@@ -81,7 +81,7 @@ func TestRegistryInVirtualTime(t *testing.T) {
 
 // runSimulation runs one simulated cluster. It returns the virtual duration of the run, and how often each fault
 // occurred.
-func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[string]int) {
+func runSimulation(t *testing.T, seed uint64) (lasted time.Duration, hits map[string]int) {
 	real := time.Now()
 	hits = map[string]int{}
 	var operations []history.Operation
@@ -89,22 +89,22 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 	testbubble.Run(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		w := newWorld(t, seed, []time.Duration{1, 10, 60, 60}[rng.IntN(4)])
-		w.calm = weather{delay: w.pace * time.Millisecond}
+		w.calm = weather{delay: w.slowdown * time.Millisecond}
 		w.net.setWeather(w.calm)
-		promisesOf(w)
+		trackMinVersions(w)
 		w.form(3 + rng.IntN(4))
 		w.within(10*time.Minute, "version that rises", func() bool { return w.theLeader().RaiseVersion(t.Context(), Known) == nil })
 		w.allHave(Known)
 		s := &subjects{recorder: history.NewRecorder()}
 		ctx, stop := context.WithCancel(t.Context())
-		faulty, calm := context.WithTimeout(ctx, w.pace*5*time.Minute)
+		faulty, calm := context.WithTimeout(ctx, w.slowdown*5*time.Minute)
 		defer calm()
 		for i := range 2 * len(w.nodes) {
 			seed := rng.Uint64()
-			w.working.Go(func() { w.client(ctx, s, i, seed, w.pace*time.Second) })
+			w.working.Go(func() { w.client(ctx, s, i, seed, w.slowdown*time.Second) })
 		}
-		w.haunt(faulty, rng)
-		w.becomeClean() // the faults are over, but the clients are still running
+		w.injectFaults(faulty, rng)
+		w.awaitRecovery() // the faults are over, but the clients are still running
 		stop()
 		w.working.Wait()
 		w.close()
@@ -124,10 +124,10 @@ func liveThrough(t *testing.T, seed uint64) (lasted time.Duration, hits map[stri
 
 // awaitRecovery waits until the cluster has one leader and equal copies, and checks that every node can read and
 // write.
-func (w *world) becomeClean() {
+func (w *world) awaitRecovery() {
 	w.t.Helper()
 	w.net.setWeather(w.calm)
-	w.within(time.Minute*w.pace, "single leader", func() bool { return len(w.leaders()) == 1 })
+	w.within(time.Minute*w.slowdown, "single leader", func() bool { return len(w.leaders()) == 1 })
 	for _, p := range w.running() {
 		if _, err := p.Bucket(w.t.Context(), "b"); err != nil {
 			w.t.Errorf("seed %d: read on %s after all has healed: %v", w.seed, p.node.id, err)
@@ -137,7 +137,7 @@ func (w *world) becomeClean() {
 			w.t.Errorf("seed %d: write on %s after all has healed: %v", w.seed, p.node.id, err)
 		}
 	}
-	w.within(time.Minute*w.pace, "equal copies", w.copiesAreEqual)
+	w.within(time.Minute*w.slowdown, "equal copies", w.copiesAreEqual)
 }
 
 func (w *world) copiesAreEqual() bool {

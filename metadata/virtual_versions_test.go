@@ -52,7 +52,7 @@ func (w *world) askVersioned(ctx context.Context, c *history.Client, b *versione
 	b.asked.Add(1)
 	in, part := b.Next(rng), p.part(1)
 	if in.Kind == history.PutObject || in.Kind == history.PutPart {
-		in.Parts = []history.Part{tell(part)}
+		in.Parts = []history.Part{historyPart(part)}
 	}
 	pending := c.Begin(in)
 	out, err := p.performVersioned(ctx, in, part)
@@ -123,7 +123,7 @@ func (p *process) readVersion(ctx context.Context, in history.Input) (history.Ou
 	if o.Lock.Mode != 0 {
 		lock.Mode, lock.Until = map[LockMode]history.Mode{Governance: history.Governance, Compliance: history.Compliance}[o.Lock.Mode], o.Lock.Until.Unix()
 	}
-	return history.Output{ETag: o.ETag, Size: o.Size, Parts: tellAll(parts, false), Version: string(o.VersionID), Lock: &lock}, nil
+	return history.Output{ETag: o.ETag, Size: o.Size, Parts: historyParts(parts, false), Version: string(o.VersionID), Lock: &lock}, nil
 }
 
 func (p *process) deleteVersion(ctx context.Context, in history.Input) (history.Output, error) {

@@ -19,19 +19,19 @@ import (
 // world is a simulated cluster of registries in a synctest bubble. It has virtual time, a virtual network
 // (virtualNet) and virtual disks (virtualDisk), into which tests inject faults.
 type world struct {
-	t      *testing.T
-	seed   uint64
-	pace   time.Duration // the factor by which all timeouts and intervals are multiplied
-	net    *virtualNet
-	id     layout.ClusterID
-	calm   weather
-	tune   func(*Config) // if set, adjusts the configuration of each node
-	mends  bool          // reopen a registry after ErrDiskFault, instead of failing the test
-	solid  bool          // disks keep unsynced data in a crash
-	others atomic.Int64  // the number of processes that reported diverged metadata
-	forked bool          // stale copies and diverged metadata are expected, and do not fail the test
-	done   atomic.Bool   // nodes that are trying to rejoin should stop trying
-	wiping sync.Mutex    // held while a node is being replaced or demoted
+	t        *testing.T
+	seed     uint64
+	slowdown time.Duration // the factor by which all timeouts and intervals are multiplied
+	net      *virtualNet
+	id       layout.ClusterID
+	calm     weather
+	tune     func(*Config) // if set, adjusts the configuration of each node
+	reopens  bool          // reopen a registry after ErrDiskFault, instead of failing the test
+	solid    bool          // disks keep unsynced data in a crash
+	diverged atomic.Int64  // the number of processes that reported diverged metadata
+	forked   bool          // stale copies and diverged metadata are expected, and do not fail the test
+	done     atomic.Bool   // nodes that are trying to rejoin should stop trying
+	wiping   sync.Mutex    // held while a node is being replaced or demoted
 
 	mu       sync.Mutex
 	nodes    []*virtualNode
@@ -66,10 +66,10 @@ type process struct {
 	sequence    atomic.Uint64
 }
 
-func newWorld(t *testing.T, seed uint64, pace time.Duration) *world {
+func newWorld(t *testing.T, seed uint64, slowdown time.Duration) *world {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	return &world{
-		t: t, seed: seed, pace: pace, net: newVirtualNet(rng), id: layout.NewClusterID(),
+		t: t, seed: seed, slowdown: slowdown, net: newVirtualNet(rng), id: layout.NewClusterID(),
 		hits: map[string]int{}, begun: time.Now(),
 	}
 }
@@ -85,13 +85,13 @@ func (w *world) config(n *virtualNode, h *virtualHost) Config {
 	c := Config{
 		Dir: "registry", Node: n.id, Cluster: w.id, Generation: n.generation,
 		Peers: virtualPeers{w.net, h}, Raft: virtualStreams{w.net, h},
-		Timeout:          5 * time.Second * w.pace,
-		HeartbeatTimeout: 600 * time.Millisecond * w.pace,
-		CommitTimeout:    50 * time.Millisecond * w.pace,
-		TickInterval:     10 * time.Second * w.pace,
-		MembersInterval:  2 * time.Second * w.pace,
+		Timeout:          5 * time.Second * w.slowdown,
+		HeartbeatTimeout: 600 * time.Millisecond * w.slowdown,
+		CommitTimeout:    50 * time.Millisecond * w.slowdown,
+		TickInterval:     10 * time.Second * w.slowdown,
+		MembersInterval:  2 * time.Second * w.slowdown,
 		SnapshotEntries:  200,
-		SnapshotInterval: 5 * time.Second * w.pace,
+		SnapshotInterval: 5 * time.Second * w.slowdown,
 		TrailingEntries:  50,
 		Logger:           w.logger(),
 		elapsed:          func() time.Duration { return time.Since(begun) + time.Duration(n.jump.Load()) },
@@ -136,12 +136,12 @@ func (w *world) start(n *virtualNode) {
 		err := r.Run(context.Background())
 		switch {
 		case err == nil || r.failure() == nil || p.dead.Load():
-		case w.mends && errors.Is(err, ErrDiskFault):
+		case w.reopens && errors.Is(err, ErrDiskFault):
 			w.reopen(p)
 		case w.forked && errors.Is(err, ErrOtherHistory):
-			w.others.Add(1)
+			w.diverged.Add(1)
 		case w.forked && errors.Is(err, ErrEarlierCopy):
-			w.refill(p)
+			w.resync(p)
 		default:
 			w.t.Errorf("seed %d: node %s went out of service: %v", w.seed, n.id, err)
 		}
@@ -150,7 +150,7 @@ func (w *world) start(n *virtualNode) {
 
 // resync handles a stale copy as a real node does. It asks the other members to add the node's next generation,
 // and then starts that generation with an empty disk.
-func (w *world) refill(p *process) {
+func (w *world) resync(p *process) {
 	n := p.node
 	w.take(n)
 	defer n.busy.Unlock()
@@ -161,14 +161,14 @@ func (w *world) refill(p *process) {
 	}
 	n.process = nil
 	n.mu.Unlock()
-	w.hit("earlier copies")
+	w.hit("stale copies")
 	p.shut(w)
 	next := p.NextGeneration()
 	for !w.letIn(codec.Server{Node: n.id, Generation: next}) {
 		if w.done.Load() {
 			return
 		}
-		time.Sleep(100 * time.Millisecond * w.pace)
+		time.Sleep(100 * time.Millisecond * w.slowdown)
 	}
 	n.disk, n.generation = newVirtualDisk(n.disk.rng), next
 	n.disk.solid = w.solid
@@ -214,7 +214,7 @@ func (w *world) register(p *process) {
 		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrIncarnationStale) {
 			w.t.Errorf("seed %d: StartNode: %v", w.seed, err)
 		}
-		time.Sleep(w.pace * 100 * time.Millisecond)
+		time.Sleep(w.slowdown * 100 * time.Millisecond)
 	}
 }
 
@@ -243,7 +243,7 @@ func (w *world) stop(p *process) {
 	p.node.mu.Lock()
 	p.node.process = nil
 	p.node.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), w.pace*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), w.slowdown*time.Second)
 	defer cancel()
 	_ = p.TransferLeadership(ctx)
 	p.shut(w)
@@ -259,7 +259,7 @@ func (p *process) shut(w *world) {
 // crash kills a process and discards unsynced data on its disk. If in is 0, it does so immediately. Otherwise it
 // does so at the in-th change to the disk from now, or after timeout if that comes first. Peers notice the broken
 // connections after the duration silent. crash returns once the node is down.
-func (w *world) crash(p *process, in int, silent, patience time.Duration) {
+func (w *world) crash(p *process, in int, silent, timeout time.Duration) {
 	crashed := make(chan struct{})
 	die := func() { // the disk calls this at the moment of the crash
 		p.dead.Store(true)
@@ -268,7 +268,7 @@ func (w *world) crash(p *process, in int, silent, patience time.Duration) {
 	}
 	if in > 0 {
 		p.node.disk.crashAfter(in, die)
-		timer := time.NewTimer(patience)
+		timer := time.NewTimer(timeout)
 		defer timer.Stop()
 		select {
 		case <-crashed:
@@ -311,7 +311,7 @@ func (w *world) within(d time.Duration, what string, ok func() bool) bool {
 			w.t.Errorf("seed %d: no %s within %s of virtual time\n%s", w.seed, what, d, w.describe())
 			return false
 		}
-		time.Sleep(w.pace * 20 * time.Millisecond)
+		time.Sleep(w.slowdown * 20 * time.Millisecond)
 	}
 	return true
 }

@@ -98,7 +98,7 @@ func (q *request) code(c *codec.Coder) {
 	}
 }
 
-type answer struct {
+type response struct {
 	kind   messageKind
 	from   codec.Server
 	number uint64
@@ -107,17 +107,17 @@ type answer struct {
 	results []txn.Result // messagePropose
 	// the read index (messageReadIndex), applied index (messageTerm), digest's index or 0 (messageDigest), or last
 	// log index (messageLogEnd)
-	index   uint64
-	term    uint64        // messageTerm, messageLogEnd
-	room    room          // messageTerm
-	pace    time.Duration // messageTerm: the latency of log appends, or 0 if unknown
-	reason  string        // messageMembers, if refused
-	digest  [32]byte      // messageDigest
-	mark    mark          // messageMark
-	reached int           // messageReach
+	index     uint64
+	term      uint64        // messageTerm, messageLogEnd
+	freeSpace spaceLevel    // messageTerm
+	latency   time.Duration // messageTerm: the latency of log appends, or 0 if unknown
+	reason    string        // messageMembers, if refused
+	digest    [32]byte      // messageDigest
+	mark      mark          // messageMark
+	reached   int           // messageReach
 }
 
-func (a *answer) code(c *codec.Coder) {
+func (a *response) code(c *codec.Coder) {
 	codeVersion(c)
 	c.Byte((*uint8)(&a.kind))
 	a.from.Code(c)
@@ -131,8 +131,8 @@ func (a *answer) code(c *codec.Coder) {
 	case messageTerm:
 		c.Uint(&a.index)
 		c.Uint(&a.term)
-		codec.Uint(c, &a.room, roomNone)
-		codec.Uint(c, &a.pace, math.MaxInt64)
+		codec.Uint(c, &a.freeSpace, spaceNone)
+		codec.Uint(c, &a.latency, math.MaxInt64)
 	case messageMembers:
 		c.String(&a.reason, maxReasonSize)
 	case messageDigest:
@@ -183,7 +183,7 @@ func (r *Raft) receive(b []byte, kinds ...messageKind) (request, error) {
 	return q, fmt.Errorf("%w: message kind %d here", ErrInvalid, q.kind)
 }
 
-func (r *Raft) reply(q request, a answer) ([]byte, error) {
+func (r *Raft) reply(q request, a response) ([]byte, error) {
 	a.kind, a.from, a.number = q.kind, r.self, q.number
 	return codec.Encode(a.code)
 }

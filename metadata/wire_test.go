@@ -11,10 +11,10 @@ import (
 )
 
 // Several goroutines can encode the same message concurrently, so encoding must not write to it.
-func TestOneMessageIsEncodedByMany(t *testing.T) {
+func TestAMessageCanBeEncodedConcurrently(t *testing.T) {
 	var values []func(*codec.Coder)
 	for _, kind := range []messageKind{messageReadIndex, messageTerm} {
-		values = append(values, (&request{kind: kind}).code, (&answer{kind: kind}).code)
+		values = append(values, (&request{kind: kind}).code, (&response{kind: kind}).code)
 	}
 	encodeConcurrently(t, values)
 }
@@ -53,11 +53,11 @@ func requestSamples() []request {
 }
 
 // responseSamples returns one response of every kind.
-func answerSamples() []answer {
-	return []answer{
+func responseSamples() []response {
+	return []response{
 		{kind: messagePropose, results: []txn.Result{{Code: 3}, {Payload: []byte("x")}}},
 		{kind: messageReadIndex, index: 7},
-		{kind: messageTerm, index: 1, term: 1000, room: roomNone, pace: 3},
+		{kind: messageTerm, index: 1, term: 1000, freeSpace: spaceNone, latency: 3},
 		{kind: messageDigest, index: 300, digest: [32]byte{1}},
 		{kind: messageMark, mark: mark{2, 1000, 300}},
 		{kind: messageReach, reached: 5},
@@ -86,7 +86,7 @@ func FuzzRequest(f *testing.F) {
 }
 
 func FuzzAnswer(f *testing.F) {
-	for _, a := range answerSamples() {
+	for _, a := range responseSamples() {
 		b, err := codec.Encode(a.code)
 		if err != nil {
 			f.Fatal(err)
@@ -94,7 +94,7 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var a answer
+		var a response
 		if codec.Decode(b, a.code) != nil {
 			return
 		}

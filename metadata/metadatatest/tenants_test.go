@@ -34,7 +34,7 @@ func newCoordinator(t *testing.T, r *metadatatest.Registry) func(number int) met
 	}
 }
 
-func TestPinnedBucketIsNeverConfusedWithItsSuccessor(t *testing.T) {
+func TestPinnedBucketIsNeverConfusedWithARecreatedOne(t *testing.T) {
 	for _, v := range []metadata.Version{metadata.Version7, metadata.Version8} {
 		r, ctx := metadatatest.New(t, v), t.Context()
 		part := newCoordinator(t, r)

@@ -7,8 +7,8 @@ var registryMutants = []mutant{
 		new:   "r.refuseGrowth(commands)",
 		tests: "TestNothingNewerThanTheClusterReachesTheLog",
 	}, {
-		name: "the version rises without pledges", file: "metadata/version.go",
-		old:   "		err = r.askPledges(ctx, members.Members, v)\n",
+		name: "the version rises without minimum versions", file: "metadata/clusterversion.go",
+		old:   "		err = r.askMinimumVersion(ctx, members.Members, v)\n",
 		new:   "",
 		tests: "TestTheVersionWaitsForTheLastMember",
 	}, {
@@ -17,23 +17,23 @@ var registryMutants = []mutant{
 		new:   "	if members < x.Members {",
 		tests: "TestAnOldNodeThatJoinsMeanwhileHoldsTheVersionBack",
 	}, {
-		name: "a leader pledges while it adds a member", file: "metadata/version.go",
+		name: "a leader raises its minimum version while it adds a member", file: "metadata/clusterversion.go",
 		old:   "	done, err := r.changeServers(ctx)\n	if err != nil {\n		return err\n	}\n	defer done()\n",
 		new:   "",
-		tests: "TestNobodyPledgesWhileAddingAMember",
+		tests: "TestMinimumVersionDoesNotRiseWhileAddingAMember",
 	}, {
-		name: "a new member pledges nothing", file: "metadata/members.go",
-		old:   "	if err := r.askNewcomer(ctx, s.Node, pledged); err != nil {\n		return err\n	}\n",
+		name: "a new member keeps its minimum version", file: "metadata/members.go",
+		old:   "	if err := r.askNewcomer(ctx, s.Node, minVersion); err != nil {\n		return err\n	}\n",
 		new:   "",
-		tests: "TestALeaderLostBetweenPledgesAndEntry",
+		tests: "TestLeaderFailsAfterMinimumVersionsWereRaised",
 	}, {
-		name: "a server does not hear that it is an earlier copy", file: "metadata/admission.go",
-		old:   "r.judge(other, known)",
-		new:   "r.judge(other, mark{})",
-		tests: "TestAnEarlierCopyHasNoSay",
+		name: "a server does not hear that it is a stale copy", file: "metadata/stalecopy.go",
+		old:   "r.checkNotStale(other, known)",
+		new:   "r.checkNotStale(other, mark{})",
+		tests: "TestAStaleCopyIsNotAdmitted",
 	}, {
 		name: "a new leader skips its fence", file: "metadata/leader.go",
-		old:   "if _, err := r.proposePack(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {",
+		old:   "if _, err := r.proposeBatch(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {",
 		new:   "if r.raft.CurrentTerm() != term {",
 		tests: "TestALeaderBeforeItsFenceAnswersNothing",
 	}, {
@@ -43,7 +43,7 @@ var registryMutants = []mutant{
 		tests: "TestDeposedLeaderDoesNotAnswerFromOldRows|" + virtual,
 	}, {
 		name: "non-voters confirm too", file: "metadata/readindex.go",
-		old:   "	need := (len(voters) + 1) / 2 // with ourselves, a majority",
+		old:   "	need := (len(voters) + 1) / 2 // together with this node, a majority",
 		new:   "	need := (len(voters) + 1) / 2\n	for _, s := range r.servers() {\n		if s.Suffrage != raft.Voter {\n			voters = append(voters, codec.ServerOf(s.ID))\n		}\n	}",
 		tests: "TestPitfallNonVotersConfirmNothing",
 	}, {
@@ -67,7 +67,7 @@ var registryMutants = []mutant{
 		new:   "	if err == nil || errors.Is(err, txn.ErrUploadNotFound) || errors.Is(err, txn.ErrBucketNotFound) {\n		return u, err\n	}\n	return r.Upload(ctx, ref)",
 		tests: "TestCutOffNodeKnowsNothing|" + virtual,
 	}, {
-		name: "commands of an earlier term are taken", file: "metadata/call.go",
+		name: "commands of an earlier term are taken", file: "metadata/rpc.go",
 		old:   "if term, ok := r.leads(); !ok || q.term != term {",
 		new:   "if term, ok := r.leads(); !ok || q.term > term {",
 		tests: "TestCommandsOfAnotherTermAreRefused",
@@ -136,7 +136,7 @@ var registryMutants = []mutant{
 		name: "a voter elects only whom it knows", file: "metadata/internal/link/heartbeat.go",
 		old:   "	t.hideCandidate(rpc.Command)\n",
 		new:   "",
-		tests: "TestAVoterThatWasAwayElectsWhomItDoesNotKnow",
+		tests: "TestAVoterWithAnOldConfigurationElectsAnUnknownCandidate",
 	}, {
 		name: "a heartbeat changes the term", file: "metadata/internal/link/heartbeat.go",
 		old:   "		if ok && t.cfg.InTerm(beat.Term, func() { answer(rpc) }) {",
@@ -159,19 +159,19 @@ var registryMutants = []mutant{
 		tests: "TestAVoteThatWasNotStoredCountsNowhere",
 	}, {
 		name: "followers do not wait for slow leaders", file: "metadata/elections.go",
-		old:   "		want = r.libraryTimeout(r.patience.now())\n",
+		old:   "		want = r.libraryTimeout(r.adaptive.now())\n",
 		new:   "		want = r.libraryTimeout(r.cfg.HeartbeatTimeout)\n",
 		tests: "TestElectionsFollowBusyMachines",
 	}, {
-		name: "leaders do not wait for slow followers", file: "metadata/patience.go",
-		old:   "return ever && silent < p.now()-p.least",
+		name: "leaders do not wait for slow followers", file: "metadata/adaptivetimeout.go",
+		old:   "return ever && silent < p.now()-p.base",
 		new:   "return ever && silent < 0",
 		tests: "TestElectionsFollowBusyMachines",
 	}, {
 		name: "a deposed leader waits like all others", file: "metadata/elections.go",
 		old:   "case led == term:",
 		new:   "case led > 1<<60:",
-		tests: "TestADeposedLeaderThatNobodyReplacedStandsAgain",
+		tests: "TestADeposedLeaderCampaignsAgainIfNotReplaced",
 	}, {
 		name: "a clock that goes back wraps around", file: "metadata/leader.go",
 		old:   "layout.RegistryTime(max(0, r.cfg.elapsed()-r.lead.since).Milliseconds())",

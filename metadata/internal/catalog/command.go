@@ -28,7 +28,7 @@ var kinds = [256]struct {
 	grows bool
 
 	// mends says that the cluster, or who runs it, may need the command while a node is
-	// away. It is answered though no other has it; see metadata/elsewhere.go.
+	// away. It is answered though no other has it; see metadata/secondcopy.go.
 	mends bool
 }{
 	txn.KindCreateBucket:    {empty: func() txn.Command { return &objects.CreateBucket{} }, since: txn.Version1, grows: true},

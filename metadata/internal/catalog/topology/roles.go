@@ -13,7 +13,7 @@ import (
 )
 
 // Wish is what operators want of a member. It is recorded in the registry, and
-// whoever leads moves Raft's configuration towards it (metadata/promoter.go).
+// whoever leads moves Raft's configuration towards it (metadata/voters_reconcile.go).
 type Wish uint8
 
 // The values of Wish. They are part of the state format and must not change.

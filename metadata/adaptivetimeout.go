@@ -1,0 +1,197 @@
+package metadata
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/internal/tick"
+)
+
+// adaptiveTimeout is this node's election timeout, extended when messages are delayed. After that long without a
+// message, a follower starts an election and a leader steps down. Messages arrive late on a busy machine or
+// network, and every needless election pauses all clients.
+//
+// The timeout is the configured timeout plus delayFactor times the longest recent delay, and at most
+// maxTimeoutFactor times the configured timeout. A delay is the gap between two messages from the same server in
+// the same term, minus maxQuiet. A delay counts as recent for one to two minutes.
+//
+// Gaps are measured in "own time", a clock that stops while this process is stalled. A local stall says nothing
+// about the other nodes, and counting it would only delay elections. Stalls are recorded separately, for Status
+// and for choosing a leader (see slow).
+//
+// Nodes need not agree on the value. An election succeeds only if a majority has timed out, so one slow node can
+// neither force nor prevent an election.
+type adaptiveTimeout struct {
+	base time.Duration
+	wake chan struct{} // makes await return early
+
+	mu        sync.Mutex
+	lastAwake time.Time     // when this process was last seen running
+	own       time.Duration // the own time at lastAwake
+	last      map[raft.ServerID]lastMessage
+	delays    longest
+	stalls    [slowStalls]stall // the last long stalls, in a ring
+	stalled   int               // the total number of long stalls
+}
+
+// stall is a period in which this process did not run.
+type stall struct {
+	at   time.Time // when the stall ended
+	took time.Duration
+}
+
+// lastMessage describes the last message received from a server.
+type lastMessage struct {
+	term uint64
+	at   time.Duration // when it arrived, in own time
+}
+
+const (
+	delayFactor      = 4
+	maxTimeoutFactor = 5
+
+	// A node is too slow to lead if it has slowStalls stalls within slowPeriod, each at least slowTimeouts times
+	// as long as the configured timeout.
+	slowTimeouts = 2
+	slowStalls   = 3
+	slowPeriod   = 2 * time.Minute
+)
+
+func newAdaptiveTimeout(base time.Duration) *adaptiveTimeout {
+	now := time.Now()
+	return &adaptiveTimeout{
+		base: base, wake: make(chan struct{}, 1),
+		lastAwake: now, last: map[raft.ServerID]lastMessage{}, delays: longest{began: now},
+	}
+}
+
+// interval returns how often await checks that the process is running.
+func (p *adaptiveTimeout) interval() time.Duration { return p.base * 9 / 20 }
+
+// maxQuiet returns the longest expected gap between two heartbeats, and between two calls of beat. Time beyond it
+// counts as a delay or a stall. It exceeds the heartbeat interval of earlier releases, which is at most 9/20 of
+// the timeout.
+func (p *adaptiveTimeout) maxQuiet() time.Duration { return p.base / 2 }
+
+// await sleeps for one interval or until wakeNow is called, and then calls beat. It returns false once ctx ends.
+func (p *adaptiveTimeout) await(ctx context.Context) bool {
+	select {
+	case <-time.After(p.interval()):
+	case <-p.wake:
+	case <-ctx.Done():
+		return false
+	}
+	p.beat()
+	return true
+}
+
+// wakeNow makes await return early.
+func (p *adaptiveTimeout) wakeNow() { tick.Wake(p.wake) }
+
+// beat records that the process is running.
+func (p *adaptiveTimeout) beat() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.beatAt(time.Now())
+}
+
+func (p *adaptiveTimeout) beatAt(now time.Time) {
+	if took := now.Sub(p.lastAwake); took >= slowTimeouts*p.base {
+		p.stalls[p.stalled%slowStalls] = stall{now, took}
+		p.stalled++
+	}
+	p.own, p.lastAwake = p.ownTime(now), now
+}
+
+func (p *adaptiveTimeout) ownTime(now time.Time) time.Duration {
+	return p.own + min(now.Sub(p.lastAwake), p.maxQuiet())
+}
+
+// hear records a message from a server. A gap longer than the maximum timeout is an outage, and does not count as
+// a delay.
+func (p *adaptiveTimeout) hear(from raft.ServerID, term uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	p.beatAt(now)
+	before := p.at(now)
+	w := lastMessage{term, p.own}
+	if last, ok := p.last[from]; ok && last.term == term && w.at-last.at < maxTimeoutFactor*p.base {
+		p.delays.note(now, w.at-last.at-p.maxQuiet())
+	}
+	p.last[from] = w
+	if p.at(now) > before {
+		p.wakeNow()
+	}
+}
+
+// silent returns the own time since the last message from a server. ever reports whether there was such a message
+// in the given term.
+func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Duration, ever bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last, ok := p.last[from]
+	return p.ownTime(time.Now()) - last.at, ok && last.term == term
+}
+
+// tolerates reports whether this node, as the leader, should still treat a silent member as responsive. It stops
+// doing so one base timeout before the adaptive timeout expires, because the Raft library then waits for its fixed
+// lease, about one base timeout, before the leader steps down.
+func (p *adaptiveTimeout) tolerates(member raft.ServerID, term uint64) bool {
+	silent, ever := p.silent(member, term)
+	return ever && silent < p.now()-p.base
+}
+
+func (p *adaptiveTimeout) now() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.at(time.Now())
+}
+
+func (p *adaptiveTimeout) at(now time.Time) time.Duration {
+	return min(p.base+delayFactor*p.delays.now(now), maxTimeoutFactor*p.base)
+}
+
+// slow returns the length of the shortest recent stall if this node is too slow to lead (see slowStalls), and 0
+// otherwise.
+func (p *adaptiveTimeout) slow() (base time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stalled < slowStalls || time.Since(p.stalls[p.stalled%slowStalls].at) > slowPeriod {
+		return 0
+	}
+	return slices.MinFunc(p.stalls[:], func(a, b stall) int { return cmp.Compare(a.took, b.took) }).took
+}
+
+// longest tracks the maximum of the durations noted in the current and the previous one-minute window.
+type longest struct {
+	began time.Time // the start of the current window
+	of    [2]time.Duration
+}
+
+func (l *longest) note(at time.Time, d time.Duration) {
+	l.advance(at)
+	l.of[0] = max(l.of[0], d)
+}
+
+func (l *longest) now(at time.Time) time.Duration {
+	l.advance(at)
+	return max(l.of[0], l.of[1])
+}
+
+func (l *longest) advance(at time.Time) {
+	for range l.of {
+		if at.Sub(l.began) < time.Minute {
+			break
+		}
+		l.began, l.of = l.began.Add(time.Minute), [2]time.Duration{0, l.of[0]}
+	}
+	if at.Sub(l.began) >= time.Minute {
+		l.began = at // both windows have expired, so start a new one now
+	}
+}

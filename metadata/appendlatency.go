@@ -1,0 +1,78 @@
+package metadata
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// appendLatency measures how long appends to the Raft log take, including the sync. Every voter appends every
+// entry, so the latencies of voters can be compared to choose a leader.
+type appendLatency struct {
+	mu      sync.Mutex
+	took    [latencySamples]time.Duration // the durations of the last successful appends, in a ring
+	appends int                           // the total number of successful appends
+	began   time.Time                     // when the current append began; zero if none is in progress
+	ended   time.Time                     // when the last successful append ended
+}
+
+const (
+	latencySamples  = 16
+	latencyOutliers = 3 // now ignores this many of the slowest samples, so that occasional slow syncs do not count
+)
+
+// measure calls append and records its duration, unless it fails.
+func (p *appendLatency) measure(append func() error) error {
+	began := time.Now()
+	p.mu.Lock()
+	p.began = began
+	p.mu.Unlock()
+	err := append()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.began = time.Time{}
+	if err == nil {
+		p.took[p.appends%latencySamples] = max(time.Since(began), 1)
+		p.appends++
+		p.ended = time.Now()
+	}
+	return err
+}
+
+// now returns the longest recent append, ignoring the slowest latencyOutliers. It returns 0 if there are too few
+// samples.
+func (p *appendLatency) now() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.appends < latencySamples {
+		return 0
+	}
+	took := p.took
+	slices.Sort(took[:])
+	return took[latencySamples-1-latencyOutliers]
+}
+
+// fastest returns the shortest recent append, which is the sample least affected by a busy CPU. It returns 0 if
+// there are too few samples.
+func (p *appendLatency) fastest() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Min(p.took[:])
+}
+
+// slowest returns the longest recent append. It returns 0 if no append has succeeded in the last minute.
+func (p *appendLatency) slowest() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.ended) > time.Minute {
+		return 0
+	}
+	return slices.Max(p.took[:])
+}
+
+// stuck reports whether an append has been in progress for longer than timeout.
+func (p *appendLatency) stuck(timeout time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.began.IsZero() && time.Since(p.began) > timeout
+}

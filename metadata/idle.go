@@ -1,0 +1,141 @@
+package metadata
+
+import (
+	"context"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata/internal/catalog/txn"
+	"github.com/partstore/partstore/metadata/internal/journal"
+)
+
+const (
+	// expiryTicks is how many times more often the leader ticks while expired rows remain to be deleted. One log
+	// entry deletes at most 576 rows, so with the default TickInterval an idle cluster deletes about 5,000 rows a
+	// second instead of 58.
+	expiryTicks = 100
+
+	// maxIdleLag is how far the recorded time may lag before a write must wait for a tick first.
+	maxIdleLag layout.RegistryTime = 60 * 1000 // milliseconds
+
+	// spinUpTimeout limits the wait for the first log entry on a drive that may be asleep.
+	spinUpTimeout = 30 * time.Second
+)
+
+// idleness lets the only member of a registry stop ticking, so that its drive can sleep.
+//
+// Registry time is a monotonic clock that the leader records in each log entry. When there are no commands, the
+// leader normally records it once per TickInterval with an empty entry, called a tick. See DESIGN.md, "An idle
+// single node".
+type idleness struct {
+	after  atomic.Uint64             // the value of Raft.Changes at the last regular tick, even if it was skipped; 0 if not idle
+	wake   chan struct{}             // signals that a tick is needed now
+	waking atomic.Pointer[time.Time] // when a write began to wait for that tick, or nil
+
+	topology uint64 // the topology version at the last regular tick; used only by tickUnlessIdle
+}
+
+// leadsAlone reports whether this node is the only member and is ready to act as the leader.
+func (r *Raft) leadsAlone() bool {
+	_, leads := r.leads()
+	return leads && len(r.servers()) == 1
+}
+
+// Idle reports whether this node is the only member, and has stopped writing because nothing
+// changes. Periodic work should then leave the drives alone.
+func (r *Raft) Idle() bool {
+	return r.idle.after.Load() == r.Changes() && !r.fsm.expiring.Load() && r.leadsAlone()
+}
+
+// RunningTime returns Now plus the time that an idle registry has not recorded yet. Use it to check whether a
+// period has passed. The value can decrease after a crash, so do not use it as the start time of an upload
+// attempt; use AttemptTime.
+func (r *Raft) RunningTime() layout.RegistryTime {
+	if r.leadsAlone() {
+		return max(r.Now(), r.clock())
+	}
+	return r.Now()
+}
+
+// AttemptTime returns the start time for a new attempt to upload a part. It is like Now, but first makes an idle
+// registry record the current time. With an outdated start time, the attempt could count as expired when it is
+// committed.
+func (r *Raft) AttemptTime() layout.RegistryTime {
+	r.wakeUp(r.ctx)
+	return r.Now()
+}
+
+// wakeUp records the time that has passed while the registry was idle, and waits until that entry is applied. It
+// ignores failures, because the write that follows reports the same cause.
+func (r *Raft) wakeUp(ctx context.Context) { r.recordIdleTime(ctx, maxIdleLag) }
+
+// recordIdleTime requests a tick and waits for it, if this node is the only member and the recorded time is more
+// than lag behind.
+func (r *Raft) recordIdleTime(ctx context.Context, lag layout.RegistryTime) {
+	applied := r.fsm.applied.load()
+	if r.clock() <= r.Now()+lag || !r.leadsAlone() || r.space.now() == spaceNone {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, spinUpTimeout)
+	defer cancel()
+	r.learnLeader()
+	r.lead.mu.Lock()
+	leading := r.lead.known.ctx
+	r.lead.mu.Unlock()
+	defer context.AfterFunc(leading, cancel)()
+	r.idle.waking.CompareAndSwap(nil, new(time.Now()))
+	r.idle.after.Store(0)
+	tick.Wake(r.idle.wake)
+	if r.fsm.applied.wait(ctx, applied+1) == nil {
+		r.idle.waking.Store(nil)
+	}
+}
+
+// Waking reports whether the first write after an idle period is waiting for a drive to spin up.
+func (r *Raft) Waking() bool {
+	since := r.idle.waking.Load()
+	return since != nil && time.Since(*since) < spinUpTimeout
+}
+
+// tickUnlessIdle is called once per TickInterval. It calls advanceTime unless the registry is idle. Even on a
+// single node, one tick follows every change of the topology, so that new upload attempts have a later start time
+// than any reassignment of a slot to another drive.
+func (r *Raft) tickUnlessIdle() <-chan time.Time {
+	changes := r.Changes()
+	_, topology := r.LocalTopology()
+	if r.leadsAlone() && topology == r.idle.topology && !r.fsm.expiring.Load() && r.driveIsPresent() {
+		r.idle.after.Store(changes)
+		return nil
+	}
+	before := r.Now()
+	again := r.advanceTime()
+	if r.Now() > before {
+		r.idle.waking.Store(nil)
+		r.idle.topology = topology
+		r.idle.after.Store(changes)
+	}
+	return again
+}
+
+// driveIsPresent checks the drive without waking it. It opens a file, which the kernel does from its cache unless
+// the file system has been shut down. If the open fails, the tick is not skipped, and so reveals whether the log
+// can still be written.
+func (r *Raft) driveIsPresent() bool {
+	f, err := r.cfg.fs.Open(filepath.Join(r.cfg.Dir, journal.VoteName))
+	return err == nil && f.Close() == nil
+}
+
+// advanceTime proposes a tick if this node leads. If expired rows remain, it returns a timer for an early next
+// tick, and otherwise nil.
+func (r *Raft) advanceTime() <-chan time.Time {
+	if _, ok := r.leads(); !ok {
+		return nil
+	}
+	if _, err := r.proposeBatch(txn.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
+		return nil // after an error, wait for the next regular tick
+	}
+	return time.After(r.cfg.TickInterval / expiryTicks)
+}

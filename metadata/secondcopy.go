@@ -1,0 +1,185 @@
+package metadata
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/metadata/internal/catalog/topology"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// This file makes sure that an acknowledged write is stored in two places.
+//
+// With a single voter, as in a two-node cluster, Raft commits an entry as soon as the leader has stored it. The
+// entry would be lost with the leader's drive. The leader therefore delays its response until another server has
+// stored the entry too. With several voters, a commit already implies that. See DESIGN.md, "Two nodes".
+
+// secondCopy tracks how much of the leader's log at least one other server has stored.
+type secondCopy struct {
+	mu           sync.Mutex
+	term         uint64        // the leader's term in which index was acknowledged
+	index        uint64        // the highest index that another server has stored
+	changed      chan struct{} // created by the first waiter, closed when index grows
+	missingIndex uint64        // an entry whose wait timed out and that still has no second copy, or 0
+	since        time.Time     // when that wait timed out
+}
+
+// note records that another server has stored the log up to index. It ignores acknowledgements of earlier terms,
+// because those entries may have been overwritten since.
+func (e *secondCopy) note(index, term uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if term < e.term || term == e.term && index <= e.index {
+		return
+	}
+	e.term, e.index = term, index
+	if e.index >= e.missingIndex {
+		e.missingIndex = 0
+	}
+	if e.changed != nil {
+		close(e.changed)
+		e.changed = nil
+	}
+}
+
+// has reports whether another server has stored the entry. If not, it also returns a channel that is closed at the
+// next progress.
+func (e *secondCopy) has(index, term uint64) (bool, <-chan struct{}) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.term == term && e.index >= index {
+		return true, nil
+	}
+	if e.changed == nil {
+		e.changed = make(chan struct{})
+	}
+	return false, e.changed
+}
+
+// miss records that the wait for an entry has timed out.
+func (e *secondCopy) miss(index uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.missingIndex == 0 && e.index < index {
+		e.missingIndex, e.since = index, time.Now()
+	}
+}
+
+// missing reports whether an entry still lacks a second copy after its wait timed out, and how long ago that
+// timeout was.
+func (e *secondCopy) missing() (time.Duration, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return time.Since(e.since), e.missingIndex != 0
+}
+
+// secondCopyServers returns the other servers that are expected to store acknowledged entries: those whose nodes
+// have a drive in the state "in". A new node registers its drives only after it has caught up, so its first sync
+// delays no write. A lost node stops counting as soon as its drives are marked out, automatically or by an
+// operator. With the erasure coding scheme 1+0 the list is empty, because the operator has chosen to store data
+// without redundancy.
+func (r *Raft) secondCopyServers() (secondCopyServers []codec.Server) {
+	top, _ := r.LocalTopology()
+	if top.Scheme() == layout.SingleCopy {
+		return nil
+	}
+	leaving := topology.LeavingNodes(top)
+	for _, s := range r.servers() {
+		server := codec.ServerOf(s.ID)
+		if left, hasDrives := leaving[server.Node]; hasDrives && !left && server != r.self {
+			secondCopyServers = append(secondCopyServers, server)
+		}
+	}
+	return secondCopyServers
+}
+
+// awaitSecondCopy waits until another server has stored everything that this leader has applied. It returns nil
+// immediately if no server is expected to.
+//
+// It stops waiting after half of Config.Timeout, and does not wait at all if an earlier wait has timed out and
+// that entry is still missing. It then returns nil if the registry has a mirror on another local drive, and
+// ErrOneCopy otherwise.
+func (r *Raft) awaitSecondCopy(ctx context.Context) error {
+	return r.awaitSecondCopyAt(ctx, r.fsm.applied.load())
+}
+
+// awaitSecondCopyAt is like awaitSecondCopy, but waits only for the entries up to index.
+func (r *Raft) awaitSecondCopyAt(ctx context.Context, index uint64) error {
+	timeout := time.NewTimer(r.cfg.Timeout / 2)
+	defer timeout.Stop()
+	for {
+		term, leads := r.leads()
+		has, more := r.lead.secondCopy.has(index, term)
+		if has || len(r.secondCopyServers()) == 0 {
+			return nil
+		}
+		if !leads {
+			return errNotLeader
+		}
+		if _, missing := r.lead.secondCopy.missing(); missing && r.isMirrored() {
+			return nil
+		} else if missing {
+			return ErrOneCopy
+		}
+		select {
+		case <-more:
+		case <-time.After(r.cfg.HeartbeatTimeout): // check again, because the term or the expected servers may have changed
+		case <-timeout.C:
+			r.lead.secondCopy.miss(index)
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.ctx.Done():
+			return context.Cause(r.ctx)
+		}
+	}
+}
+
+// lacksSecondCopy reports whether this node leads and has entries on only one drive, although other servers are
+// expected to store them.
+func (r *Raft) lacksSecondCopy() bool {
+	_, missing := r.lead.secondCopy.missing()
+	return missing && r.Leads() && len(r.secondCopyServers()) > 0 && !r.isMirrored()
+}
+
+func (r *Raft) isMirrored() bool {
+	dir, _ := r.mirrored()
+	return dir != ""
+}
+
+// refuseWithoutSecondCopy fails commands with ErrOneCopy while lacksSecondCopy is true, and returns the remaining
+// commands. Commands that an operator needs to repair the cluster, such as marking a drive out, are never refused.
+func (r *Raft) refuseWithoutSecondCopy(commands []*waiting) []*waiting {
+	if !r.lacksSecondCopy() {
+		return commands
+	}
+	return slices.DeleteFunc(commands, func(w *waiting) bool {
+		if !w.Mends() {
+			w.done <- outcome{err: ErrOneCopy}
+		}
+		return !w.Mends()
+	})
+}
+
+// secondCopyOverdue reports whether the second copy has been missing for longer than Config.Timeout. Commands then
+// fail immediately instead of being retried.
+func (r *Raft) secondCopyOverdue() bool {
+	since, missing := r.lead.secondCopy.missing()
+	return missing && since > r.cfg.Timeout
+}
+
+// freeable returns nil if chunks may be deleted on the basis of this copy's rows. The rows must have passed their
+// audit. On the leader, another server must also have the applied entries. Otherwise the leader's drive could be
+// lost, and the surviving copy would still reference the deleted chunks.
+func (r *Raft) freeable(ctx context.Context) error {
+	if err := r.auditAllowsFreeing(); err != nil {
+		return err
+	}
+	if !r.Leads() {
+		return nil
+	}
+	return r.awaitSecondCopy(ctx)
+}

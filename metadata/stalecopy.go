@@ -1,0 +1,171 @@
+package metadata
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata/internal/codec"
+	"github.com/partstore/partstore/metadata/internal/link"
+)
+
+// ErrEarlierCopy reports a stale copy: the registry's directory was rolled back to an older state, for example by
+// restoring a VM snapshot. The server has lost entries that it acknowledged and votes that it cast, so it must
+// never take part in Raft under the same server ID again. The files are not damaged, but the node must rejoin with
+// an empty copy, whose generation is NextGeneration.
+var ErrEarlierCopy = errors.New("the registry is a stale copy")
+
+// admission keeps a starting server out of Raft until it has checked that its directory is not a stale copy. A
+// stale copy is internally consistent, so only the other servers can detect it. They do so with marks, their
+// records of this server's highest applied index and term (see marks.go).
+//
+// There are two checks:
+//
+//   - Before this server exchanges any Raft message with another server, it asks that server for its mark. It asks
+//     each server once after Open (verifyWithPeer).
+//   - This server does not vote, acknowledge entries or announce a term until it has asked every reachable server,
+//     including non-voters (runAdmission). Otherwise two servers that both lack entries could form a majority
+//     before a third server could report the loss.
+//
+// Releases that support only Version1 neither send nor understand the request for a mark.
+// See DESIGN.md, "Stale copies".
+type admission struct {
+	open     chan struct{} // closed once this server may take part in Raft
+	opened   uint64        // the applied index when the registry was opened
+	next     atomic.Uint32
+	verified sync.Map // set of the codec.Servers that have passed verifyWithPeer
+}
+
+func (a *admission) granted() bool { return isClosed(a.open) }
+
+// admissionTimeouts is how many election timeouts a starting server waits for servers that do not respond. They
+// may be starting too.
+const admissionTimeouts = 2
+
+// admissionRetryPause is how long a starting server waits before it asks an unresponsive server again.
+const admissionRetryPause = 50 * time.Millisecond
+
+// runAdmission queries all other servers and then admits this server to Raft. The only voter of a cluster waits
+// longer for responses, because it becomes the leader as soon as it is admitted, and no later response can stop
+// it.
+func (r *Raft) runAdmission() {
+	wait := admissionTimeouts * r.cfg.HeartbeatTimeout
+	if r.isOnlyVoter() {
+		wait = max(wait, callTimeout)
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, wait)
+	defer cancel()
+	fanout.Each(r.allServers(), func(_ int, s codec.Server) {
+		for s != r.self && !r.queryServer(ctx, s) && ctx.Err() == nil {
+			_ = tick.Sleep(ctx, admissionRetryPause)
+		}
+	})
+	if err := r.checkOnlyVoter(); err != nil {
+		r.fail(err)
+	}
+	if r.ctx.Err() == nil {
+		close(r.admission.open)
+		r.campaignIfOnlyVoter()
+	}
+}
+
+// queryServer checks this server against the other server's mark, and records the other server's progress in
+// r.floor. It reports whether that progress is now known. A server that is itself starting refuses the term
+// request, but it reports its progress when it asks this server for a mark.
+func (r *Raft) queryServer(ctx context.Context, other codec.Server) bool {
+	if r.verifyWithPeer(ctx, other) != nil || r.askLogEnd(ctx, other) != nil {
+		return false
+	}
+	if a, err := r.call(ctx, other, request{kind: messageTerm}, r.cfg.Peers.Term); err == nil {
+		r.floor.noteApplied(other, a.index, a.term)
+	}
+	return r.floor.heardFrom(other)
+}
+
+// verifyWithPeerTimeout calls verifyWithPeer with a timeout. It is for the transport, which has no context.
+func (r *Raft) verifyWithPeerTimeout(other codec.Server) error {
+	ctx, cancel := context.WithTimeout(r.ctx, link.CallTimeout)
+	defer cancel()
+	return r.verifyWithPeer(ctx, other)
+}
+
+// verifyWithPeer asks another server for its mark of this server, and takes the registry out of service if the
+// mark shows a stale copy. After one success, it does not ask that server again.
+func (r *Raft) verifyWithPeer(ctx context.Context, other codec.Server) error {
+	if _, ok := r.admission.verified.Load(other); ok {
+		return nil
+	}
+	select {
+	case <-r.started: // wait for Open, so that Run reports a stale copy and Open does not
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	known, err := r.askMark(ctx, other)
+	if err != nil {
+		return err
+	}
+	if err := r.checkNotStale(other, known); err != nil {
+		r.admission.next.Store(uint32(max(known.generation, r.self.Generation) + 1))
+		r.fail(err)
+		return err
+	}
+	r.admission.verified.Store(other, nil)
+	return nil
+}
+
+// askMark returns the other server's mark of this server, and tells it this server's current progress.
+//
+// A server of a release before Version2 always refuses the request, but it responds to a term request. If a server
+// responds to a term request and then refuses the mark request a second time, askMark treats it as such a release
+// and returns the zero mark.
+func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
+	q := request{kind: messageMark, mark: mark{r.self.Generation, r.fsm.applied.load(), r.journal.Votes.Term()}}
+	a, err := r.exchange(ctx, other, q, r.cfg.Peers.Term)
+	if err == nil || r.Knows(Version2) {
+		return a.mark, err
+	}
+	if _, err := r.exchange(ctx, other, request{kind: messageTerm}, r.cfg.Peers.Term); err != nil {
+		return mark{}, err
+	}
+	if a, err = r.exchange(ctx, other, q, r.cfg.Peers.Term); ctx.Err() != nil {
+		return mark{}, err
+	}
+	return a.mark, nil
+}
+
+// checkNotStale returns ErrEarlierCopy if the mark known, which the server by has sent, is ahead of this server.
+// It compares the mark with the higher of the last log index and the applied index. Rows restored from a snapshot
+// may be ahead of the log, and after a crash the log is ahead of the rows.
+//
+// The check always passes once a leader has been elected. If this server helped to elect a leader that lacks
+// entries, the metadata has already diverged (see diverged.go). Without this server, neither side might have a
+// majority.
+func (r *Raft) checkNotStale(by codec.Server, known mark) error {
+	index, term := max(r.journal.Log.Last(), r.fsm.applied.load()), r.journal.Votes.Term()
+	switch {
+	case known.generation < r.self.Generation: // the mark describes a previous copy on this node
+		return nil
+	case known.generation == r.self.Generation && known.index <= index && known.term <= term:
+		return nil
+	case r.hadLeader():
+		return nil
+	}
+	return fmt.Errorf("%w: it is generation %d and ends at entry %d, term %d; server %s knows of generation %d, entry %d, term %d",
+		ErrEarlierCopy, r.self.Generation, index, term, by, known.generation, known.index, known.term)
+}
+
+// hadLeader reports whether there has been a leader since the registry was opened.
+func (r *Raft) hadLeader() bool {
+	leader, _ := r.raft.LeaderWithID()
+	return leader != "" || r.fsm.applied.load() > r.admission.opened
+}
+
+// NextGeneration returns the generation with which the node may rejoin after ErrEarlierCopy.
+func (r *Raft) NextGeneration() Generation {
+	return max(r.self.Generation+1, Generation(r.admission.next.Load()))
+}

@@ -1,0 +1,173 @@
+package metadata
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/partstore/partstore/metadata/internal/codec"
+)
+
+// floor is the minimum log position that a starting server requires of any candidate, including itself. It keeps a
+// stale copy (a registry directory that was rolled back) from being elected.
+//
+// The first check for stale copies uses the progress that other servers have saved about this server (see
+// marks.go). That is saved only periodically, so a recent stale copy can pass. The floor instead uses the other
+// servers' own current progress:
+//
+//   - An entry that any server has applied is committed. Raft elects no leader that lacks it, unless a voter has
+//     lost data. A starting server therefore neither grants nor requests a vote for a log that ends before such an
+//     entry, and a voter that has the entry is elected instead.
+//   - The last entries of a voter's log may be committed although no surviving server knows that. For a short
+//     time, a starting server therefore also refuses candidates whose log is behind the most recent log of any
+//     voter.
+//   - If there is only one voter, every entry on any other server came from that voter's log. The voter is stale
+//     if it lacks one of them.
+type floor struct {
+	mu      sync.Mutex
+	applied map[codec.Server]mark // the progress that each server has reported since Open
+	latest  logEnd                // the most recent log end among the voters that were asked at startup
+	until   time.Time             // when latest stops applying, because that voter may be unable to win an election
+}
+
+// latestTimeouts is for how many election timeouts a starting server refuses candidates that are behind
+// floor.latest.
+const latestTimeouts = 8
+
+// logEnd identifies the last entry of a log.
+type logEnd struct{ index, term uint64 }
+
+func (e logEnd) before(other logEnd) bool {
+	return e.term < other.term || e.term == other.term && e.index < other.index
+}
+
+func (f *floor) noteApplied(by codec.Server, index, term uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.applied == nil {
+		f.applied = map[codec.Server]mark{}
+	}
+	f.applied[by] = mark{by.Generation, index, term}
+}
+
+func (f *floor) heardFrom(s codec.Server) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, ok := f.applied[s]
+	return ok
+}
+
+// above returns a server that has applied entries beyond a log that ends at the given index and term. It ignores
+// servers whose term is lower than the log's. Such a log was written by a later leader, which either had those
+// entries or has already diverged from them.
+func (f *floor) above(index, term uint64) (codec.Server, mark, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for s, m := range f.applied {
+		if m.index > index && m.term >= term {
+			return s, m, true
+		}
+	}
+	return codec.Server{}, mark{}, false
+}
+
+func (f *floor) noteLog(end logEnd, until time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.latest.before(end) {
+		f.latest, f.until = end, until
+	}
+}
+
+func (f *floor) awaitsLaterThan(end logEnd) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return end.before(f.latest) && time.Now().Before(f.until)
+}
+
+// askLogEnd asks another server where its log ends and records the result. It does nothing if that server is not a
+// voter.
+func (r *Raft) askLogEnd(ctx context.Context, other codec.Server) error {
+	if voters, _ := r.otherVoters(); !slices.Contains(voters, other) || !r.Knows(Version7) {
+		return nil
+	}
+	a, err := r.call(ctx, other, request{kind: messageLogEnd}, r.cfg.Peers.Term)
+	if err == nil {
+		r.floor.noteLog(logEnd{a.index, a.term}, time.Now().Add(latestTimeouts*r.cfg.HeartbeatTimeout))
+	}
+	return err
+}
+
+// answerLogEnd responds with the last entry of this node's log. The response is zero if the log is empty or the
+// entry was just removed.
+func (r *Raft) answerLogEnd() response {
+	var last raft.Log
+	if index := r.journal.Log.Last(); index == 0 || r.entries.GetLog(index, &last) != nil {
+		return response{}
+	}
+	return response{index: last.Index, term: last.Term}
+}
+
+// expectedOf returns the progress that the starting server s must have at least. That is its saved mark. If s is
+// the only voter, it must also have every entry in this node's log.
+func (r *Raft) expectedOf(s codec.Server) mark {
+	m := r.markOf(s.Node)
+	if voters, self := r.otherVoters(); !self && len(voters) == 1 && voters[0] == s && m.generation == s.Generation {
+		m.index = max(m.index, r.journal.Log.Last())
+	}
+	return m
+}
+
+// checkCandidate returns an error if a candidate's log ends below the floor. It accepts every candidate once a
+// leader has been elected, because any divergence has then already happened (see checkNotStale).
+func (r *Raft) checkCandidate(lastIndex, lastTerm uint64) error {
+	if by, m, below := r.floor.above(lastIndex, lastTerm); below && !r.hadLeader() {
+		return fmt.Errorf("the candidate's log ends at entry %d, and server %s has applied entry %d", lastIndex, by, m.index)
+	}
+	if r.floor.awaitsLaterThan(logEnd{lastIndex, lastTerm}) && !r.hadLeader() {
+		return errLaterLog
+	}
+	return nil
+}
+
+var errLaterLog = errors.New("another voter has a later log than the candidate")
+
+// checkOnlyVoter is like checkCandidate, for the only voter, which needs no vote but its own. No other server can
+// be elected instead, so a log below the floor results in ErrEarlierCopy.
+func (r *Raft) checkOnlyVoter() error {
+	last := max(r.journal.Log.Last(), r.fsm.applied.load())
+	by, m, below := r.floor.above(last, 0)
+	if !below || !r.isOnlyVoter() {
+		return nil
+	}
+	return fmt.Errorf("%w: it ends at entry %d; server %s has applied entry %d", ErrEarlierCopy, last, by, m.index)
+}
+
+func (r *Raft) isOnlyVoter() bool { return onlyVoter(r.servers(), r.self) }
+
+// admittedVotes wraps Raft's stable store so that Raft cannot begin a term before the checks for a stale copy have
+// passed (see admission). The transport holds back messages until then, but that does not stop the only voter,
+// which is elected without sending any.
+type admittedVotes struct {
+	raft.StableStore
+	registry *Raft
+}
+
+// SetUint64 implements raft.StableStore. Raft stores the current term and the term of its last vote with it, so a
+// value above the stored term is always a new term.
+func (v admittedVotes) SetUint64(key []byte, value uint64) error {
+	if r := v.registry; value > r.journal.Votes.Term() && !r.admission.granted() {
+		select {
+		case <-r.admission.open:
+		case <-r.ctx.Done():
+			runtime.Goexit() // Raft would panic on an error; Goexit runs its deferred calls, so that Shutdown can finish
+		}
+	}
+	return v.StableStore.SetUint64(key, value)
+}
