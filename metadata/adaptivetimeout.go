@@ -159,7 +159,7 @@ func (p *adaptiveTimeout) at(now time.Time) time.Duration {
 
 // slow returns the length of the shortest recent stall if this node is too slow to lead (see slowStalls), and 0
 // otherwise.
-func (p *adaptiveTimeout) slow() (base time.Duration) {
+func (p *adaptiveTimeout) slow() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stalled < slowStalls || time.Since(p.stalls[p.stalled%slowStalls].at) > slowPeriod {
