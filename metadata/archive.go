@@ -17,10 +17,11 @@ import (
 
 // This file defines the format of the archive and reads it. archiver.go writes it.
 //
-// The archive is the whole registry in one file: a backup, followed by one record for every log entry applied
-// since. The file is only appended to, or replaced by a rename. A backup tool that copies the directory file by
-// file therefore gets every entry that was applied before the tool opened the archive. In contrast, a log, rows
-// and snapshots that were copied at different times may be inconsistent with each other.
+// The archive is the whole registry in one file: a backup of the rows (the state machine's key-value pairs),
+// followed by one record for every log entry applied since. The file is only appended to, or replaced by a rename.
+// A backup tool that copies the directory file by file therefore gets every entry that was applied before the tool
+// opened the archive. In contrast, a log, rows and snapshots that were copied at different times may be
+// inconsistent with each other.
 //
 //	section offset size field
 //	header  0      4    magic "PSRA"

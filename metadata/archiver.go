@@ -29,8 +29,8 @@ const (
 )
 
 // archiver maintains the archive while this node is the only voter. The archive is a single file with a backup of
-// the rows and a record of every entry applied since; archive.go describes its purpose and format. A failure of
-// the archiver never stops the registry.
+// the rows (the state machine's key-value pairs) and a record of every entry applied since; archive.go describes
+// its purpose and format. A failure of the archiver never stops the registry.
 type archiver struct {
 	check chan struct{} // signals that the file may need to be created, rewritten or removed
 	space *space

@@ -8,10 +8,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// The audit checks that the rows of the registry are consistent with each other. Each node runs it while it
-// computes the digest of its rows (see digest.go). Some failures stop the deletion of chunks. A node acts on its
-// own result immediately. The leader also records a failure, and the first result after a failure, in a row. A
-// failure therefore survives restarts and reaches nodes that missed the audit. See DESIGN.md, "The audit".
+// The audit checks that the rows (the state machine's key-value pairs) are consistent with each other. Each node
+// runs it while it computes the digest, a hash of its rows (see digest.go). Some failures stop the deletion of
+// chunks. A node acts on its own result immediately. The leader also records a failure, and the first result after
+// a failure, in a row. A failure therefore survives restarts and reaches nodes that missed the audit. See
+// DESIGN.md, "The audit".
 
 // errAuditFailed reports that no chunks may be deleted because the audit failed.
 var errAuditFailed = errors.New("the registry audit found inconsistent rows; run partctl health")

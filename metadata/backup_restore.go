@@ -27,10 +27,10 @@ import (
 // therefore differ from the cluster ID of the backup, so that no node can take part with a log or directory of the
 // old cluster.
 //
-// The whole backup is verified first. If it is damaged or its primary rows contradict each other, no registry is
-// created. Two kinds of problem are repaired instead: inconsistent rows of the lookup index are dropped, and the
-// leader builds that index again; and the values listed in the report's DerivedProblems are recomputed. The
-// registry is durable on return.
+// A backup consists of rows, the state machine's key-value pairs. The whole backup is verified first. If it is
+// damaged or its primary rows contradict each other, no registry is created. Two kinds of problem are repaired
+// instead: inconsistent rows of the lookup index are dropped, and the leader builds that index again; and the
+// values listed in the report's DerivedProblems are recomputed. The registry is durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }

@@ -25,8 +25,8 @@ type Capacity struct {
 	PercentOfParts float64 // Rows.Parts, or objects plus versions if that is larger, as a percentage of MaxParts
 }
 
-// Capacity counts this node's rows with RowCounts and measures its files. The result is for display only; do not
-// base decisions on it.
+// Capacity counts this node's rows (the state machine's key-value pairs) with RowCounts and measures its files. The
+// result is for display only; do not base decisions on it.
 func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 	if c.Rows, c.Estimated, err = r.RowCounts(ctx); err != nil {
 		return c, err

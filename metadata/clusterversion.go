@@ -64,8 +64,7 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 // Every member that receives the log entry supports v:
 //
 //   - The entry takes effect only if the membership is still the one that was asked.
-//   - A member that joins after the entry is added by a leader whose minimum version is v, and that leader first
-//     requires v of the new member.
+//   - After the entry, every leader has the minimum version v, and requires v of a new member before adding it.
 //   - Suppose that a leader checked a new member against its old minimum version. The lock in Pledge ensures that
 //     it appended that member before it raised its own minimum version. Either the member then precedes the entry
 //     in the log, and the first case applies, or that leader had a later term, and the entry is never committed.

@@ -55,7 +55,8 @@ const (
 // Config configures one node's registry. Required fields are marked. The zero value of every other field selects a
 // working default.
 type Config struct {
-	// Dir holds the log, the snapshots and the rows. It is created if it does not exist. Required.
+	// Dir holds the log, the snapshots and the rows (the state machine's key-value pairs). It is created if it
+	// does not exist. Required.
 	Dir string
 
 	// Node is the ID of this node. Raft's server ID and address consist of its hex form and the Generation.
@@ -111,8 +112,8 @@ type Config struct {
 	// CacheBytes limits the memory for rows that were read from disk. Default 64 MiB.
 	CacheBytes int64
 
-	// TickInterval is how often a leader appends an empty entry to advance registry time. The only member of a
-	// cluster does not do so while it is idle. Default 10s.
+	// TickInterval is how often a leader appends an empty entry to advance registry time, the monotonic clock that
+	// the log records. The only member of a cluster does not do so while it is idle. Default 10s.
 	TickInterval time.Duration
 
 	// MembersInterval is how often the leader checks whether a member should be promoted, demoted or removed.
@@ -150,8 +151,9 @@ type Config struct {
 	// wait before a linearizable read, or "log" for an append to this node's log. Observe must not block.
 	Observe func(do string, took time.Duration)
 
-	// Displaced, if set, is called for each displaced chunk once this copy has applied the chunk's part record. A chunk is displaced if a new part lacks it, and its slot moved to
-	// another drive during the upload. The function must not block.
+	// Displaced, if set, is called for each displaced chunk once this copy has applied the chunk's part record. A
+	// chunk is displaced if a new part lacks it, and its slot in the placement group moved to another drive during
+	// the upload. The function must not block.
 	Displaced func(Displaced)
 
 	// Now is the wall clock that dates versions and ends retention periods. Default: time.Now.

@@ -20,8 +20,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// This file checks that copies with the same applied index have the same rows (safety rule 5: the state machine is
-// deterministic).
+// This file checks that copies with the same applied index have the same rows, the state machine's key-value pairs.
+// That follows from safety rule 5: the state machine is deterministic.
 //
 // The leader periodically proposes a TakeDigest command (see audit.go). Each copy takes a Pebble snapshot of its
 // rows right after that log entry, hashes the rows in the background, and compares the digest with those of the

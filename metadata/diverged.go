@@ -31,9 +31,10 @@ var ErrOtherHistory = journal.ErrOtherHistory
 // These checks use only data that every release writes, so they work whichever releases the other members run. See
 // DESIGN.md, "Diverged metadata".
 
-// catchUp applies the log entries that this node had applied before a crash, but whose changes to the rows were
-// not flushed. Raft would wait until a leader confirms that they are committed. If that leader sent a diverged
-// snapshot instead, checkSnapshotRows could not notice that the snapshot lacks those changes.
+// catchUp applies the log entries that this node had applied before a crash, but whose changes to the rows (the
+// state machine's key-value pairs) were not flushed. Raft would wait until a leader confirms that they are
+// committed. If that leader sent a diverged snapshot instead, checkSnapshotRows could not notice that the snapshot
+// lacks those changes.
 func (f *fsm) catchUp(log *journal.Log) error {
 	const batch = 256
 	applied, err := log.Applied()

@@ -101,10 +101,10 @@ func (s *space) refresh() (before spaceLevel) {
 }
 
 // reserves returns two sizes for a registry of size bytes: stop, the free space below which the node stores no
-// entries, and the size of the ballast. Shrinking the registry rewrites its rows, so the ballast is twice the
-// registry's size. stop is between a quarter and a half of the ballast.
-// Deleting the ballast
-// therefore frees more than stop, even if the registry has grown since the ballast was created.
+// entries, and the size of the ballast. Shrinking the registry rewrites its rows (the state machine's key-value
+// pairs), so the ballast is twice the registry's size, within limits. stop is between a quarter and a half of the
+// ballast. Deleting the ballast therefore frees more than stop, even if the registry has grown since the ballast
+// was created.
 func reserves(size, low uint64) (stop, ballast uint64) {
 	return min(max(size/2, minBallast/2), low/4), min(max(2*size, minBallast), low/2)
 }
@@ -325,8 +325,8 @@ func (r *Raft) watchSpace() {
 	}
 }
 
-// updateFull decides on the leader whether the registry may grow. Growth is refused if the voters that are not
-// known to be low on space are no majority. Unresponsive voters do not count as low.
+// updateFull decides on the leader whether the registry may grow. It may grow while a majority of voters have
+// enough space. Unresponsive voters are assumed to have enough.
 func (r *Raft) updateFull(servers []serverState) {
 	voters, low := 0, 0
 	for _, s := range servers {

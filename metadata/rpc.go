@@ -120,8 +120,8 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 }
 
 // HandleTerm handles a Peers.Term call from another node. It responds to a term request with this node's current
-// term, which Raft stores before it casts any vote in that term. Peers.Term also carries the requests for digests,
-// marks, connectivity and the end of the log. If the request is invalid, the error wraps ErrInvalid.
+// term, which Raft stores before it casts any vote in that term. Peers.Term also carries several other kinds of
+// request; see messageKind in wire.go. If the request is invalid, the error wraps ErrInvalid.
 func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach, messageLogEnd)
 	if err != nil {

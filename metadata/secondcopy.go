@@ -171,9 +171,10 @@ func (r *Raft) secondCopyOverdue() bool {
 	return missing && since > r.cfg.Timeout
 }
 
-// freeable returns nil if chunks may be deleted on the basis of this copy's rows. The rows must have passed their
-// audit. On the leader, another server must also have the applied entries. Otherwise the leader's drive could be
-// lost, and the surviving copy would still reference the deleted chunks.
+// freeable returns nil if chunks may be deleted on the basis of this copy's rows (the state machine's key-value
+// pairs). The rows must not have failed their audit (see audit.go). On the leader, another server must also have
+// the applied entries. Otherwise the leader's drive could be lost, and the surviving copy would still reference the
+// deleted chunks.
 func (r *Raft) freeable(ctx context.Context) error {
 	if err := r.auditAllowsFreeing(); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // ErrEarlierCopy reports a stale copy: the registry's directory was rolled back to an older state, for example by
 // restoring a VM snapshot. The server has lost entries that it acknowledged and votes that it cast, so it must
 // never take part in Raft under the same server ID again. The files are not damaged, but the node must rejoin with
-// an empty copy, whose generation is NextGeneration.
+// an empty copy, as a new generation (see Generation and NextGeneration).
 var ErrEarlierCopy = errors.New("the registry is a stale copy")
 
 // admission keeps a starting server out of Raft until it has checked that its directory is not a stale copy. A
@@ -32,8 +32,8 @@ var ErrEarlierCopy = errors.New("the registry is a stale copy")
 //     including non-voters (runAdmission). Otherwise two servers that both lack entries could form a majority
 //     before a third server could report the loss.
 //
-// Releases that support only Version1 neither send nor understand the request for a mark.
-// See DESIGN.md, "Stale copies".
+// Releases that support only Version1 neither send nor understand the request for a mark. See DESIGN.md, "Stale
+// copies".
 type admission struct {
 	open     chan struct{} // closed once this server may take part in Raft
 	opened   uint64        // the applied index when the registry was opened

@@ -10,8 +10,8 @@ import (
 )
 
 // contacts tracks the term requests that this node sends to other servers. A term request returns a server's
-// current term, applied index, free space and append latency. Read index rounds, membership checks and marks all
-// use it.
+// current term, applied index, free space and append latency. The leader uses it to confirm reads and to check the
+// members, and every node uses it to record the progress of the voters (see marks.go).
 //
 // Concurrent callers share requests (see rounds), and at most maxRounds requests to each server are in flight. A
 // frozen server therefore blocks a few calls instead of thousands. The latest responses are kept for Status.

@@ -12,8 +12,9 @@ import (
 )
 
 // This file decides which members should be voters. Its inputs are the Raft configuration, the desired roles that
-// operators have set (type Wish), and the state of each server. Its functions have no side effects;
-// voters_reconcile.go carries out the decisions.
+// operators have set (type Wish), and the state of each server. A member is eligible to vote unless its desired
+// role is WishNoVote or WishGone. Its functions have no side effects; voters_reconcile.go carries out the
+// decisions.
 //
 // The leader calls nextStep again after every step and keeps no plan. A change that one leader began is therefore
 // finished or undone by the next. See DESIGN.md, "Choosing voters".
@@ -32,7 +33,7 @@ func wantVoters(members int) int {
 }
 
 // serverState is the leader's view of one server in the Raft configuration. Raft.serverStates collects it with a
-// term request to each server.
+// term request to each server (see termrequests.go).
 type serverState struct {
 	server          raft.Server
 	node            layout.NodeID
