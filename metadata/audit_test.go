@@ -17,7 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// plantIndexRow gives every copy a row j that no object has, as a bug in the state machine would.
+// plantIndexRow adds a row to the lookup index (key prefix "j") of every copy. The row refers to an object that
+// does not exist, as if the state machine had a bug.
 func plantIndexRow(c *cluster) { plantRow(c, "j0123456789abcdefob\x00ghost", nil) }
 
 func plantRow(c *cluster, key string, value []byte) {
@@ -50,15 +51,15 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
-			stock(t, c.nodes[0])
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			setUpRegistry(t, c.nodes[0])
 			plantIndexRow(c)
 			c.takeDigest()
 			c.eventually("a recorded failure", func() bool {
 				recorded, _ := c.leader().RecordedAudit()
 				return recorded.Unsafe
 			})
-			for _, n := range slices.Clone(c.nodes) { // which also changes the leader
+			for _, n := range slices.Clone(c.nodes) { // restart every node, which also changes the leader
 				c.stop(n)
 				c.start(n)
 			}
@@ -77,7 +78,7 @@ func TestFailedAuditStopsFreeingUntilReindex(t *testing.T) {
 			if err := c.leader().Reindex(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			for _, n := range c.nodes { // long before DigestInterval has passed
+			for _, n := range c.nodes { // the reindex triggers an audit long before DigestInterval has passed
 				c.eventually("a clean audit", func() bool {
 					recorded, err := n.RecordedAudit()
 					return err == nil && !recorded.Failed() && !n.Status().Audit.Failed() && mayFree(n) == nil
@@ -92,8 +93,8 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 	for name, nodes := range map[string]int{"one node": 1, "three nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = willing{} })
-			stock(t, c.nodes[0])
+			c := newCluster(t, nodes, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+			setUpRegistry(t, c.nodes[0])
 			plantRow(c, "N0123456789abcdef", []byte{2})
 			c.takeDigest()
 			for _, n := range c.nodes {
@@ -111,8 +112,8 @@ func TestReindexCorrectsAReferenceCount(t *testing.T) {
 
 func TestBackupWithADamagedIndexIsRestored(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = willing{} })
-	stock(t, c.nodes[0])
+	c := newCluster(t, 1, func(cfg *Config) { cfg.Pledges = acceptAllVersions{} })
+	setUpRegistry(t, c.nodes[0])
 	plantIndexRow(c)
 	var backup bytes.Buffer
 	if err := c.nodes[0].Backup(t.Context(), &backup); err != nil {

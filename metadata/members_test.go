@@ -17,8 +17,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// change makes a decision on the newest version, through the given node, again
-// if the leader was faster.
+// change requests a membership change through the given node, based on the current membership version. It retries
+// if the version has changed in the meantime.
 func (c *cluster) change(through *testNode, change MembersChange) error {
 	c.t.Helper()
 	for {
@@ -33,7 +33,7 @@ func (c *cluster) change(through *testNode, change MembersChange) error {
 	}
 }
 
-// settled waits until every wish has been followed and returns the members.
+// settled waits until the configuration matches the desired roles, and returns the members.
 func (c *cluster) settled() (m Members) {
 	c.t.Helper()
 	c.eventually("settled membership", func() (ok bool) {
@@ -58,17 +58,17 @@ func (m Members) has(n layout.NodeID) bool {
 	return slices.ContainsFunc(m.Members, func(o RaftMember) bool { return o.Node == n })
 }
 
-// join adds a node and waits until it could vote.
+// join adds a node and waits until it has caught up.
 func (c *cluster) join() *testNode {
 	c.t.Helper()
 	n := c.add()
 	if err := c.leader().AddMember(c.t.Context(), n.id, 1); err != nil {
 		c.t.Fatalf("AddMember: %v", err)
 	}
-	has := c.leader().fsm.applied.load() // so that it stays caught up
+	has := c.leader().fsm.applied.load() // wait for this index too, so that the member still counts as caught up later
 	c.eventually("a member that has caught up", func() bool {
-		seats, err := c.leader().seats(c.t.Context())
-		return err == nil && slices.ContainsFunc(seats, func(s seat) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
+		servers, err := c.leader().serverStates(c.t.Context())
+		return err == nil && slices.ContainsFunc(servers, func(s serverState) bool { return s.node == n.id && s.caughtUp && s.applied >= has })
 	})
 	return n
 }
@@ -87,10 +87,10 @@ func TestARepeatedJoinKeepsTheVersion(t *testing.T) {
 	}
 }
 
-func TestOfOperatorsAtOnceOneWins(t *testing.T) {
+func TestOneOfConcurrentMembershipChangesWins(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	for round := range 5 {
 		m := c.settled()
 		var work sync.WaitGroup
@@ -115,18 +115,18 @@ func TestOfOperatorsAtOnceOneWins(t *testing.T) {
 func TestDemotedMemberStaysDemoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	for _, victim := range []*testNode{c.leader(), c.follower()} {
 		if err := c.change(spare, MembersChange{Verb: MembersDemote, Node: victim.id}); err != nil {
 			t.Fatalf("demote: %v", err)
 		}
-		for range 3 { // of the leader's own looks
+		for range 3 { // the leader's periodic checks must not promote the member again
 			m := c.settled()
 			if v := m.voters(); len(v) != 3 || slices.Contains(v, victim.id) || !m.has(victim.id) {
 				t.Fatalf("after demote of %s: %+v", victim.id, m)
 			}
-			c.leader().fsm.membersChanged <- struct{}{} // look again
+			c.leader().fsm.membersChanged <- struct{}{} // trigger another check
 		}
 		if err := c.change(victim, MembersChange{Verb: MembersPromote, Node: victim.id}); err != nil {
 			t.Fatalf("promote: %v", err)
@@ -150,8 +150,8 @@ func TestDemotedMemberStaysDemoted(t *testing.T) {
 	}
 }
 
-// A node whose stores are all out loses its vote to another, also if it is not
-// there any more: the registry survives as many losses then as before.
+// If all drives of a node are marked out, its vote moves to another member, even if the node is offline. The
+// registry then tolerates as many failures as before.
 func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -172,16 +172,16 @@ func TestVoteOfALostNodeIsGivenToAnother(t *testing.T) {
 		voters := m.voters()
 		return err == nil && len(voters) == 3 && slices.Contains(voters, spare.id) && !slices.Contains(voters, lost.id) && m.has(lost.id)
 	})
-	c.stop(c.follower()) // with the lost node it would be the majority's end
+	c.stop(c.follower()) // this would lose the quorum if the lost node were still a voter
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "b", Owner: "me"}); err != nil {
 		t.Errorf("a write after one more is lost: %v", err)
 	}
 }
 
-func TestRemovedNodeStaysAway(t *testing.T) {
+func TestRemovedNodeCannotRejoin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	gone := c.join()
 	if err := c.change(gone, MembersChange{Verb: MembersRemove, Node: gone.id}); err != nil {
 		t.Fatalf("remove: %v", err)
@@ -194,7 +194,7 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 			t.Errorf("node %d: AddMember of a removed node = %v, want ErrRemoved", i, err)
 		}
 	}
-	// What was written since has not reached it, and it must not call that absent.
+	// The removed node does not receive later writes, so it must not report them as not found.
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "since"}); err != nil {
 		t.Fatalf("CreateBucket: %v", err)
 	}
@@ -205,12 +205,12 @@ func TestRemovedNodeStaysAway(t *testing.T) {
 	}
 }
 
-// A wish that is taken back leaves no trace: a demoted member votes when a voter
-// is needed, and a removed one may become a member again, with the copy it has.
-func TestAWishIsTakenBack(t *testing.T) {
+// Clearing a desired role undoes its effect. A demoted member can be promoted when a voter is needed, and a
+// removed node can rejoin with its existing copy.
+func TestADesiredRoleCanBeCleared(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	n := c.join()
 	for _, verb := range []MembersVerb{MembersDemote, MembersRemove} {
 		if err := c.change(n, MembersChange{Verb: verb, Node: n.id}); err != nil {
@@ -220,25 +220,25 @@ func TestAWishIsTakenBack(t *testing.T) {
 		if removed := verb == MembersRemove; slices.Contains(m.Removed, n.id) != removed || m.has(n.id) == removed {
 			t.Errorf("after %s: %+v", verb, m)
 		}
-		unwish := MembersChange{Verb: MembersUnwish, Node: n.id, Version: m.Version - 1}
-		if err := c.leader().ChangeMembers(t.Context(), unwish); !errors.Is(err, ErrMembersChanged) {
-			t.Errorf("unwish on an older version = %v, want ErrMembersChanged", err)
+		clearRole := MembersChange{Verb: MembersUnwish, Node: n.id, Version: m.Version - 1}
+		if err := c.leader().ChangeMembers(t.Context(), clearRole); !errors.Is(err, ErrMembersChanged) {
+			t.Errorf("clearing the role on an older version = %v, want ErrMembersChanged", err)
 		}
-		if err := c.change(c.follower(), unwish); err != nil {
-			t.Fatalf("unwish after %s: %v", verb, err)
+		if err := c.change(c.follower(), clearRole); err != nil {
+			t.Fatalf("clearing the role after %s: %v", verb, err)
 		}
-		if err := c.change(c.leader(), unwish); !errors.Is(err, ErrInvalid) {
-			t.Errorf("unwish where nothing is wished = %v, want ErrInvalid", err)
+		if err := c.change(c.leader(), clearRole); !errors.Is(err, ErrInvalid) {
+			t.Errorf("clear a role that is not set = %v, want ErrInvalid", err)
 		}
 		if verb == MembersRemove {
 			if err := c.leader().AddMember(t.Context(), n.id, 1); err != nil {
-				t.Fatalf("AddMember after unwish: %v", err)
+				t.Fatalf("AddMember after clearing the role: %v", err)
 			}
 		}
 		m = c.settled()
 		at := slices.IndexFunc(m.Members, func(o RaftMember) bool { return o.Node == n.id })
 		if at < 0 || m.Members[at].Wish != WishNone || len(m.Removed) != 0 || len(m.voters()) != 3 {
-			t.Errorf("after %s and unwish: %+v", verb, m)
+			t.Errorf("after %s and clearing the role: %+v", verb, m)
 		}
 	}
 	if err := c.leader().CreateBucket(t.Context(), Bucket{Name: "since"}); err != nil {
@@ -250,12 +250,12 @@ func TestAWishIsTakenBack(t *testing.T) {
 	c.sameState()
 }
 
-// Every voter of five is replaced in turn, the leader too, while clients write
-// and read through the nodes that stay. None of them sees an error.
+// Each of five voters, including the leader, is replaced in turn, while clients write and read through the
+// remaining nodes. No client sees an error.
 func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	ref := newUpload(t, c.nodes[0], "b", "k")
 	var mu sync.Mutex // guards serving
 	serving := slices.Clone(c.nodes)
@@ -313,9 +313,9 @@ func TestReplaceOfEveryVoterUnderLoad(t *testing.T) {
 	c.sameState()
 }
 
-// A change of membership is finished by the next leader, whichever step the
-// last one was lost at: cut off and back again, or crashed and started again. The
-// steps of a promotion and a demotion are among these.
+// The next leader finishes a membership change, at whichever step the previous leader failed. That leader is
+// either partitioned and reconnected, or crashed and restarted. The two changes tested include promotion and
+// demotion steps.
 func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
 	type verb struct {
 		name   string
@@ -341,7 +341,7 @@ func TestMembershipIsFinishedByTheNextLeader(t *testing.T) {
 	}
 }
 
-// voterExcept is a voter that is none of the given nodes.
+// voterExcept returns a voter other than the given nodes.
 func (c *cluster) voterExcept(except ...*testNode) *testNode {
 	c.t.Helper()
 	for _, s := range c.leader().servers() {
@@ -355,8 +355,8 @@ func (c *cluster) voterExcept(except ...*testNode) *testNode {
 	return nil
 }
 
-// Three voters of four are a majority also while one of the three is about to
-// lose its vote, and wherever that got to before the leader was lost.
+// The leader of four voters fails while it demotes one of the other three, and only that voter receives the
+// demotion. The three must still be able to elect a leader.
 func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 	t.Parallel()
 	demoting := make(chan layout.NodeID, 1)
@@ -369,14 +369,14 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 			}
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	lead := c.leader()
 	if err := c.change(lead, MembersChange{Verb: MembersPromote, Node: spare.id}); err != nil {
 		t.Fatalf("change: %v", err)
 	}
 	demoted := <-demoting
-	for _, n := range c.nodes { // from now on only the demoted voter hears the leader
+	for _, n := range c.nodes { // from now on, only the demoted voter hears from the leader
 		if n != lead && n.id != demoted {
 			c.net.separate(lead.id, n.id, cutAll)
 		}
@@ -389,19 +389,19 @@ func TestAVoteThatIsBeingTakenElectsTheNextLeader(t *testing.T) {
 	}
 }
 
-// A voter that was away while others were given and lost votes elects the next
-// leader, though by what it knows that one has no vote, or is no member.
-func TestAVoterThatWasAwayElectsWhomItDoesNotKnow(t *testing.T) {
+// A voter misses a membership change. It must still vote for the next leader, although in its outdated
+// configuration that candidate is a non-voter or not a member.
+func TestAVoterWithAnOldConfigurationElectsAnUnknownCandidate(t *testing.T) {
 	t.Parallel()
 	for _, knows := range []string{"a member without a vote", "no member"} {
 		t.Run(knows, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 3, nil)
-			stock(t, c.nodes[0])
+			setUpRegistry(t, c.nodes[0])
 			lead := c.leader()
-			away := c.voterExcept(lead)
-			replaced := c.voterExcept(lead, away)
-			leave := func() { c.net.separate(lead.id, away.id, cutAll) }
+			offline := c.voterExcept(lead)
+			replaced := c.voterExcept(lead, offline)
+			leave := func() { c.net.separate(lead.id, offline.id, cutAll) }
 			if knows == "no member" {
 				leave()
 			}
@@ -414,8 +414,8 @@ func TestAVoterThatWasAwayElectsWhomItDoesNotKnow(t *testing.T) {
 				voters := next.voterIDs()
 				return slices.Contains(voters, next.id) && !slices.Contains(voters, replaced.id)
 			})
-			if voters := away.voterIDs(); !slices.Contains(voters, replaced.id) || slices.Contains(voters, next.id) {
-				t.Fatalf("the voter that was away knows of %v; the test shows nothing", voters)
+			if voters := offline.voterIDs(); !slices.Contains(voters, replaced.id) || slices.Contains(voters, next.id) {
+				t.Fatalf("the voter that was offline knows of %v; the test shows nothing", voters)
 			}
 			c.net.isolate(replaced.id, cutAll)
 			c.net.isolate(lead.id, cutAll)
@@ -432,8 +432,8 @@ func loseLeaderAtStep(t *testing.T, decide func(*cluster, *testNode) MembersChan
 	held := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *Config) {
 		node := cfg.Node
-		// Three voters of four are left at times, and must all agree, on a
-		// machine that runs other tests too.
+		// At times only three of four voters are running, so an election needs all three. Use a long timeout,
+		// because the machine also runs other tests.
 		cfg.HeartbeatTimeout = time.Second
 		cfg.onStep = func(memberChange, layout.NodeID) {
 			if armed.Load() == 1 && int(step.Add(1)) == at+1 {
@@ -442,7 +442,7 @@ func loseLeaderAtStep(t *testing.T, decide func(*cluster, *testNode) MembersChan
 			}
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	spare := c.join()
 	change := decide(c, spare)
 	armed.Store(1)

@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) != "" {
-		os.Exit(m.Run()) // what it leaves behind ends with it
+		os.Exit(m.Run()) // skip the leak check in a child process (see inChild)
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -77,32 +77,31 @@ func TestEveryNodeAnswersWhatAnyNodeWrote(t *testing.T) {
 	}
 }
 
-// stock makes bucket "b", registers a node with stores and creates groups, and
-// returns the incarnation to commit with.
-func stock(t testing.TB, r interface {
+// setUpRegistry creates bucket "b", a node with drives, and placement groups. It returns the node's incarnation,
+// which the attempt IDs of parts need.
+func setUpRegistry(t testing.TB, r interface {
 	CreateBucket(ctx context.Context, b Bucket) error
 	StartNode(ctx context.Context, s StartNode) (layout.Incarnation, error)
 	CreateGroups(ctx context.Context, scheme layout.Scheme, groups []layout.Group) error
 }) (inc layout.Incarnation) {
 	t.Helper()
-	decide(t, "CreateBucket", ErrBucketExists, func() error {
+	retryUntilKnown(t, "CreateBucket", ErrBucketExists, func() error {
 		return r.CreateBucket(t.Context(), Bucket{Name: "b", Owner: "me"})
 	})
 	start := testStart(1)
-	decide(t, "StartNode", nil, func() (err error) {
+	retryUntilKnown(t, "StartNode", nil, func() (err error) {
 		inc, err = r.StartNode(t.Context(), start)
 		return err
 	})
-	decide(t, "CreateGroups", ErrGroupsExist, func() error {
+	retryUntilKnown(t, "CreateGroups", ErrGroupsExist, func() error {
 		return r.CreateGroups(t.Context(), testScheme, testGroups())
 	})
 	return inc
 }
 
-// decide has a call made, again if its outcome is not known: a test with a
-// short Config.Timeout does not mean that for what it begins with. done is what
-// a repeat may say.
-func decide(t testing.TB, what string, done error, call func() error) {
+// retryUntilKnown repeats call while it returns ErrUnavailable, so that a test's short Config.Timeout does not
+// fail its setup. A repeated call may return done, which means that an earlier call took effect.
+func retryUntilKnown(t testing.TB, what string, done error, call func() error) {
 	t.Helper()
 	repeated := false
 	testwait.Until(t, what, func() bool {
@@ -121,7 +120,7 @@ func decide(t testing.TB, what string, done error, call func() error) {
 func TestLeaderLossIsAPauseNotAnError(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	inc := stock(t, c.nodes[0])
+	inc := setUpRegistry(t, c.nodes[0])
 	victim := c.leader()
 	ref := newUpload(t, c.follower(), "b", "k")
 	missing := UploadRef{Bucket: "b", Key: "k", ID: layout.NewUploadID()}
@@ -167,7 +166,7 @@ func TestLeaderLossIsAPauseNotAnError(t *testing.T) {
 func TestCutOffNodeKnowsNothing(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	ref := newUpload(t, c.leader(), "b", "k")
 	for _, cut := range []*testNode{c.follower(), c.leader()} {
 		if _, err := cut.Upload(t.Context(), ref); err != nil {
@@ -199,18 +198,18 @@ func TestCutOffNodeKnowsNothing(t *testing.T) {
 	}
 }
 
-// A deposed leader that has not noticed yet still believes in its rows. Only
-// the voters' terms tell it otherwise.
+// A deposed leader that has not noticed the new term has stale rows. Only the term requests to the other voters
+// keep it from serving them.
 func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	t.Parallel()
 	opened := 0
 	c := newCluster(t, 3, func(cfg *Config) {
-		if opened++; opened == 3 { // the one to depose: slow to notice
+		if opened++; opened == 3 { // this node will be deposed, and must not notice that through a timeout
 			cfg.HeartbeatTimeout = 10 * time.Minute
 		}
 	})
 	old := c.nodes[2]
-	stock(t, c.nodes[1])
+	setUpRegistry(t, c.nodes[1])
 	if lead := c.leader(); lead != old {
 		transfer := lead.raft.LeadershipTransferToServer(old.self.ID(), old.self.Address())
 		if err := lead.await(t.Context(), func() raft.Future { return transfer }); err != nil {
@@ -234,7 +233,7 @@ func TestDeposedLeaderDoesNotAnswerFromOldRows(t *testing.T) {
 	}
 }
 
-// gatedLog is a log that takes an append only when it is let through.
+// gatedLog is a log whose appends block while its gate is shut.
 type gatedLog struct {
 	journal.File
 	gate *gate
@@ -243,7 +242,7 @@ type gatedLog struct {
 type gate struct {
 	shut    atomic.Bool
 	waiting atomic.Int64
-	through chan struct{} // one token lets one append through, closing it all
+	through chan struct{} // each send lets one append through; closing the channel lets all through
 }
 
 func (l gatedLog) StoreLogs(logs []*raft.Log) error {
@@ -255,27 +254,26 @@ func (l gatedLog) StoreLogs(logs []*raft.Log) error {
 	return l.File.StoreLogs(logs)
 }
 
-// A new leader has all that was acknowledged in its log, and does not know of the
-// last of it that it was: until it has committed an entry of its own, its rows
-// say nothing.
+// A new leader has every acknowledged entry in its log, but may not know that the last ones are committed. It must
+// serve no reads until it has applied its fence, the empty entry that it proposes after its election.
 func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	t.Parallel()
 	gates := map[layout.NodeID]*gate{}
 	c := newCluster(t, 3, func(cfg *Config) {
 		g := &gate{through: make(chan struct{})}
 		gates[cfg.Node] = g
-		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // no other entries
+		cfg.TickInterval, cfg.MembersInterval, cfg.SpaceInterval = time.Hour, time.Hour, time.Hour // prevent all other log entries
 		cfg.openLog = func(path string, create bool) (journal.File, error) {
 			l, err := journal.OpenFile(path, create)
 			return gatedLog{l, g}, err
 		}
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	c.sameState()
 	old, next := c.leader(), c.follower()
 	voter := c.nodes[slices.IndexFunc(c.nodes, func(n *testNode) bool { return n != old && n != next })]
 	release := sync.OnceFunc(func() { close(gates[next.id].through) })
-	defer release() // or closing would wait for it
+	defer release() // otherwise Close would wait for the blocked append
 	for _, n := range []*testNode{next, voter} {
 		gates[n.id].shut.Store(true)
 	}
@@ -285,13 +283,13 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	c.eventually("the entry on its way into both logs", func() bool {
 		return gates[next.id].waiting.Load() == 1 && gates[voter.id].waiting.Load() == 1
 	})
-	c.net.separate(old.id, next.id, cutRaft) // nobody tells it that the entry is committed
+	c.net.separate(old.id, next.id, cutRaft) // next never learns that the entry is committed
 	close(gates[voter.id].through)
 	if err := <-created; err != nil {
 		t.Fatalf("CreateUpload: %v", err)
 	}
 	c.net.mu.Lock()
-	c.net.cut[[2]layout.NodeID{voter.id, next.id}] = cutRaft // it cannot win
+	c.net.cut[[2]layout.NodeID{voter.id, next.id}] = cutRaft // voter cannot win the election
 	c.net.mu.Unlock()
 	c.stop(old)
 	gates[next.id].through <- struct{}{}
@@ -311,34 +309,34 @@ func TestALeaderBeforeItsFenceAnswersNothing(t *testing.T) {
 	}
 }
 
-// A planned stop is a short pause also when a voter is away: leadership goes to
-// one that answers, however much was sent to the other.
+// TransferLeadership also works while a voter is offline. It chooses a responsive voter, even if more entries were
+// sent to the offline one.
 func TestLeadershipIsHandedToAVoterThatAnswers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
-	stock(t, c.nodes[0])
-	for away := range c.nodes {
+	setUpRegistry(t, c.nodes[0])
+	for offline := range c.nodes {
 		old := c.leader()
-		if c.nodes[away] == old {
+		if c.nodes[offline] == old {
 			continue
 		}
-		c.net.isolate(c.nodes[away].id, cutAll)
+		c.net.isolate(c.nodes[offline].id, cutAll)
 		before, _ := old.leads()
 		if err := old.TransferLeadership(t.Context()); err != nil {
-			t.Fatalf("with node %d away: %v", away, err)
+			t.Fatalf("with node %d offline: %v", offline, err)
 		}
-		c.eventually("a leader of a later term", func() bool { // on a busy machine that may be the old one again
+		c.eventually("a leader of a later term", func() bool { // on a busy machine, the old leader may be elected again
 			next := c.leader()
 			if term, leads := next.leads(); !leads || term <= before {
 				return false
 			}
-			if next == c.nodes[away] {
-				t.Errorf("node %d leads, which is away", away)
+			if next == c.nodes[offline] {
+				t.Errorf("node %d leads, which is offline", offline)
 			}
 			return true
 		})
-		c.net.isolate(c.nodes[away].id, cutNothing)
-		newUpload(t, c.nodes[away], "b", "k") // it is back
+		c.net.isolate(c.nodes[offline].id, cutNothing)
+		newUpload(t, c.nodes[offline], "b", "k") // wait until the node is back in service
 	}
 }
 
@@ -348,7 +346,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 20, 1, 10*time.Millisecond
 	})
 	first := c.nodes[0]
-	stock(t, first)
+	setUpRegistry(t, first)
 	ref := newUpload(t, first, "b", "k")
 	for range 60 {
 		newUpload(t, first, "b", "other")
@@ -356,14 +354,14 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	testwait.Until(t, "a snapshot", func() bool { return first.Status().SnapshotIndex > 20 })
 	second, third := c.add(), c.add()
 
-	// A new node has no rows, and must not mistake that for an answer.
+	// A new node has no rows yet, and must not report an upload as not found.
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := second.UploadOpen(short, ref); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("UploadOpen on a node that is no member = %v, want ErrUnavailable", err)
 	}
 	for _, n := range []*testNode{second, third} {
-		for range 2 { // adding twice is once
+		for range 2 { // AddMember is idempotent
 			if err := first.AddMember(t.Context(), n.id, 1); err != nil {
 				t.Fatalf("AddMember: %v", err)
 			}
@@ -400,7 +398,7 @@ func TestNewNodeJoinsBySnapshotAndIsPromoted(t *testing.T) {
 	c.sameState()
 }
 
-// sameState waits until all members have the rows the leader has then.
+// sameState waits until every running member has the same rows as the leader.
 func (c *cluster) sameState() {
 	c.t.Helper()
 	lead := c.leader()
@@ -425,15 +423,15 @@ func hashOf(t testing.TB, n *testNode) (h [32]byte) {
 	return h
 }
 
-// After a power loss Pebble may have forgotten what it had not synced, even
-// all of it; snapshot and log bring it back.
+// After a power loss, Pebble may have lost any or all of its unsynced rows. They are restored from the snapshot
+// and the log.
 func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.SnapshotEntries, cfg.TrailingEntries, cfg.SnapshotInterval = 10, 1, 10*time.Millisecond
 	})
 	n := c.nodes[0]
-	stock(t, n)
+	setUpRegistry(t, n)
 	ref := newUpload(t, n, "b", "k")
 	testwait.Until(t, "a snapshot", func() bool {
 		newUpload(t, n, "b", "more")
@@ -443,7 +441,7 @@ func TestRowsBehindTheSnapshotAreRestored(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(n.dir, "state")); err != nil {
 		t.Fatal(err)
 	}
-	// What an interrupted restore and an interrupted snapshot leave behind.
+	// Create the leftovers of an interrupted restore and an interrupted snapshot.
 	for _, leftover := range []string{"state/building", "snapshots/partial-000000ff"} {
 		if err := os.MkdirAll(filepath.Join(n.dir, leftover), 0o700); err != nil {
 			t.Fatal(err)
@@ -464,16 +462,16 @@ func TestIdleConfigurationEntriesDoNotBlockReads(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.MembersInterval = time.Hour })
 	n := c.nodes[0]
-	stock(t, n)
-	away := layout.NewNodeID()
-	if err := n.AddMember(t.Context(), away, 1); err != nil {
+	setUpRegistry(t, n)
+	offline := layout.NewNodeID()
+	if err := n.AddMember(t.Context(), offline, 1); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.Bucket(t.Context(), "b"); err != nil {
 		t.Errorf("read on top of a configuration entry = %v", err)
 	}
 	c.stop(n)
-	c.start(n) // now a no-op is on top, and then the fence
+	c.start(n) // the log now ends with Raft's no-op and the new leader's empty entry
 	if _, err := n.Bucket(t.Context(), "b"); err != nil {
 		t.Errorf("read on top of a new term = %v", err)
 	}
@@ -484,8 +482,8 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Timeout = time.Second })
 	n := c.nodes[0]
 	c.leader()
-	stock(t, n)
-	// As a newer binary would write it.
+	setUpRegistry(t, n)
+	// Append a command in a format that only a newer release would write.
 	n.raft.Apply(txn.EncodePack(txn.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
 	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
 		t.Errorf("Run = %v, want the reason", err)
@@ -500,7 +498,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 
 func TestRegistryTimeSurvivesLeaders(t *testing.T) {
 	t.Parallel()
-	var elapsed atomic.Int64 // all nodes' monotonic clock
+	var elapsed atomic.Int64 // the monotonic clock of all nodes
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.TickInterval = 20 * time.Millisecond
 		cfg.elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
@@ -513,7 +511,7 @@ func TestRegistryTimeSurvivesLeaders(t *testing.T) {
 	}
 	old := c.leader()
 	c.stop(old)
-	elapsed.Add(int64(time.Hour)) // nobody leads, nobody counts
+	elapsed.Add(int64(time.Hour)) // this hour does not count if no node is the leader
 	next := c.leader(old)
 	base := next.Now()
 	elapsed.Add(int64(time.Hour))
@@ -529,7 +527,7 @@ func TestTopologyIsAnnounced(t *testing.T) {
 		t.Errorf("LocalTopology of an empty registry = %+v", top)
 	}
 	changed := n.TopologyChanged(version)
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	<-changed
 	if got, err := n.Topology(t.Context()); err != nil || len(got.Stores) != 6 || len(got.Groups) != 2 || got.Scheme().Data != 4 {
 		t.Errorf("Topology = %+v, %v", got, err)
@@ -569,7 +567,7 @@ func TestStrayMessagesAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var a answer
+	var a response
 	if b, err = n.HandleTerm(t.Context(), b); err != nil || codec.Decode(b, a.code) != nil || a.from != n.self || a.number != 4 || a.term == 0 {
 		t.Errorf("HandleTerm = %+v, %v", a, err)
 	}
@@ -582,7 +580,8 @@ func TestStrayMessagesAreRefused(t *testing.T) {
 	}
 }
 
-// Raft stores its term and then the voters. A crash between the two is no end.
+// During a bootstrap, Raft stores the term and then the configuration. After a crash between the two writes,
+// Bootstrap must still succeed.
 func TestBootstrapIsCutShort(t *testing.T) {
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), net: newNetwork(), id: layout.NewClusterID(), running: map[layout.NodeID]bool{}}

@@ -34,14 +34,16 @@ var (
 
 const (
 	fillBucket = "objects"
-	// objectsPerDay sets the pace of registry time. The last day's objects have deduplication rows.
+	// objectsPerDay determines how fast registry time advances during the fill. The objects of the last day still
+	// have deduplication rows, which store a command's result for retries.
 	objectsPerDay = 1_000_000
 )
 
-// scatter maps consecutive numbers to unrelated ones.
+// scatter maps consecutive numbers to pseudorandom numbers.
 func scatter(i int) uint64 { return rand.NewPCG(uint64(i), 1).Uint64() }
 
-// fillKey is the key of the i-th object: 100 writers, each with a folder per day and random names.
+// fillKey returns the key of the i-th object. The keys simulate 100 writers, each with one folder per day and
+// random file names.
 func fillKey(i int) string {
 	h := scatter(i)
 	return fmt.Sprintf("customer-%02d/day-%04d/%016x.jpg", h%100, i/objectsPerDay, h)
@@ -55,7 +57,7 @@ func fillDate(at layout.RegistryTime) time.Time {
 	return time.UnixMilli(1_800_000_000_000 + int64(at)).UTC()
 }
 
-// fillPut is the PUT of the i-th object, of 100 KiB to 1 MiB. One in 10,000 lacks a chunk.
+// fillPut returns the PUT of the i-th object, of 100 KiB to 1 MiB. One object in 10,000 lacks a chunk.
 func fillPut(i int, at layout.RegistryTime, groups []layout.Group) PutObject {
 	key, h, date := fillKey(i), scatter(i), fillDate(fillClock(i))
 	size := int64(100<<10 + h>>8%(924<<10))
@@ -106,7 +108,7 @@ func openFiller(t *testing.T, dir string) *filler {
 	return f
 }
 
-// localRows is a replica that only reads a database.
+// localRows is a catalog.Replica that only reads from a Pebble database.
 type localRows struct {
 	catalog.Replica
 	db *pebble.DB
@@ -152,10 +154,10 @@ func (f *filler) openMachine(db *pebble.DB) *catalog.Machine {
 }
 
 // apply applies log entries, whose commands must all succeed, and returns the number of commands.
-func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
+func (f *filler) apply(m *catalog.Machine, batches ...[]byte) (commands int) {
 	m.Begin()
-	for _, pack := range packs {
-		results, err := m.ApplyPack(pack)
+	for _, batch := range batches {
+		results, err := m.ApplyPack(batch)
 		for _, r := range results {
 			err = errors.Join(err, r.Err())
 		}
@@ -164,15 +166,16 @@ func (f *filler) apply(m *catalog.Machine, packs ...[]byte) (commands int) {
 		}
 		commands += len(results)
 	}
-	if err := m.Commit(m.Position().Index+uint64(len(packs)), 1); err != nil {
+	if err := m.Commit(m.Position().Index+uint64(len(batches)), 1); err != nil {
 		f.t.Fatal(err)
 	}
 	return commands
 }
 
-// preparePuts sends the log entries that create the objects from first to end, until ctx ends.
-func preparePuts(ctx context.Context, first, end int, groups []layout.Group, packs chan<- []byte) error {
-	defer close(packs)
+// preparePuts sends to batches the log entries that create the objects numbered from first up to end. It stops
+// early if ctx ends.
+func preparePuts(ctx context.Context, first, end int, groups []layout.Group, batches chan<- []byte) error {
+	defer close(batches)
 	for ; first < end && ctx.Err() == nil; first += txn.MaxPackCommands {
 		p := txn.Pack{Time: fillClock(first)}
 		for _, cmd := range commandsOf(func(c *catalog.Catalog) {
@@ -187,7 +190,7 @@ func preparePuts(ctx context.Context, first, end int, groups []layout.Group, pac
 			p.Commands = append(p.Commands, b.Command)
 		}
 		select {
-		case packs <- txn.EncodePack(p):
+		case batches <- txn.EncodePack(p):
 		case <-ctx.Done():
 		}
 	}
@@ -196,15 +199,15 @@ func preparePuts(ctx context.Context, first, end int, groups []layout.Group, pac
 
 func (f *filler) gigabytes() float64 { return float64(f.db.Metrics().DiskSpaceUsage()) / 1e9 }
 
-// fill adds objects until there are enough, the disk limit is reached or ctx ends. In any case it
-// ends with a day's objects that are applied directly, and have deduplication rows.
+// fill adds objects until there are enough, the disk limit is reached or ctx ends. In every case it then adds one
+// day's objects without applyStaged, so that they have deduplication rows.
 func (f *filler) fill(ctx context.Context) {
 	first, began, cpu := f.objects, time.Now(), cpuTime()
 	lastDay := min(objectsPerDay, *fillObjects/2)
 	f.put(ctx, *fillObjects-lastDay, f.applyStaged)
-	f.put(f.t.Context(), min(*fillObjects, f.objects+lastDay), func(packs <-chan []byte, applied func(int)) {
-		for pack := range packs {
-			applied(f.apply(f.machine, pack))
+	f.put(f.t.Context(), min(*fillObjects, f.objects+lastDay), func(batches <-chan []byte, applied func(int)) {
+		for batch := range batches {
+			applied(f.apply(f.machine, batch))
 		}
 	})
 	if err := f.db.Flush(); err != nil {
@@ -216,15 +219,15 @@ func (f *filler) fill(ctx context.Context) {
 	}
 }
 
-// put has apply create the objects up to number end, and prints the progress.
-func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byte, applied func(objects int))) {
+// put creates the objects up to number end by passing their log entries to apply, and prints the progress.
+func (f *filler) put(ctx context.Context, end int, apply func(batches <-chan []byte, applied func(objects int))) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	packs, prepared := make(chan []byte, stagePacks), make(chan error, 1)
+	batches, prepared := make(chan []byte, stageBatches), make(chan error, 1)
 	first, groups := f.objects, f.machine.Topology(scaleCluster).Groups
-	go func() { prepared <- preparePuts(ctx, first, end, groups, packs) }()
+	go func() { prepared <- preparePuts(ctx, first, end, groups, batches) }()
 	last, lastAt := first, time.Now()
-	apply(packs, func(objects int) {
+	apply(batches, func(objects int) {
 		if f.objects += objects; f.objects/1_000_000 == last/1_000_000 {
 			return
 		}
@@ -243,25 +246,27 @@ func (f *filler) put(ctx context.Context, end int, apply func(packs <-chan []byt
 }
 
 const (
-	stagePacks = 16
+	stageBatches = 16
 
-	// Kinds of rows; see internal/catalog/txn/DESIGN.md.
+	// Key prefixes of the kinds of rows; see internal/catalog/txn/DESIGN.md.
 	objectRows   = "jopy"
 	expiringRows = "dx"
 )
 
-// applyStaged is several times faster than applying to the large database, where each PUT searches
-// for rows that do not exist, because no key repeats. It applies a few packs at a time to a database
-// in memory that has all rows but those of objects, and copies the result. It leaves out the
-// deduplication rows, which would expire before the end.
-func (f *filler) applyStaged(packs <-chan []byte, applied func(int)) {
+// applyStaged applies the entries several times faster than the large database could. There, each PUT would search
+// for rows that never exist, because no key repeats.
+//
+// It applies a few entries at a time to an in-memory database (a stage) that has all rows except those of objects,
+// and copies the result to the large database. It omits the deduplication rows, which would expire before the fill
+// ends.
+func (f *filler) applyStaged(batches <-chan []byte, applied func(int)) {
 	var copier errgroup.Group
-	copier.SetLimit(1) // in order, and while the next stage is applied
+	copier.SetLimit(1) // copy the stages in order, while the next stage is applied
 	stage := f.newStage(f.db)
-	for pack := range packs {
-		group := [][]byte{pack}
-		for pack := range packs {
-			if group = append(group, pack); len(group) == stagePacks {
+	for batch := range batches {
+		group := [][]byte{batch}
+		for batch := range batches {
+			if group = append(group, batch); len(group) == stageBatches {
 				break
 			}
 		}
@@ -289,7 +294,7 @@ func (f *filler) newStage(from *pebble.DB) *pebble.DB {
 	return db
 }
 
-// copyRows copies all rows except those of some kinds.
+// copyRows copies all rows except those whose key begins with one of the bytes in except.
 func copyRows(to, from *pebble.DB, except string) error {
 	it, err := from.NewIter(nil)
 	if err != nil {
@@ -310,7 +315,8 @@ func copyRows(to, from *pebble.DB, except string) error {
 	return errors.Join(batch.Commit(pebble.NoSync), batch.Close())
 }
 
-// export makes the registry of a single voter from hard links to the rows, which stay unchanged.
+// export creates the registry of a single voter in dir. It uses hard links to the filled database, which is not
+// modified.
 func (f *filler) export(dir string) {
 	cfg := Config{Dir: dir}.withDefaults()
 	rows := cfg.rows(vfs.Default, func(err error) { f.t.Error(err) })

@@ -19,7 +19,8 @@ func (d *slowDisk) slow(open logOpener) logOpener {
 	}
 }
 
-// slowWorld forms a cluster in virtual time, whose appends all take as long as the result says.
+// slowWorld starts a simulated cluster in virtual time. The returned slowDisk sets the latency of log appends on
+// all nodes.
 func slowWorld(t *testing.T, nodes int) (*world, *slowDisk) {
 	w, d := newWorld(t, 1, 1), &slowDisk{}
 	w.tune = func(cfg *Config) { cfg.openLog, cfg.HeartbeatTimeout = d.slow(cfg.openLog), DefaultHeartbeatTimeout }
@@ -31,7 +32,8 @@ func slowWorld(t *testing.T, nodes int) (*world, *slowDisk) {
 	return w, d
 }
 
-// writeConcurrently runs writers that pause for different times, of up to spread, before each write.
+// writeConcurrently runs concurrent writers. Before each write, each writer pauses for a different time of at most
+// spread.
 func writeConcurrently(t *testing.T, nodes []*process, writers, writes int, spread time.Duration) {
 	var wg sync.WaitGroup
 	for i := range writers {
@@ -51,7 +53,7 @@ func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
 		w, d := slowWorld(t, 1)
 		log := w.theLeader().journal.Log
 		d.takes.Store(int64(latency))
-		writeConcurrently(t, w.running(), 1, paceAppends, 0)
+		writeConcurrently(t, w.running(), 1, latencySamples, 0)
 		before := log.Last()
 		writeConcurrently(t, w.running(), 16, writes, 30*time.Millisecond)
 		if appends := log.Last() - before; appends > writes+5 {
@@ -66,7 +68,7 @@ func TestWritersShareAppendsOnASlowDrive(t *testing.T) {
 
 		d.takes.Store(0)
 		writeConcurrently(t, w.running(), 1, 1, 0)
-		if wait := w.theLeader().pace.gatherTime(); wait != 0 {
+		if wait := w.theLeader().latency.gatherTime(); wait != 0 {
 			t.Errorf("batches wait %s on a fast drive", wait)
 		}
 	})
@@ -79,7 +81,7 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 		d.takes.Store(int64(600 * time.Millisecond))
 		writeConcurrently(t, w.running(), 12, 10, time.Second)
 		leader := w.theLeader()
-		for _, latency := range []time.Duration{time.Second, 2800 * time.Millisecond} { // a fast drive would count as stuck
+		for _, latency := range []time.Duration{time.Second, 2800 * time.Millisecond} { // without the earlier slow appends, the longer latency would count as a stuck disk
 			d.takes.Store(int64(latency))
 			writeConcurrently(t, []*process{leader}, 1, 2, 0)
 		}
@@ -90,14 +92,14 @@ func TestSlowSyncsOnAllNodesCauseNoElection(t *testing.T) {
 }
 
 func TestLeadershipMovesBetweenBusyDrivesOnlyForALastingDifference(t *testing.T) {
-	seats := make([]seat, 2)
+	servers := make([]serverState, 2)
 	for i, latency := range []time.Duration{840 * time.Millisecond, 180 * time.Millisecond} {
-		seats[i].votes, seats[i].caughtUp, seats[i].room, seats[i].pace = true, true, roomEnough, latency
+		servers[i].votes, servers[i].caughtUp, servers[i].freeSpace, servers[i].latency = true, true, spaceEnough, latency
 	}
 	var better betterLeader
-	for look := 1; look <= busyLooks; look++ {
-		if to, _ := better.look(seats, 0); (to == 1) != (look == busyLooks) {
-			t.Fatalf("check %d chose seat %d", look, to)
+	for check := 1; check <= busyChecks; check++ {
+		if to, _ := better.choose(servers, 0); (to == 1) != (check == busyChecks) {
+			t.Fatalf("check %d chose server %d", check, to)
 		}
 	}
 }

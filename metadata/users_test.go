@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// What lets somebody in is confirmed once per RightsAge: a node that cannot ask
-// the others any more goes on for that long and then answers nobody.
-func TestRightsAreYoung(t *testing.T) {
+// Keys and permissions are confirmed with the leader once per RightsAge. A partitioned node keeps using them for
+// that long, and then returns ErrUnavailable.
+func TestPermissionsAreAtMostRightsAgeOld(t *testing.T) {
 	t.Parallel()
-	var elapsed atomic.Int64 // all nodes' monotonic clock
+	var elapsed atomic.Int64 // the monotonic clock of all nodes
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.elapsed = func() time.Duration { return time.Duration(elapsed.Load()) }
 	})
-	stock(t, c.nodes[0])
+	setUpRegistry(t, c.nodes[0])
 	leader, node := c.leader(), c.follower()
 	ctx := t.Context()
 	key := AccessKey{ID: "K", User: "usr-1", Created: time.Unix(1, 0).UTC(), Sealed: []byte("sealed")}

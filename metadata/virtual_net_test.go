@@ -14,51 +14,51 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// virtualNet joins registries in a synctest bubble. It delays, loses, repeats
-// and reorders calls, holds back and resets streams, and sends what a stream
-// once carried again. Everything blocks on channels, so virtual time goes on.
+// virtualNet is a simulated network for registries in a synctest bubble. It carries calls (the Peers interface)
+// and streams (Raft's connections). It delays, loses, duplicates and reorders calls. It stalls and resets streams,
+// and replays their data on new connections. All waits use channels, so that virtual time can advance.
 type virtualNet struct {
 	mu        sync.Mutex
 	rng       *rand.Rand
 	hosts     map[layout.NodeID]*virtualHost
 	weather   weather
-	blocked   map[way]bool
-	callsPass bool          // where streams are blocked
+	blocked   map[direction]bool
+	callsPass bool          // blocked applies only to streams, not to calls
 	changed   chan struct{} // closed and replaced when blocked changes
 	streams   map[*virtualConn]bool
-	spoken    []spoken
+	recording []recording
 	hits      map[string]int
-	busy      sync.WaitGroup // calls and streams on their own
+	busy      sync.WaitGroup // tracks the goroutines that deliver calls and replay streams
 }
 
-// way is one direction between two nodes.
-type way struct{ from, to layout.NodeID }
+// direction is one direction between two nodes.
+type direction struct{ from, to layout.NodeID }
 
-// weather is what may happen to any message.
+// weather describes the random faults that apply to every message.
 type weather struct {
-	delay      time.Duration // up to
-	loss, twin float64       // probability that a call is lost, or comes twice
-	late       time.Duration // a twin comes up to this much later
+	delay           time.Duration // the maximum delay
+	loss, duplicate float64       // the probabilities that a call is lost, and that it is delivered twice
+	late            time.Duration // the maximum extra delay of a duplicate
 }
 
-// virtualHost is a process that listens.
+// virtualHost is the network endpoint of one process.
 type virtualHost struct {
 	node   layout.NodeID
 	accept chan net.Conn
 	done   chan struct{}
 	once   sync.Once
-	raft   *Raft // nil until it is open
+	raft   *Raft // nil until the registry is open
 }
 
-// spoken is what a client once sent on a stream, from its begin.
-type spoken struct {
-	way
+// recording is the data that the dialing side sent on a stream, from the start.
+type recording struct {
+	direction
 	data []byte
 }
 
 const (
-	maxSpoken           = 64 << 10
-	raftInstallSnapshot = 2 // the byte that begins the request
+	maxRecording        = 64 << 10
+	raftInstallSnapshot = 2 // the first byte of Raft's InstallSnapshot request
 )
 
 var (
@@ -69,7 +69,7 @@ var (
 
 func newVirtualNet(rng *rand.Rand) *virtualNet {
 	return &virtualNet{
-		rng: rng, hosts: map[layout.NodeID]*virtualHost{}, blocked: map[way]bool{},
+		rng: rng, hosts: map[layout.NodeID]*virtualHost{}, blocked: map[direction]bool{},
 		changed: make(chan struct{}), streams: map[*virtualConn]bool{}, hits: map[string]int{},
 	}
 }
@@ -80,7 +80,7 @@ func (n *virtualNet) hit(what string) {
 	n.hits[what]++
 }
 
-// host makes a process reachable, in place of an earlier one of the node.
+// host creates the endpoint of a new process, which replaces the node's previous endpoint.
 func (n *virtualNet) host(node layout.NodeID) *virtualHost {
 	h := &virtualHost{node: node, accept: make(chan net.Conn, 64), done: make(chan struct{})}
 	n.mu.Lock()
@@ -95,9 +95,8 @@ func (n *virtualNet) opened(h *virtualHost, r *Raft) {
 	h.raft = r
 }
 
-// unplug makes a process unreachable. Its streams break: with a sound, as when
-// a process is killed, or silently, as when the power fails; then the other
-// ends notice only after a while.
+// unplug makes a process unreachable and breaks its streams. The other ends notice after the duration silent. Zero
+// simulates a killed process, whose connections are reset; a longer time simulates a power loss.
 func (n *virtualNet) unplug(h *virtualHost, silent time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -123,9 +122,9 @@ func (n *virtualNet) setWeather(w weather) {
 	n.weather = w
 }
 
-// block stops messages in the given directions until the returned function is
-// called. Streams hold theirs back; calls lose them.
-func (n *virtualNet) block(links ...way) (heal func()) {
+// block stops messages in the given directions until the returned function is called. Stream data is delayed until
+// then, and calls are lost.
+func (n *virtualNet) block(links ...direction) (heal func()) {
 	set := func(on bool) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -143,9 +142,9 @@ func (n *virtualNet) block(links ...way) (heal func()) {
 	return func() { set(false) }
 }
 
-// held returns a channel that is closed when the blocking changes, if the way
-// is blocked now.
-func (n *virtualNet) held(l way) <-chan struct{} {
+// held returns nil if the direction is not blocked. Otherwise it returns a channel that is closed when the set of
+// blocked directions changes.
+func (n *virtualNet) held(l direction) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.blocked[l] {
@@ -164,13 +163,13 @@ func (n *virtualNet) someDelay(most time.Duration) time.Duration {
 	return time.Duration(n.rng.Int64N(int64(most) + 1))
 }
 
-// passage decides what becomes of one message of a call.
-func (n *virtualNet) passage(l way) (delay time.Duration, lost bool, twin time.Duration) {
+// passage decides whether one request or response is delayed, lost or duplicated.
+func (n *virtualNet) passage(l direction) (delay time.Duration, lost bool, duplicate time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.weather
-	if n.rng.Float64() < w.twin {
-		twin = 1 + n.someDelay(w.late)
+	if n.rng.Float64() < w.duplicate {
+		duplicate = 1 + n.someDelay(w.late)
 	}
 	switch {
 	case n.blocked[l] && !n.callsPass:
@@ -180,7 +179,7 @@ func (n *virtualNet) passage(l way) (delay time.Duration, lost bool, twin time.D
 		n.hits["messages lost"]++
 		lost = true
 	}
-	return n.someDelay(w.delay), lost, twin
+	return n.someDelay(w.delay), lost, duplicate
 }
 
 func (n *virtualNet) find(node layout.NodeID) *Raft {
@@ -200,27 +199,27 @@ type virtualPeers struct {
 
 type virtualHandler func(*Raft, context.Context, []byte) ([]byte, error)
 
-// call sends a request and waits for its answer. A lost message is never
-// noticed; a caller who leaves does not take the request back.
+// call sends a request and waits for the response. If a message is lost, the caller waits until ctx ends. A
+// request is still delivered after its caller has stopped waiting.
 func (p virtualPeers) call(ctx context.Context, to layout.NodeID, b []byte, h virtualHandler) ([]byte, error) {
 	type reply struct {
 		b   []byte
 		err error
 	}
-	there, back := way{p.host.node, to}, way{to, p.host.node}
+	there, back := direction{p.host.node, to}, direction{to, p.host.node}
 	replies := make(chan reply, 1)
 	p.net.mu.Lock()
 	on := p.net.hosts[there.from] == p.host
 	p.net.mu.Unlock()
-	if !on { // a crashed process speaks to nobody
+	if !on { // a crashed process cannot send
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
 	b = slices.Clone(b)
-	delay, lost, twin := p.net.passage(there)
-	if twin > 0 {
+	delay, lost, duplicate := p.net.passage(there)
+	if duplicate > 0 {
 		p.net.hit("calls repeated")
-		p.net.busy.Go(func() { p.net.deliver(delay+twin, to, b, h) })
+		p.net.busy.Go(func() { p.net.deliver(delay+duplicate, to, b, h) })
 	}
 	if !lost {
 		p.net.busy.Go(func() {
@@ -251,7 +250,7 @@ func (n *virtualNet) deliver(delay time.Duration, to layout.NodeID, b []byte, h 
 	defer cancel()
 	answer, err := h(r, ctx, slices.Clone(b))
 	if n.find(to) != r {
-		return nil, errVirtualRefused // crashed meanwhile
+		return nil, errVirtualRefused // the receiver crashed during the call
 	}
 	return answer, err
 }
@@ -289,7 +288,7 @@ func (s virtualStreams) Close() error {
 }
 
 func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn, error) {
-	there, back := way{s.host.node, to}, way{to, s.host.node}
+	there, back := direction{s.host.node, to}, direction{to, s.host.node}
 	if s.net.held(there) != nil || s.net.held(back) != nil {
 		s.net.hit("dials cut")
 		time.Sleep(timeout)
@@ -313,9 +312,9 @@ func (s virtualStreams) Dial(to layout.NodeID, timeout time.Duration) (net.Conn,
 	}
 }
 
-// join makes a stream between two processes. The caller holds n.mu.
+// join creates a stream between two processes. The caller holds n.mu.
 func (n *virtualNet) join(a, b *virtualHost) (*virtualConn, *virtualConn) {
-	there, back := newVirtualPipe(n, way{a.node, b.node}), newVirtualPipe(n, way{b.node, a.node})
+	there, back := newVirtualPipe(n, direction{a.node, b.node}), newVirtualPipe(n, direction{b.node, a.node})
 	x := &virtualConn{host: a, in: back, out: there}
 	y := &virtualConn{host: b, in: there, out: back}
 	x.other, y.other = y, x
@@ -323,7 +322,7 @@ func (n *virtualNet) join(a, b *virtualHost) (*virtualConn, *virtualConn) {
 	return x, y
 }
 
-// resetOne breaks a stream with all that is under way in it.
+// resetOne resets a random stream, which discards the data in flight.
 func (n *virtualNet) resetOne() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -342,15 +341,14 @@ func (n *virtualNet) resetOne() {
 	n.hits["streams reset"]++
 }
 
-// speakAgain sends what some stream once carried on a new one, and throws the
-// answers away.
-func (n *virtualNet) speakAgain(listen time.Duration) {
+// replayStream sends the recorded data of a random earlier stream on a new connection, and discards the responses.
+func (n *virtualNet) replayStream(listen time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.spoken) == 0 {
+	if len(n.recording) == 0 {
 		return
 	}
-	old := n.spoken[n.rng.IntN(len(n.spoken))]
+	old := n.recording[n.rng.IntN(len(n.recording))]
 	from, to := &virtualHost{node: old.from}, n.hosts[old.to]
 	if to == nil {
 		return
@@ -376,8 +374,8 @@ type virtualConn struct {
 	in, out *virtualPipe
 	other   *virtualConn
 
-	record bool // keep what is written, to be spoken again; guarded by net.mu, as said is
-	said   []byte
+	record bool // record the written data in sent, for replayStream; both fields are guarded by virtualNet.mu
+	sent   []byte
 }
 
 func (c *virtualConn) Read(b []byte) (int, error) { return c.in.read(b) }
@@ -387,18 +385,18 @@ func (c *virtualConn) Write(b []byte) (int, error) {
 	return c.out.write(b)
 }
 
-// note keeps what a client says, to be spoken again.
+// note records written data for replayStream.
 func (c *virtualConn) note(b []byte) {
 	n := c.in.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if c.record {
-		// A snapshot is not repeated: TCP could not do that, and Raft does not
-		// expect it. Its first byte is the kind of the request.
-		if len(c.said)+len(b) > maxSpoken || len(b) > 0 && b[0] == raftInstallSnapshot {
-			c.record, c.said = false, nil
+		// Do not replay snapshots: TCP never duplicates a stream, and Raft does not handle a repeated snapshot.
+		// The first byte of a request identifies its type.
+		if len(c.sent)+len(b) > maxRecording || len(b) > 0 && b[0] == raftInstallSnapshot {
+			c.record, c.sent = false, nil
 		} else {
-			c.said = append(c.said, b...)
+			c.sent = append(c.sent, b...)
 		}
 	}
 }
@@ -410,13 +408,13 @@ func (c *virtualConn) Close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.streams, c)
-	if c.record && len(c.said) > 0 {
-		s := spoken{c.out.way, c.said}
+	if c.record && len(c.sent) > 0 {
+		s := recording{c.out.direction, c.sent}
 		c.record = false
-		if len(n.spoken) < 32 {
-			n.spoken = append(n.spoken, s)
+		if len(n.recording) < 32 {
+			n.recording = append(n.recording, s)
 		} else {
-			n.spoken[n.rng.IntN(len(n.spoken))] = s
+			n.recording[n.rng.IntN(len(n.recording))] = s
 		}
 	}
 	return nil
@@ -427,36 +425,36 @@ func (c *virtualConn) reset() {
 	c.out.reset()
 }
 
-func (c *virtualConn) LocalAddr() net.Addr               { return virtualAddr(c.out.way.from) }
-func (c *virtualConn) RemoteAddr() net.Addr              { return virtualAddr(c.out.way.to) }
+func (c *virtualConn) LocalAddr() net.Addr               { return virtualAddr(c.out.direction.from) }
+func (c *virtualConn) RemoteAddr() net.Addr              { return virtualAddr(c.out.direction.to) }
 func (c *virtualConn) SetWriteDeadline(time.Time) error  { return nil } // writes do not block
 func (c *virtualConn) SetReadDeadline(t time.Time) error { return c.in.setDeadline(t) }
 func (c *virtualConn) SetDeadline(t time.Time) error     { return c.in.setDeadline(t) }
 
-// virtualPipe is one direction of a stream: chunks that arrive in order, each
-// at its time, and none while the way is blocked.
+// virtualPipe is one direction of a stream. Chunks of data arrive in order, each after its delay. None arrive
+// while the direction is blocked.
 type virtualPipe struct {
-	net *virtualNet
-	way way
+	net       *virtualNet
+	direction direction
 
-	mu       sync.Mutex
-	chunks   []virtualChunk
-	deadline time.Time
-	broken   bool // both ends fail at once
-	deaf     bool // the reader is gone
-	changed  chan struct{}
+	mu           sync.Mutex
+	chunks       []virtualChunk
+	deadline     time.Time
+	broken       bool // the stream was reset, so reads and writes fail immediately
+	readerClosed bool // the reading end is closed
+	changed      chan struct{}
 }
 
 type virtualChunk struct {
 	at   time.Time
-	data []byte // nil: the end
+	data []byte // nil marks the end of the stream
 }
 
-func newVirtualPipe(n *virtualNet, l way) *virtualPipe {
-	return &virtualPipe{net: n, way: l, changed: make(chan struct{})}
+func newVirtualPipe(n *virtualNet, l direction) *virtualPipe {
+	return &virtualPipe{net: n, direction: l, changed: make(chan struct{})}
 }
 
-// wake tells the reader that something is new. The caller holds p.mu.
+// wake tells a blocked reader that the state has changed. The caller holds p.mu.
 func (p *virtualPipe) wake() {
 	close(p.changed)
 	p.changed = make(chan struct{})
@@ -466,7 +464,7 @@ func (p *virtualPipe) write(b []byte) (int, error) {
 	delay := p.net.delay()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.broken || p.deaf {
+	if p.broken || p.readerClosed {
 		return 0, errVirtualReset
 	}
 	p.push(delay, slices.Clone(b))
@@ -492,7 +490,7 @@ func (p *virtualPipe) closeWriter() {
 func (p *virtualPipe) closeReader() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.deaf = true
+	p.readerClosed = true
 	p.wake()
 }
 
@@ -513,11 +511,11 @@ func (p *virtualPipe) setDeadline(t time.Time) error {
 
 func (p *virtualPipe) read(b []byte) (int, error) {
 	for {
-		held := p.net.held(p.way)
+		held := p.net.held(p.direction)
 		p.mu.Lock()
 		now, changed, until := time.Now(), p.changed, p.deadline
 		switch {
-		case p.deaf:
+		case p.readerClosed:
 			p.mu.Unlock()
 			return 0, net.ErrClosed
 		case p.broken:

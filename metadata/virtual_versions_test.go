@@ -13,8 +13,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// versionedBuckets gives clients a bucket with versioning, object lock and a quota. It moves on to
-// a new bucket before the history of the old one becomes expensive to check.
+// versionedBuckets provides the simulated clients with a bucket that has versioning, object lock and a quota. It
+// switches to a new bucket before the recorded operations on the old one become expensive to check for
+// linearizability.
 type versionedBuckets struct {
 	mu      sync.Mutex
 	number  int
@@ -39,7 +40,7 @@ func (v *versionedBuckets) pick() *versionedBucket {
 	return v.current
 }
 
-// askVersioned is ask for a versioned bucket.
+// askVersioned performs one random operation on a versioned bucket, and records its result.
 func (w *world) askVersioned(ctx context.Context, c *history.Client, b *versionedBucket, p *process, rng *rand.Rand) {
 	if !b.created.Load() {
 		err := p.CreateBucket(ctx, Bucket{Name: b.name, Owner: "me", Versioning: VersioningEnabled, ObjectLock: true})
@@ -51,7 +52,7 @@ func (w *world) askVersioned(ctx context.Context, c *history.Client, b *versione
 	b.asked.Add(1)
 	in, part := b.Next(rng), p.part(1)
 	if in.Kind == history.PutObject || in.Kind == history.PutPart {
-		in.Parts = []history.Part{tell(part)}
+		in.Parts = []history.Part{historyPart(part)}
 	}
 	pending := c.Begin(in)
 	out, err := p.performVersioned(ctx, in, part)
@@ -122,7 +123,7 @@ func (p *process) readVersion(ctx context.Context, in history.Input) (history.Ou
 	if o.Lock.Mode != 0 {
 		lock.Mode, lock.Until = map[LockMode]history.Mode{Governance: history.Governance, Compliance: history.Compliance}[o.Lock.Mode], o.Lock.Until.Unix()
 	}
-	return history.Output{ETag: o.ETag, Size: o.Size, Parts: tellAll(parts, false), Version: string(o.VersionID), Lock: &lock}, nil
+	return history.Output{ETag: o.ETag, Size: o.Size, Parts: historyParts(parts, false), Version: string(o.VersionID), Lock: &lock}, nil
 }
 
 func (p *process) deleteVersion(ctx context.Context, in history.Input) (history.Output, error) {
