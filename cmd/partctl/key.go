@@ -270,7 +270,7 @@ You can interrupt the command and run it again.`,
 // resealed is what "key re-encrypt" did.
 type resealed struct {
 	admin.Resealed
-	DataKeys int             `json:"data_keys"` // of objects and uploads, that were sealed anew
+	DataKeys int             `json:"data_keys"` // re-encrypted data keys of objects and uploads
 	Lost     int             `json:"lost"`      // of these, that the node cannot open
 	Others   []admin.NodeRef `json:"others"`    // nodes that may still seal with another key
 }

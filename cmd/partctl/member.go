@@ -386,8 +386,8 @@ func nameOf(l admin.MemberList, id layout.NodeID) string {
 // memberPoll is how often a waiting command looks.
 const memberPoll = 200 * time.Millisecond
 
-// await looks until the change has been followed, or patience ends. The node
-// that is asked may itself have left.
+// await polls the member list until the change has taken effect or m.wait has passed. It ignores
+// admin.ErrUnavailable, because the node that it polls may itself have left the registry.
 func (m *memberChange) await(ctx context.Context, c *admin.Client, l admin.MemberList) (admin.MemberList, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.wait)
 	defer cancel()

@@ -212,7 +212,7 @@ func (e *env) drainNode(ctx context.Context, c *admin.Client, d admin.StoreDecis
 	return err
 }
 
-// awaitDrained says how far a drain is, until it is done or patience ends.
+// awaitDrained shows the progress of a node's drain until the drain is done or wait has passed.
 func (e *env) awaitDrained(ctx context.Context, c *admin.Client, name string, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

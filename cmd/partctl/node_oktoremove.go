@@ -60,7 +60,7 @@ func (e *env) okToRemove(ctx context.Context, c *admin.Client, names []string) e
 	return err
 }
 
-// judgeRemoval checks every node with one of the names, because a new node can reuse a name.
+// evaluateRemoval checks every node that has one of the names, because a new node can reuse a name.
 func judgeRemoval(members []admin.Member, nodes []admin.Node, names []string) removalVerdict {
 	v := removalVerdict{Problems: []string{}, Unknown: []string{}}
 	for _, name := range names {

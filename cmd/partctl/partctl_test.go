@@ -253,7 +253,7 @@ func (f *fakeCluster) Scheme(context.Context) (admin.Scheme, error) {
 	}}, f.registry()
 }
 
-// ChangeScheme finds that 8+3 has no room.
+// ChangeScheme reports that there is not enough free space for 8+3.
 func (f *fakeCluster) ChangeScheme(_ context.Context, c admin.SchemeChange) (admin.SchemePlan, error) {
 	p := admin.SchemePlan{From: layout.Scheme{Data: 2, Parity: 1}, To: c.To, Done: !c.DryRun, Parts: 77, Bytes: 25 << 40, Seconds: 61200, Survives: layout.LevelZone}
 	if c.To.Data == 8 {

@@ -109,7 +109,7 @@ func stateOf(s admin.Store) string {
 	return string(s.State)
 }
 
-// marginHelp is what the verbs that take a store out of use have in common.
+// safetyCheckHelp is the help text shared by the commands that take a drive out of use.
 const marginHelp = `
 
 If there is too little redundancy or free space, nothing is changed and the exit
@@ -118,7 +118,7 @@ destructive change shows its plan and asks first, unless you add --yes.`
 
 const overrideDriveChecks = "`name` of an override: allow-data-loss (or no-margin) skips the checks of redundancy and free space"
 
-// newStoreDuty is a verb that decides about a store.
+// newDriveStateCommand returns a command that sets the state of a drive.
 func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
 	d := admin.StoreDecision{Duty: duty}
 	override, yes := "", false

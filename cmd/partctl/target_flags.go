@@ -110,7 +110,7 @@ func (f *targetFlags) request(cmd *cobra.Command, c *admin.Client, name string) 
 	return r, err
 }
 
-// maxSessionTokenFile is above the node's limit for a token, to leave room for white space.
+// maxSessionTokenFile is larger than the node's limit for a token, to allow for white space.
 const maxSessionTokenFile = 32 << 10
 
 // sessionToken returns nil if the token is to stay as it is.

@@ -50,7 +50,7 @@ func (e *env) watched(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// clearScreen has a terminal begin anew at its top.
+// clearScreen clears the terminal and moves the cursor to the top.
 const clearScreen = "\x1b[H\x1b[2J"
 
 // screen is the terminal that tables are shown on, nil if there is none.
