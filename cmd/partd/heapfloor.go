@@ -11,9 +11,9 @@ import (
 // By default, Go collects garbage whenever the heap has doubled. A node that serves small requests
 // has a live heap of a few MiB, so it would collect about a hundred times per second.
 const (
-	// The collector should not run before the heap has room for the allocations of floorInterval,
-	// up to heapFloor. A lightly loaded node keeps a small heap, because touching new pages would
-	// cost it more than its few collections.
+	// The garbage collector should not run before the heap can hold the allocations of one floorInterval, up to
+	// heapFloor. A lightly loaded node keeps a small heap, because touching new pages would cost more than its few
+	// collections.
 	heapFloor     = 32 << 20
 	floorInterval = 400 * time.Millisecond
 

@@ -168,8 +168,8 @@ func accept(cmd *cobra.Command, c node.Config, address, token string) (node.Conf
 	return c, errors.Join(errs...)
 }
 
-// hideToken moves the token from the arguments, which everybody on the machine can see for
-// as long as the node runs, to the environment.
+// hideToken moves the join token from the arguments to the environment, because every user of the machine can see
+// the arguments for as long as the node runs.
 func hideToken(args, environ []string) (_, _ []string, hidden bool) {
 	if len(args) < 2 || args[1] != "join" {
 		return args, environ, false

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Everybody on a machine sees the arguments of a process, and only its user its environment.
+// Every user of a machine can see the arguments of a process, but only its owner can see its environment.
 func TestTheTokenLeavesTheProcessList(t *testing.T) {
 	for _, tc := range []struct{ args, want, env string }{
 		{"partd join a --token secret --data-dir d", "partd join a --data-dir d", "PARTSTORE_JOIN_TOKEN=secret"},

@@ -111,7 +111,7 @@ func (a account) takeOver(c node.Config) error {
 			takes = a.takesOnDrive
 		}
 		err := datadir.Owner{UID: a.uid, GID: a.gid}.TakeFrom(dir, func(name string) bool { return takes(dir, name) })
-		// Some file systems have no owners, and let everybody write.
+		// Some file systems have no owners, and let any user write.
 		if err != nil && (a.isDenied(dir, fullAccess) || a.isDenied(filepath.Join(dir, datadir.IdentityFile), unix.R_OK)) {
 			return fmt.Errorf("MINIO_USERNAME: %w; change their owner yourself, or remove the variable", err)
 		}
