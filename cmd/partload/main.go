@@ -21,7 +21,8 @@ func main() {
 		debug.SetMemoryLimit(memoryLimit)
 		debug.SetGCPercent(400) // the heap is small, and CPU time is what the harness must spare
 	}
-	// Neither a lost terminal nor a closed pipe may end the process before it has mended its faults.
+	// Neither a lost terminal nor a closed pipe may end the process before it has undone the faults that it
+	// injected.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ending := []os.Signal{syscall.SIGTERM, syscall.SIGINT}
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup

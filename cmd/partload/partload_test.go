@@ -19,8 +19,8 @@ import (
 // asProgram, in its environment, makes the test program partload.
 const asProgram = "PARTLOAD_TEST_AS_PROGRAM"
 
-// TestMain fails if goroutines outlive the tests, other than net/http's half
-// second of patience with a connection that it has answered and shut.
+// TestMain fails if goroutines outlive the tests. The exception is the goroutine in which net/http waits half a
+// second before it closes a connection after the last response.
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		main()
