@@ -55,7 +55,7 @@ func check(t *testing.T, p []byte, cut func(left int) int) {
 	}
 }
 
-// The SHA-256 begins anew wherever a piece ends, and the MD5 goes on.
+// The SHA-256 restarts at the end of each piece, while the MD5 continues across pieces.
 func TestPieces(t *testing.T) {
 	random := testrand.New(t)
 	whole := make([]byte, 2*atOnce)
