@@ -99,8 +99,8 @@ func newChain(in Input) chain {
 	return c
 }
 
-// lose is a step up. One that leaves no margin loses data at once if a chunk of
-// the slots that are left is bad and nobody knows.
+// lose adds a transition to a state with more lost slots. If that state has no redundancy left, data is lost
+// immediately when one of the remaining chunks has undetected corruption.
 func (c chain) lose(from, to int, rate float64, in Input) {
 	lost := len(c.rate) - 1
 	to = min(to, lost)
@@ -113,10 +113,9 @@ func (c chain) lose(from, to int, rate float64, in Input) {
 	c.rate[from][to] += rate * (1 - bad)
 }
 
-// lossRate is one over the mean time from state 0 to the last. The chain is
-// started anew whenever it gets there: then that is how often it does. The
-// elimination (Grassmann, Taksar, Heyman) subtracts nothing, so it is exact to the last
-// digits however rare the loss is.
+// lossRate returns the reciprocal of the mean time from state 0 to the last state. This equals the frequency of
+// data loss if the chain restarts whenever it reaches the last state. The elimination method (Grassmann, Taksar,
+// Heyman) uses no subtraction, so it stays accurate however rare the loss is.
 func (c chain) lossRate() float64 {
 	lost := len(c.rate) - 1
 	n := lost // states that are left
