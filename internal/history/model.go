@@ -31,7 +31,7 @@ type upload struct {
 	id    string
 	parts []Part // by number; nil once it ended
 	ended bool
-	wish  string // what completed it; "" if it was aborted
+	wish  string // the parts that its Complete listed; "" if it was aborted
 	etag  string // of the object it became
 }
 
@@ -76,7 +76,7 @@ func (s *state) do(in Input, out Output) (Output, *state) {
 	panic(in.Kind.String())
 }
 
-// judge says whether the conditions of an operation hold.
+// checkConditions returns OK if the conditions of an operation hold, and otherwise the outcome of their failure.
 func (s *state) judge(in Input) Outcome {
 	switch {
 	case in.IfETag != "" && s.object == nil:
@@ -167,7 +167,7 @@ func ETagOf(parts []Part) string {
 	return fmt.Sprintf("%x-%d", sums.Sum(nil), len(parts))
 }
 
-// wishOf is what a Complete asks for: a repeat must ask for the same.
+// partListOf encodes the parts that a Complete lists. A repeated Complete must list the same parts.
 func wishOf(parts []Part) string {
 	var b strings.Builder
 	for _, p := range parts {

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// patience bounds every check; no claim about speed.
+// checkTimeout limits every check. It is not a performance requirement.
 const patience = time.Minute
 
 // script writes a history by hand. Time passes by one with every call and

@@ -19,8 +19,8 @@ type Workload struct {
 	objects  int64               // in the latest listing
 }
 
-// NewWorkload returns a workload for an empty bucket with versioning and object lock. Its quotas
-// leave room for a few more parts of about the given size.
+// NewWorkload returns a workload for an empty bucket with versioning and object lock. Its quotas allow a few more
+// parts of about the given size.
 func NewWorkload(bucket string, partSize int64) *Workload {
 	return &Workload{bucket: bucket, partSize: partSize, versions: map[string][]string{}, uploads: map[string]string{}}
 }
