@@ -153,7 +153,7 @@ func (c *client) beginWrite(o *operation) (end func(ledger.Outcome) error, err e
 	}, nil
 }
 
-// spend charges a request to the bounds of the run. One that frees room is always sent.
+// spend counts a request against the limits of the run. A request that frees space is always sent.
 func (l *Load) spend(i ledger.Intent) error {
 	switch {
 	case l.requests.Add(1) > l.cfg.MaxRequests:

@@ -31,7 +31,7 @@ type Cluster struct {
 type driver interface {
 	// can says why a fault is not possible, and changes nothing.
 	can(ctx context.Context, f Fault, node int) error
-	// steps are how a fault is done and how it is undone. mend follows also a hurt that failed.
+	// steps returns the steps that inject a fault and undo it. undo is also called after inject has failed.
 	steps(f Fault, node int) (hurt, mend step)
 }
 
@@ -40,7 +40,7 @@ type step func(context.Context) error
 // stepTimeout bounds a step.
 const stepTimeout = 3 * time.Minute
 
-// finish takes a step to its end, also if ctx ends: nobody could mend half a step.
+// finish runs a step to completion even if ctx ends, because half a step could not be undone.
 func (s step) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
@@ -94,8 +94,8 @@ func (c *Cluster) can(ctx context.Context, f Fault) error {
 	return nil
 }
 
-// Hurt does a fault to some nodes at once, now, whatever times and nodes f names. It lasts
-// until the first call of mend. After an error nothing is left to mend.
+// Inject injects a fault into the given nodes at once, ignoring the times and nodes in f. The fault lasts until
+// the first call of undo. If Inject returns an error, there is nothing to undo.
 func (c *Cluster) Hurt(ctx context.Context, f Fault, nodes ...int) (mend func() error, err error) {
 	f.Nodes, f.Role, f.For = nodes, "", longest
 	if err := errors.Join(f.validate(nil), c.can(ctx, f)); err != nil {

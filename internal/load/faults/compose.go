@@ -94,7 +94,7 @@ func (k container) connect() step {
 	return command(append(args, k.peerNetwork(), k.Name)...)
 }
 
-// recreate has Compose make the container anew, of the same files and another image.
+// recreate makes Compose recreate the container from the same files, with another image.
 func (d *composeDriver) recreate(k container, image string) step {
 	return func(ctx context.Context) error {
 		d.composing.Lock()

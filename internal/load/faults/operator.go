@@ -117,8 +117,8 @@ func (a api) clean(ctx context.Context) error {
 	})
 }
 
-// replacing does what the manual tells an operator: "store replace" for the stores that the
-// node had, so that it may join anew under its name.
+// replacing returns the steps that let a wiped node join again under its old name. note records the node's ID
+// before the wipe, and giveUp marks the drives of that ID dead, as an operator would.
 func (a api) replacing(node int) (note, giveUp step) {
 	var old layout.NodeID
 	note = a.forNodes(func(_ context.Context, _ *admin.Client, n admin.Node) error {
@@ -142,7 +142,7 @@ func (a api) replacing(node int) (note, giveUp step) {
 	return note, giveUp
 }
 
-// forNodes is a step that visits all nodes of the registry, and begins anew after an error.
+// forNodes returns a step that visits all nodes of the registry, and starts over after an error.
 func (a api) forNodes(visit func(context.Context, *admin.Client, admin.Node) error) step {
 	q := func(ctx context.Context, c *admin.Client) error {
 		list, err := c.Nodes(ctx)

@@ -79,7 +79,7 @@ func clusterOf(project string, all []container) (*Cluster, error) {
 
 // container is what the engine says of one.
 type container struct {
-	Name   string // stays when Compose makes the container anew
+	Name   string // does not change when Compose recreates the container
 	State  struct{ Status string }
 	Config struct {
 		Image  string

@@ -21,16 +21,16 @@ type Mark struct {
 	Do     Kind      `json:"do"`
 	Nodes  []string  `json:"nodes"`
 	Begin  time.Time `json:"begin"`
-	Mended time.Time `json:"mended,omitzero"`
+	Mended time.Time `json:"mended,omitzero"` // when the fault was undone
 	Clean  time.Time `json:"clean,omitzero"`
 	Error  string    `json:"error,omitempty"`
 }
 
 func (m Mark) String() string { return string(m.Do) + " " + strings.Join(m.Nodes, " ") }
 
-// Run takes the cluster through a plan, and tells progress, if not nil, of each step. Faults
-// overlap only where the plan says so: any other waits until the cluster is clean. The first
-// error ends the plan, and so does the end of ctx; Run mends all faults before it returns.
+// Run injects the faults of a plan, and reports each step to progress unless that is nil. Faults overlap only
+// where the plan says so; every other fault waits until the cluster is clean. The plan stops at the first error or
+// when ctx ends. Run undoes all faults before it returns.
 func (c *Cluster) Run(ctx context.Context, p Plan, progress func(line string)) ([]Mark, error) {
 	start := time.Now()
 	if err := c.Check(ctx, p); err != nil {
@@ -107,7 +107,7 @@ func (r *run) round(ctx context.Context, faults []Fault) error {
 	return err
 }
 
-// fault does one fault, lets it last, and mends it.
+// fault injects one fault, waits for its duration, and undoes it.
 func (r *run) fault(ctx context.Context, f Fault) error {
 	patience, cancel := context.WithTimeout(ctx, r.settle)
 	defer cancel()

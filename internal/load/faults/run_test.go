@@ -56,7 +56,7 @@ func (m *model) clean(context.Context) error {
 func TestRun(t *testing.T) {
 	for _, tc := range []struct {
 		name, plan string
-		marks      string // with the seconds of begin, mended and clean
+		marks      string // with the seconds at which each fault began, was undone, and was clean
 		err        error
 	}{
 		{

@@ -1,5 +1,5 @@
-// Package judge evaluates reports: whether a run met its objectives, whether two runs differ
-// significantly, and whether a run was long enough. An objective that was not measured fails.
+// Package analysis evaluates reports: whether a run met its objectives, whether two runs differ significantly, and
+// whether a run was long enough. An objective that was not measured fails.
 package judge
 
 import (
@@ -84,7 +84,7 @@ func (t term) covers(name string) bool {
 	return name == t.op || t.op != "list" && strings.HasPrefix(name, t.op+"_")
 }
 
-// Judge holds a report against the objectives.
+// Evaluate compares a report with the objectives.
 func (slo SLO) Judge(r *report.Report) (all []report.Objective) {
 	for _, t := range slo {
 		v := t.measure(r) / units(t.figure)[t.unit]

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// patience bounds every wait; no claim about speed.
+// waitTimeout limits every wait. It is not a performance requirement.
 const patience = 30 * time.Second
 
 // unavailable is why there are no networks here.

@@ -11,8 +11,8 @@ type Fault struct {
 	Do      string   `json:"do"`
 	Nodes   string   `json:"nodes"`
 	Began   float64  `json:"began_seconds"`
-	Mended  float64  `json:"mended_seconds"`
-	ToClean *float64 `json:"to_clean_seconds"` // from Mended; nil: not seen
+	Mended  float64  `json:"mended_seconds"`   // when the fault was undone
+	ToClean *float64 `json:"to_clean_seconds"` // counted from when the fault was undone; nil if never seen clean
 	Error   string   `json:"error,omitempty"`
 
 	Gap      float64 `json:"without_success_ms"`

@@ -79,7 +79,7 @@ func (r *Report) overTime(name string, width int) []chart.Plot {
 }
 
 func (r *Report) bands(numbered bool) (bands []chart.Band) {
-	room := 0.0 // from where on a number does not touch the one before
+	room := 0.0 // the earliest time at which a label does not overlap the previous one
 	for i, f := range r.Faults {
 		b := chart.Band{From: f.Began, To: f.Mended, Class: "fault", Title: f.Do + " " + f.Nodes}
 		if numbered && f.Began >= room {

@@ -81,7 +81,7 @@ type Host struct {
 	PeakRSSBytes int64   `json:"peak_rss_bytes"`
 }
 
-// Objective is one term of an SLO, judged.
+// Objective is the result of evaluating one term of an SLO.
 type Objective struct {
 	Term     string `json:"term"`
 	Measured string `json:"measured"`

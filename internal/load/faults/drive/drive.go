@@ -14,7 +14,7 @@ import (
 
 const (
 	largest = 16 << 30           // file system that is filled
-	filler  = "filled-by-faults" // the file that takes the room
+	filler  = "filled-by-faults" // the file that uses up the free space
 )
 
 // CanFill says why the drive at dir must not be filled.
@@ -33,7 +33,7 @@ func CanFill(dir string) error {
 	return nil
 }
 
-// Fill takes room until so many percent of the drive are in use.
+// Fill uses up free space until the given percentage of the drive is in use.
 func Fill(dir string, percent int) (err error) {
 	if err := CanFill(dir); err != nil {
 		return err
@@ -56,7 +56,7 @@ func Fill(dir string, percent int) (err error) {
 	return errors.Join(err, f.Close())
 }
 
-// Free gives back the room that Fill took.
+// Free releases the space that Fill used.
 func Free(dir string) error { return os.RemoveAll(filepath.Join(dir, filler)) }
 
 // Wipe removes everything in dir.
