@@ -6,8 +6,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Drive is the real file system, but for its room: of 1 TiB so many percent are
-// taken. Every node has one, so that no test hears how full the machine is.
+// Drive is the real file system, except that it reports a capacity of 1 TiB, of which Taken percent are in use.
+// Every node has one, so that no test depends on how full the machine is.
 type Drive struct {
 	vfs.OS
 	Taken *atomic.Int64
