@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// patience bounds every wait; it is no claim about speed.
+	// waitTimeout limits every wait. It is not a performance requirement.
 	patience = 3 * time.Minute
 	// withheld is more than the closing boundary of a form, so that its file is incomplete too.
 	withheld = 12
