@@ -55,13 +55,13 @@ type File interface {
 	io.Closer
 	// WriteBuffers writes the buffers one behind the other, the first at off.
 	WriteBuffers(buffers [][]byte, off int64) error
-	// Allocate makes the file at least end bytes long and finds room on the
-	// drive for those from start on. What was not written reads as zeros. It
-	// wraps errors.ErrUnsupported where the file system cannot.
+	// Allocate makes the file at least end bytes long, and reserves space on the drive for the bytes from start to
+	// end. Bytes that were not written read as zeros. The error wraps errors.ErrUnsupported if the file system
+	// cannot reserve space.
 	Allocate(start, end int64) error
-	// Punch gives the room of the bytes from start to end back; they read as
-	// zeros, and the length stays. Like a write it is durable after Sync. It
-	// wraps errors.ErrUnsupported where the file system cannot.
+	// Punch frees the space of the bytes from start to end. They then read as zeros, and the length of the file
+	// does not change. Like a write, it is durable after Sync. The error wraps errors.ErrUnsupported if the file
+	// system cannot punch holes.
 	Punch(start, end int64) error
 	// Size returns the length in bytes.
 	Size() (int64, error)

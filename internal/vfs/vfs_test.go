@@ -138,7 +138,7 @@ func testContent(t *testing.T, fsys vfs.FS, dir string) {
 	checkError(t, "second Close", f.Close(), fs.ErrClosed)
 }
 
-// testRoom writes several buffers at once and gives room back.
+// testSpace writes several buffers at once and frees their space.
 func testRoom(t *testing.T, fsys vfs.FS, dir string) {
 	must(t, vfs.MkdirAll(fsys, dir))
 	name := path.Join(dir, "f")
