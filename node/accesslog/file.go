@@ -13,8 +13,7 @@ const (
 	fileBytes = 100 << 20
 )
 
-// file is a file that begins anew when it is full: path is the newest, path.1 the one
-// before, and so on.
+// file is a log file that is rotated when it is full: path is the newest file, path.1 the previous one, and so on.
 type file struct {
 	path string
 	size int64
