@@ -35,8 +35,8 @@ type AccessService interface {
 	// DeleteKey ends an access key for good.
 	DeleteKey(ctx context.Context, id string) error
 
-	// ResealKeys seals every key anew that the first sealing key of the node
-	// did not seal, and returns how many there were.
+	// ResealKeys re-encrypts every key that is not encrypted with the node's first key-encryption key, and returns
+	// how many there were.
 	ResealKeys(ctx context.Context) (int, error)
 
 	// ResealDataKeys does the same for some of the objects and uploads that the
@@ -143,14 +143,14 @@ type KeyList struct {
 
 // Resealed is the answer to "key reseal".
 type Resealed struct {
-	Keys    int `json:"keys"`              // that were sealed anew
+	Keys    int `json:"keys"`              // the number of keys that were re-encrypted
 	Targets int `json:"targets,omitempty"` // whose credentials were re-encrypted
 }
 
 // ResealedData is one step of "key reseal" through the objects and uploads.
 type ResealedData struct {
 	Seen   int    `json:"seen"`           // objects and uploads that were looked at
-	Sealed int    `json:"sealed"`         // whose keys were sealed anew
+	Sealed int    `json:"sealed"`         // the number of rows whose keys were re-encrypted
 	Lost   int    `json:"lost"`           // whose keys this node cannot open
 	Next   []byte `json:"next,omitempty"` // where to go on; none at the end
 
@@ -206,7 +206,7 @@ func (h *handler) deleteKey(ctx context.Context, id string) error {
 	return h.cfg.Service.DeleteKey(ctx, id)
 }
 
-// ResealKeys seals every key anew that the node's first sealing key did not seal.
+// ResealKeys re-encrypts every key that is not encrypted with the node's first key-encryption key.
 func (c *Client) ResealKeys(ctx context.Context) (Resealed, error) {
 	return resealKeys.Call(ctx, c, None{})
 }

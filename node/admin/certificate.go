@@ -25,7 +25,7 @@ const (
 	shortLife = 7 * 24 * time.Hour
 )
 
-// DescribeCertificate judges a certificate at a time.
+// DescribeCertificate describes a certificate and its validity at the given time.
 func DescribeCertificate(leaf *x509.Certificate, now time.Time) Certificate {
 	notice, left := renewBefore, leaf.NotAfter.Sub(now)
 	if life := leaf.NotAfter.Sub(leaf.NotBefore); life <= shortLife {

@@ -39,8 +39,8 @@ type DriveReplacement struct {
 // ReplacedDrive is the response to a DriveReplacement.
 type ReplacedDrive struct {
 	StorePlan
-	// Duty is the new state of the old drive. A drive that can still be read is draining or out, and
-	// its node marks it dead once it is empty.
+	// Duty is the new state of the old drive. A drive that can still be read becomes draining or out, and its node
+	// marks it dead once it is empty.
 	Duty string     `json:"duty"`
 	New  AddedDrive `json:"new_drive"`
 }

@@ -115,8 +115,7 @@ func (e *Error) Error() string {
 	return e.Message
 }
 
-// Unwrap returns the sentinel that the code stands for. A code this client does
-// not know is judged by its status.
+// Unwrap returns the sentinel error for the code. If this client does not know the code, the HTTP status decides.
 func (e *Error) Unwrap() error {
 	for _, row := range errorTable {
 		if row.code == e.Code {

@@ -47,7 +47,7 @@ type Growth struct {
 	Seconds     float64 `json:"growth_seconds"` // over which that was measured; 0: not yet
 }
 
-// Space is the room of the stores that are up and in.
+// Space is the capacity and free space of the drives that are up and in the state "in".
 type Space struct {
 	CapacityBytes int64 `json:"capacity_bytes"`
 	FreeBytes     int64 `json:"free_bytes"`

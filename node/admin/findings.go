@@ -113,7 +113,7 @@ type finding struct {
 	code     string
 	health   Health
 	severity Severity
-	patience time.Duration // for which it lasts before somebody is called; 0: nobody is
+	patience time.Duration // how long the finding must last before its alert fires; 0 if it has no alert
 	means    string
 	risk     string
 	do       string

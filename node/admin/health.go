@@ -57,7 +57,7 @@ func (s *Status) otherSetting() string {
 		s.Node.Name, s.Setting, s.Scheme, s.Setting)
 }
 
-// LittleRoom reports whether the room of a registry is low, or none.
+// LittleRoom reports whether the free space of a registry, as in Status.Room, is "low" or "none".
 func LittleRoom(room string) bool { return room == "low" || room == "none" }
 
 // registryFull reports whether the leader refuses what adds to the registry.

@@ -23,7 +23,7 @@ func TestCountGroups(t *testing.T) {
 	}
 	for id, slots := range [][]int{
 		{0, 1, 2, 3},          // a group of a scheme of four: whole
-		{0, 1, 2, 3, 4, 5},    // four of six: no margin
+		{0, 1, 2, 3, 4, 5},    // four of six: no redundancy left
 		{1, 2, 3, 4, 5, 6},    // three of six: unreadable
 		{0, 1, 2, 3, 4, 5, 6}, // four of seven
 	} {

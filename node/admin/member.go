@@ -40,7 +40,7 @@ type MemberList struct {
 type Member struct {
 	NodeRef
 	Role         Role    `json:"role"`
-	Wish         string  `json:"wish"` // of operators: "none", "vote", "no-vote" or "gone"
+	Wish         string  `json:"wish"` // the desired role that an operator set: "none", "vote", "no-vote" or "gone"
 	Alive        bool    `json:"alive"`
 	AppliedIndex *uint64 `json:"applied_index"` // null if the node could not be asked
 }

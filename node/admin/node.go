@@ -62,8 +62,8 @@ type Node struct {
 	// with another, and if the node could not be asked.
 	Damage string `json:"damage,omitempty"`
 
-	// Room is what the node's registry has on its disk, as in Status; "" if the node
-	// could not be asked.
+	// Room is the level of free space on the disk of the node's registry, as in Status.Room. It is "" if the node
+	// could not be queried.
 	Room string `json:"registry_room,omitempty"`
 
 	// Fault is what the disk of the node's registry did; "" unless the node
@@ -95,8 +95,8 @@ type Node struct {
 	// StallSeconds is for how long the node stands still again and again, because its
 	// machine has too much to do; 0 unless that is too long for its vote.
 	StallSeconds float64 `json:"stall_seconds,omitempty"`
-	// OtherHistory is how it showed that the others lack something that the node's
-	// registry has applied; "" unless the node stands aside for it.
+	// OtherHistory is the evidence of diverged metadata: the other nodes lack a change that this node's registry
+	// has applied. It is "" unless the node is quarantined for that reason.
 	OtherHistory string `json:"other_history,omitempty"`
 
 	// RestoreHold is true while the node frees no chunk because the registry was restored, and

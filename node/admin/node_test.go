@@ -6,8 +6,8 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// TestReplacedIsNotPresent: what was replaced is not listed, and counts neither as a
-// store nor as room; all that may be needed, or come back, is listed.
+// Nodes and drives that were replaced are not listed, and count neither as drives nor as capacity. All that may
+// still be needed, or may come back, are listed.
 func TestReplacedIsNotPresent(t *testing.T) {
 	const room = 1 << 30
 	up := Store{ID: layout.StoreID{1}, State: StoreUp, Duty: "in", Slots: 9, CapacityBytes: room, FreeBytes: room}

@@ -14,8 +14,8 @@ type SchemeService interface {
 	// Scheme says which schemes parts have. It looks at all of them.
 	Scheme(ctx context.Context) (Scheme, error)
 
-	// ChangeScheme has new parts cut up in another way, and the others stored anew, or only
-	// says what would follow. One that would not hold is an error wrapping ErrMargin.
+	// ChangeScheme sets the erasure coding scheme for new parts and has existing parts re-encoded. A dry run only
+	// returns the plan. If the change is not safe, the error wraps ErrMargin.
 	ChangeScheme(ctx context.Context, c SchemeChange) (SchemePlan, error)
 
 	// PauseScheme has the parts of other schemes stay where they are, or go on.
@@ -66,11 +66,11 @@ type SchemeGroups struct {
 	Bytes    int64         `json:"bytes"` // of payload
 }
 
-// SchemeChange is an operator's wish.
+// SchemeChange is a request to change the erasure coding scheme.
 type SchemeChange struct {
 	To     layout.Scheme `query:"to,required"`
 	DryRun bool          `query:"dry_run,required"` // only say what would follow
-	Force  bool          `query:"force,required"`   // though less would be survived, or there is no room
+	Force  bool          `query:"force,required"`   // proceed despite lower fault tolerance or too little free space
 	// NoMargin is Force that also allows scheme 1+0, which has no redundancy.
 	NoMargin bool `query:"no_margin"`
 }
@@ -87,10 +87,10 @@ type SchemePlan struct {
 	To       layout.Scheme `json:"to"`
 	Done     bool          `json:"done"`
 	Groups   int           `json:"groups"`  // to be made for it
-	Parts    int64         `json:"parts"`   // to be stored anew
+	Parts    int64         `json:"parts"`   // the number of parts to re-encode
 	Bytes    int64         `json:"bytes"`   // to be read and written for that
 	Seconds  int64         `json:"seconds"` // that it takes at least, at the current repair bandwidth and client load
-	Room     int64         `json:"room"`    // bytes it takes meanwhile
+	Room     int64         `json:"room"`    // free space that the re-encoding needs, in bytes
 	Free     int64         `json:"free"`    // that there are
 	Before   layout.Level  `json:"survived_before"`
 	Survives layout.Level  `json:"survived_after"`

@@ -34,7 +34,8 @@ func (s *Status) date(events []Event) {
 	}
 }
 
-// patience is how often a finding is there, or not, before it counts as begun or ended.
+// A finding counts as begun after looksToBegin consecutive checks have found it, and as ended after looksToEnd
+// consecutive checks have not.
 const (
 	looksToBegin = 2
 	looksToEnd   = 6

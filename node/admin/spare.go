@@ -9,8 +9,8 @@ type SpareCount struct {
 	Parts  int64 `json:"parts"`
 }
 
-// Margins are the groups and parts of the whole cluster by their spare chunks, on the
-// stores that the answering node takes for alive now.
+// Margins describes the redundancy of the cluster. It counts all groups and parts by their number of spare chunks,
+// on the drives that the responding node currently considers alive.
 type Margins struct {
 	// BySpare has every step from -1 to the most parity that a group has.
 	BySpare []SpareCount `json:"by_spare"`

@@ -12,7 +12,7 @@ type Health string
 // The values of Health, best first.
 const (
 	HealthOK          Health = "ok"          // every part can be whole, every write finds all its stores
-	HealthDegraded    Health = "degraded"    // everything is served, with less margin than the scheme wants
+	HealthDegraded    Health = "degraded"    // everything is served, but with less redundancy than the scheme provides
 	HealthUnavailable Health = "unavailable" // some reads or writes fail
 )
 
@@ -120,12 +120,11 @@ type Status struct {
 	// DataDir is the data directory of the answering node.
 	DataDir string `json:"data_dir,omitempty"`
 
-	// Room is what the answering node's registry has on its disk: "enough",
-	// "low" or "none".
+	// Room is the level of free space on the disk of the responding node's registry: "enough", "low" or "none".
 	Room string `json:"registry_room"`
 
-	// Tight are the nodes whose registry has little room, and TightVoters how many of
-	// them vote. While a majority does, what adds to the registry is refused.
+	// Tight lists the nodes whose registry is low on free space, and TightVoters is how many of them are voters.
+	// While they are a majority of the voters, changes that grow the registry are refused.
 	Tight       []NodeRef `json:"registry_tight,omitempty"`
 	TightVoters int       `json:"registry_tight_voters,omitempty"`
 
@@ -175,13 +174,12 @@ type NodeCounts struct {
 	Retired int `json:"retired"`
 }
 
-// StoreCounts counts stores and adds up their room. A fenced store is neither
-// up nor down: its node answers, it reads, and it takes no more writes. Stores that
-// were replaced do not count, and retired ones have no room.
+// StoreCounts counts drives and adds up their space. A fenced drive is neither up nor down: its node responds, and
+// it serves reads but refuses writes. Drives that were replaced are not counted, and retired drives add no space.
 type StoreCounts struct {
 	Total int `json:"total"`
 	Up    int `json:"up"`
-	// Of those up, by how much of their room is taken.
+	// Full, Over90 and Over80 count the drives that are up by how much of their space is in use.
 	Full     int `json:"full"`      // all that chunks may take: no new ones go there
 	Over90   int `json:"over_90"`   // percent, and not full
 	Over80   int `json:"over_80"`   // percent, and not over 90
@@ -195,8 +193,8 @@ type StoreCounts struct {
 	Retired       int   `json:"retired"` // out or dead, and others have all that was theirs
 	CapacityBytes int64 `json:"capacity_bytes"`
 	FreeBytes     int64 `json:"free_bytes"` // of the stores that are up
-	// Waiting is how many slots stores hold that are out or dead: no other has taken
-	// them over yet, or has room for them.
+	// Waiting is the number of slots that are still assigned to drives that are out or dead, because no other
+	// drive has taken them over yet or has enough free space for them.
 	Waiting int `json:"waiting"`
 }
 
@@ -208,7 +206,7 @@ type GroupCounts struct {
 	Total         int `json:"total"`
 	Whole         int `json:"whole"`          // all slots up
 	Degraded      int `json:"degraded"`       // a slot is down; one more loss is survived
-	WithoutMargin int `json:"without_margin"` // readable, and the next loss is not survived
+	WithoutMargin int `json:"without_margin"` // readable, but without redundancy
 	Unreadable    int `json:"unreadable"`     // fewer than k slots can be read
 	// AtRisk is every group that is not whole. Parts in these groups, and no
 	// others, count as at risk. Parts are spread evenly over groups, so

@@ -8,17 +8,17 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// StopService judges whether nodes may be stopped.
+// StopService evaluates whether nodes can be stopped safely.
 type StopService interface {
-	// JudgeStop says what would be if nodes were stopped together. A node that
-	// is not known is an error wrapping ErrNotFound.
+	// JudgeStop evaluates what would happen if the nodes were stopped together. If a node is unknown, the error
+	// wraps ErrNotFound.
 	JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error)
 }
 
 // StopVerdict says what would be without some nodes.
 type StopVerdict struct {
-	// Margin is how many more stores the worst group could lose and still be
-	// read; negative: parts in it could not be read meanwhile.
+	// Margin is the remaining fault tolerance: how many more drives the worst group could lose and still be
+	// readable. If it is negative, parts in that group would be unreadable while the nodes are stopped.
 	Margin   int      `json:"margin"`
 	Voters   int      `json:"voters"`                   // of the registry, that would be left and answer
 	Majority int      `json:"majority"`                 // of voters, that the registry needs
@@ -30,7 +30,7 @@ type StopVerdict struct {
 
 var checkStop = shows[string, StopVerdict]("GET /v1/stop").parameter("nodes,required")
 
-// JudgeStop says what would be if nodes were stopped together.
+// JudgeStop evaluates what would happen if the nodes were stopped together.
 func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerdict, error) {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {

@@ -24,7 +24,7 @@ type Store struct {
 	State         StoreState     `json:"state"`
 	CapacityBytes int64          `json:"capacity_bytes"`
 	FreeBytes     int64          `json:"free_bytes"` // that chunks may take; -1 if unknown
-	Full          bool           `json:"full"`       // takes no new chunks for want of room
+	Full          bool           `json:"full"`       // has no free space for new chunks
 
 	// Of what only the node knows; nothing if it could not be asked.
 	Dir   string  `json:"dir"`             // where it is, or was seen last
@@ -49,7 +49,7 @@ type Store struct {
 	// MissingChunks is at least how many chunks the drive was found to lack, and has not healed yet.
 	MissingChunks int `json:"missing_chunks,omitempty"`
 
-	Duty     string `json:"duty"`             // in, draining, out or dead
+	Duty     string `json:"duty"`             // drive state: in, draining, out or dead
 	Reason   string `json:"reason,omitempty"` // for that, if it was decided
 	Version  uint64 `json:"version"`          // of the decision
 	Slots    int    `json:"slots"`            // of groups, that it holds
@@ -67,7 +67,7 @@ type RefusedDir struct {
 	Fault string `json:"fault"`
 }
 
-// percentTaken is how much of the store's room is taken; 0 if that is not known.
+// percentTaken returns the percentage of the drive's capacity that is in use, or 0 if that is unknown.
 func (s Store) percentTaken() int {
 	if s.CapacityBytes <= 0 || s.FreeBytes < 0 {
 		return 0
@@ -88,22 +88,22 @@ func (s Store) Retired() bool {
 
 // StoreService decides about stores.
 type StoreService interface {
-	// DecideStore records an operator's decision about a store, or only says
-	// what would follow. One that would not hold is an error wrapping ErrMargin.
+	// DecideStore records an operator's change to the state of a drive. A dry run only returns the plan. If the
+	// change is not safe, the error wraps ErrMargin.
 	DecideStore(ctx context.Context, d StoreDecision) (StorePlan, error)
 }
 
-// ErrMargin reports a decision that would leave parts without a margin, or that
-// nobody has room to follow.
+// ErrMargin reports a change that would leave parts without redundancy, or for which the other drives lack free
+// space.
 var ErrMargin = errors.New("not enough redundancy or free space")
 
 // StoreDecision is an operator's decision about a store.
 type StoreDecision struct {
 	Store   layout.StoreID `query:"store,required"`
-	Duty    string         `query:"duty"` // in, draining, out or dead
+	Duty    string         `query:"duty"` // drive state: in, draining, out or dead
 	Reason  string         `query:"reason"`
 	DryRun  bool           `query:"dry_run,required"` // only say what would follow
-	NoRoom  bool           `query:"no_room,required"` // though margin or room would not hold
+	NoRoom  bool           `query:"no_room,required"` // skip the checks of redundancy and free space
 	Version uint64         `query:"version,required"`
 	// Besides are stores that are given up together with it, and take nothing over.
 	Besides []layout.StoreID `query:"besides"`
@@ -115,8 +115,8 @@ type StorePlan struct {
 	Slots   int    `json:"slots"`   // that go to other stores
 	Bytes   int64  `json:"bytes"`   // of chunks in them
 	Targets int    `json:"targets"` // nodes with a store that may take them
-	Room    int64  `json:"room"`    // free bytes of those
-	Margin  int    `json:"margin"`  // losses the worst group or part survives, once the store gives nothing any more
+	Room    int64  `json:"room"`    // free space of the targets, in bytes
+	Margin  int    `json:"margin"`  // fault tolerance of the worst group or part without this drive
 	Seconds int64  `json:"seconds"` // that it takes, at the current repair bandwidth and client load
 	Problem string `json:"problem,omitempty"`
 

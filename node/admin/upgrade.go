@@ -12,8 +12,8 @@ type UpgradeService interface {
 	// Upgrade says which version the cluster has, and what keeps it there.
 	Upgrade(ctx context.Context) (Upgrade, error)
 
-	// HoldUpgrade has the cluster keep its version, or lets go of it. If a member
-	// has pledged a later one it cannot be held: an error wrapping ErrRefused.
+	// HoldUpgrade makes the cluster keep its current version, or releases that hold. If the minimum version of a
+	// member is already higher, the cluster cannot be held, and the error wraps ErrRefused.
 	HoldUpgrade(ctx context.Context, hold bool) error
 }
 
@@ -33,7 +33,7 @@ type UpgradeMember struct {
 	NodeRef
 	Program string           `json:"program"`
 	Knows   metadata.Version `json:"knows"`
-	Pledged metadata.Version `json:"pledged"` // no program that does not know it may run there any more
+	Pledged metadata.Version `json:"pledged"` // minimum version: the node refuses releases that do not support it
 	Holds   bool             `json:"holds"`   // an operator wants no later version
 }
 
@@ -51,7 +51,7 @@ func (u *Upgrade) Common() metadata.Version {
 // Held reports whether an operator holds the version.
 func (u *Upgrade) Held() bool { return len(u.which(func(m UpgradeMember) bool { return m.Holds })) > 0 }
 
-// Bound are the members that have pledged more than the cluster has.
+// Bound returns the members whose minimum version is higher than the cluster version.
 func (u *Upgrade) Bound() []string {
 	return u.which(func(m UpgradeMember) bool { return m.Pledged > u.Version })
 }
