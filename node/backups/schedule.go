@@ -55,7 +55,7 @@ const (
 	longestPause = 15 * time.Minute
 	// neededInterval is how often Config.Needed is asked while it says no.
 	neededInterval = 20 * time.Second
-	// patience is how long a backup may be due, or under way, before that is reported.
+	// maxOverdue is how long a backup may be due, or in progress, before it is reported as overdue.
 	patience = time.Hour
 )
 
