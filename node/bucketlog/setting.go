@@ -16,7 +16,7 @@ import (
 // ErrInvalidTarget reports a bucket or prefix that logs cannot be written to.
 var ErrInvalidTarget = errors.New("invalid target for logging")
 
-// maxPrefix leaves room in a key for the rest of a log's name.
+// maxPrefix leaves space in an object key for the rest of a log's name.
 const maxPrefix = 512
 
 // Target is the logging setting of a bucket. It is stored as JSON after metadata.SubscriptionForm.
