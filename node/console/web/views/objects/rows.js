@@ -47,7 +47,7 @@ export function entryTable(entries, {folder, sort}, selected, actions) {
     ];
   }
 
-  const byDate = orders.get(sort).column === 'Modified'; // a phone has room for the size or the date
+  const byDate = orders.get(sort).column === 'Modified'; // a phone screen fits the size or the date, not both
   const columns = [
     {title: el('label', all), kind: 'narrow', cell: entry => el('label', boxes.get(entry))},
     {...sortable('Name', sort, actions.sort), kind: 'main', cell: entry => [
