@@ -20,7 +20,8 @@ func judge(check string, ok bool, found, cure string) admin.Check {
 	return admin.Check{Check: check, OK: ok, Found: found, Cure: cure}
 }
 
-// Serving judges why a node is not ready, or cannot be asked; nil if it is ready.
+// Serving checks whether a node is ready. err says why it is not ready or cannot be queried, and is nil if it is
+// ready.
 func Serving(err error) admin.Check {
 	if err == nil {
 		return judge("serves", true, "ready", "")
@@ -38,7 +39,8 @@ func Down(n admin.OfflineNode) admin.Check {
 // clockOff is far more than clocks differ that are kept in step, and far less than does harm.
 const clockOff = 5 * time.Second
 
-// Clock judges how far a clock is ahead of most others, or why that is not known.
+// Clock checks how far a clock is ahead of most other nodes' clocks. If that could not be measured, unknown says
+// why.
 func Clock(ahead time.Duration, unknown error) admin.Check {
 	const cure = "synchronize the clock: timedatectl set-ntp true"
 	switch ahead = ahead.Round(time.Millisecond); {
@@ -50,7 +52,7 @@ func Clock(ahead time.Duration, unknown error) admin.Check {
 	return judge("clock", ahead <= clockOff, fmt.Sprintf("%s ahead of most nodes", ahead), cure)
 }
 
-// Certificate judges the certificate for clients; nil is none.
+// Certificate checks the certificate for clients. c is nil if there is none.
 func Certificate(c *admin.Certificate) admin.Check {
 	const cure = "put a valid certificate and key in the files client_tls_cert and client_tls_key; no restart is needed"
 	switch {
@@ -63,7 +65,7 @@ func Certificate(c *admin.Certificate) admin.Check {
 	return judge("certificate", !c.Expired && !c.Expiring, found, cure)
 }
 
-// Backup judges the scheduled backups of a node; nil is none.
+// Backup checks the scheduled backups of a node. b is nil if none are scheduled.
 func Backup(b *admin.Backup) admin.Check {
 	if b == nil {
 		return judge("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
@@ -71,7 +73,7 @@ func Backup(b *admin.Backup) admin.Check {
 	return judge("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
 }
 
-// Keys judges the IDs of the key-encryption keys that a node lacks.
+// Keys checks that a node lacks no key-encryption key. missing holds the IDs of the keys that it lacks.
 func Keys(missing []string) admin.Check {
 	if len(missing) == 0 {
 		return judge("encryption keys", true, "no key-encryption key is missing", "")
@@ -80,8 +82,8 @@ func Keys(missing []string) admin.Check {
 		"add them to sealing_keys, or restore secrets.json, and restart the node")
 }
 
-// Alike judges what should be the same on all nodes, given by their names. Those fail that differ
-// from the most common.
+// Alike checks a value that should be the same on all nodes. values is keyed by node name. The check fails for
+// each node that differs from the most common value.
 func Alike(check string, values map[string]string, cure string) (checks []admin.Check) {
 	nodes := slices.Sorted(maps.Keys(values))
 	counts, common := map[string]int{}, ""

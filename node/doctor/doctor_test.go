@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// drive is the real file system with the room and the syncs of a test.
+// drive is the real file system, with the free space and sync latency that a test sets.
 type drive struct {
 	vfs.OS
 	free int64

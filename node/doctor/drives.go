@@ -69,7 +69,7 @@ func await(ctx context.Context, running <-chan singleflight.Result) (_ trial, en
 
 const lookAtDrive = "check that the drive is mounted, has free space and is owned by the user that runs partd; check dmesg for I/O errors"
 
-// Store judges a store that is not open, or takes no writes.
+// Store returns the failed check for a drive that is not open or refuses writes.
 func Store(dir, fault string) admin.Check {
 	return judge("drives", false, dir+": "+fault, lookAtDrive+"; if the drive has failed, run partctl drive replace")
 }

@@ -13,7 +13,7 @@ const (
 	ownMemory  = 256 << 20 // of a busy node, besides its clients' payload
 )
 
-// Limits judges what the process may have, if it is to hold so many bytes of payload.
+// Limits checks the resource limits of a process that must hold the given number of payload bytes.
 func Limits(payload int64) (checks []admin.Check) {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Names judges whether hosts, some with a port, have an address.
+// Names checks that each host resolves to an address. A host may include a port.
 func Names(ctx context.Context, lookup func(context.Context, string) ([]string, error), hosts []string) admin.Check {
 	failed := failures(hosts, func(host string) error {
 		if alone, _, err := net.SplitHostPort(host); err == nil {
@@ -26,7 +26,7 @@ func Names(ctx context.Context, lookup func(context.Context, string) ([]string, 
 	return judge("names", true, "all names in seeds and advertise resolve", "")
 }
 
-// Reach judges whether addresses of other nodes take connections.
+// Reach checks that the addresses of other nodes accept connections.
 func Reach(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), addrs []string) admin.Check {
 	failed := failures(addrs, func(addr string) error {
 		conn, err := dial(ctx, "tcp", addr)
@@ -41,7 +41,7 @@ func Reach(ctx context.Context, dial func(ctx context.Context, network, addr str
 	return judge("ports", true, fmt.Sprintf("all %d checked ports of other nodes are reachable", len(addrs)), "")
 }
 
-// Free judges whether a node that is not running could listen on addresses.
+// Free checks that a node that is not running could listen on the addresses.
 func Free(addrs []string) admin.Check {
 	failed := failures(addrs, func(addr string) error {
 		ln, err := net.Listen("tcp", addr)
