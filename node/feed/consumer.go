@@ -154,7 +154,7 @@ func (c *consumer) work(ctx context.Context) (next time.Time) {
 	}
 	if c.unsaved && !time.Now().Before(c.saveAt) {
 		c.save(ctx)
-		return time.Now() // keys that were set aside make room for others
+		return time.Now() // keys that were set aside free space in the window for others
 	}
 	if c.unsaved {
 		next = earliest(next, c.saveAt)
