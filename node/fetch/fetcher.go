@@ -41,11 +41,9 @@ const (
 	fetchStall       = time.Minute // without a byte
 )
 
-// Fetcher downloads for clients. A client chooses the URL and our network
-// position is not his, so it asks only servers that the operator named, and
-// never an address that is not public, whatever a name or a redirect leads to:
-// the address is judged when the connection is made to it, and no proxy stands
-// between.
+// Fetcher downloads URLs on behalf of clients. A client chooses the URL, but must not gain the node's access to
+// the network. So a Fetcher contacts only the servers that the operator listed, and only at public addresses,
+// wherever a name or a redirect leads. It checks the address when it connects, and uses no proxy.
 type Fetcher struct {
 	hosts  []string // host, or host:port for other than the usual port
 	public func(netip.Addr) bool
@@ -111,7 +109,7 @@ func New(cfg Config) *Fetcher {
 	return f
 }
 
-// judgeURL refuses a host that is not named.
+// checkURL refuses a host that the operator has not listed.
 func (f *Fetcher) judgeURL(u *url.URL) error {
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
 	usual := port == "" || port == map[string]string{"http": "80", "https": "443"}[u.Scheme]
@@ -121,7 +119,7 @@ func (f *Fetcher) judgeURL(u *url.URL) error {
 	return fmt.Errorf("%w: host %s", errNotAllowed, u.Host)
 }
 
-// judgeAddress is asked about each address before a connection is made to it.
+// checkAddress is called for each address before the dialer connects to it.
 func (f *Fetcher) judgeAddress(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
