@@ -28,8 +28,8 @@ func (o *Operator) ResealDataKeys(ctx context.Context, after []byte) (done admin
 	return done, err
 }
 
-// resealer seals data keys anew. Whoever stops it between any two of its calls leaves each
-// key with its old seal or the new one.
+// resealer re-encrypts data keys. It can be interrupted between any two calls: each key is then encrypted with
+// either its old key-encryption key or the new one.
 type resealer struct {
 	registry interface {
 		DataKeys(ctx context.Context, after []byte, limit int) (keys []metadata.HeldKey, seen int, next []byte, err error)
