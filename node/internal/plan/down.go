@@ -16,8 +16,8 @@ func allDown(nodes []admin.Node, drives []layout.StoreID) bool {
 	})
 }
 
-// rebuildable reports whether every part can be read from the drives that are left. Unlike the
-// margin, it counts a slot that is moving between such drives, because one of them has each chunk.
+// rebuildable reports whether every part can be read from the remaining drives. Unlike faultTolerance, it counts a
+// slot that is moving between two such drives, because one of them has each chunk.
 func rebuildable(left *layout.View, tallies []layout.Tally) bool {
 	lost := func(id layout.StoreID) bool { return !left.Stores[id].Alive }
 	v := &layout.View{Stores: left.Stores}

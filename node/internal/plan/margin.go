@@ -10,11 +10,11 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// What operators ask, and what they decide, is judged by what is left: a View in
-// which the stores that would go are not alive.
+// The functions in this file evaluate an operator's question or decision by what would remain. Their parameter
+// left is a layout.View in which the drives that would be removed or stopped are not alive.
 
-// margin is how many more stores the worst group could lose and still be read, and
-// how many groups cannot be read any more.
+// faultTolerance returns how many more drives the worst group could lose and still be readable, and how many
+// groups are unreadable.
 func margin(left *layout.View) (worst, unreadable int) {
 	counted := false
 	for _, g := range left.Groups {

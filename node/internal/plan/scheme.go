@@ -75,8 +75,8 @@ func survived(groups []layout.Group, scheme layout.Scheme, fleet *layout.Fleet) 
 	return worst
 }
 
-// ChangeScheme implements admin.Service. Whatever it does is in the registry, so that one
-// that ended half-way is finished by the same wish again.
+// ChangeScheme implements admin.Service. All its effects are recorded in the registry, so repeating the request
+// completes a change that was interrupted.
 func (p *Planner) ChangeScheme(ctx context.Context, c admin.SchemeChange) (plan admin.SchemePlan, err error) {
 	err = retryOnConflict(func() error {
 		plan, err = p.TryScheme(ctx, c, false)

@@ -57,7 +57,7 @@ func isMember(t metadata.Topology, id layout.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == id })
 }
 
-// judgeStop says what is left of a cluster without some nodes.
+// evaluateStop reports what would remain of a cluster without the nodes in stop.
 func judgeStop(left *layout.View, members []admin.Member, stop []layout.NodeID) admin.StopVerdict {
 	v := admin.StopVerdict{Problems: []string{}}
 	voters := 0
@@ -109,8 +109,7 @@ func without(view *layout.View, stop []layout.NodeID) *layout.View {
 	return &left
 }
 
-// JudgeParts adds to a verdict what becomes of the parts that survive less than their
-// groups.
+// EvaluateParts updates a verdict with the parts that have less redundancy than their groups.
 func JudgeParts(ctx context.Context, left *layout.View, count PartCounter, v *admin.StopVerdict) error {
 	tallies, err := count(ctx)
 	if err != nil {

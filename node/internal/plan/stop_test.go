@@ -111,7 +111,7 @@ func TestJudgeStopCountsChunksThatWait(t *testing.T) {
 			}
 			left := without(view, stop)
 			v := judgeStop(left, members, stop)
-			v.Problems = v.Problems[:0] // of groups, which TestJudgeStop has
+			v.Problems = v.Problems[:0] // drop the problems of groups, which TestEvaluateStop covers
 			if err := JudgeParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.margin || len(v.Problems) != tc.problems {
 				t.Errorf("%+v, %v, want margin %d and %d problems", v, err, tc.margin, tc.problems)
 			}

@@ -78,9 +78,9 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, dut
 	return records.PartTallies
 }
 
-// JudgeStore is planStore without the time it takes; fleet is the drives after the decision,
-// for a forecast. Parts that lack a chunk are no reason to keep a store
-// that serves while it drains, nor one that is down, unless they need it.
+// EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
+// change, for a forecast. Parts that lack a chunk do not block the change for a draining drive, which still serves
+// reads. They block it for a drive that is down only if they need that drive.
 func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
@@ -143,10 +143,10 @@ func widest(groups []layout.Group) (stores int) {
 	return stores
 }
 
-// planSlots has the stores that are gone, the first of which the plan is about, depart from a fleet, and
-// gives their slots to others as the controller would. It counts the stores that may have some, the
-// slots that none has room for, and those that stay with a store that drains because their group would
-// survive less.
+// planSlots removes the drives in gone from a fleet, and reassigns their slots as the controller would. The plan
+// describes gone[0]. planSlots returns the number of drives that can receive slots, the number of slots for which
+// no drive has space (homeless), and the number of slots that stay on a draining drive because moving them would
+// lower their group's fault tolerance (narrow).
 func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, gone []layout.StoreID, bytes layout.SlotBytes, drains bool) (stores, homeless, narrow int) {
 	f.Takers = slices.DeleteFunc(f.Takers, func(c layout.Candidate) bool { return slices.Contains(gone, c.Store) || f.Offline[c.Store] })
 	takers := map[layout.NodeID]bool{}

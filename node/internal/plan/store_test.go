@@ -21,8 +21,7 @@ func fiveStores(free int64) []admin.Node {
 	}
 }
 
-// The other drive of a node takes the slots of one, if it has room; of none if both
-// go.
+// The slots of a drive move to the other drive of its node, if that has enough free space and is not removed too.
 func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 	groups := []layout.Group{{ID: 0, Slots: []layout.StoreID{{1}, {3}}}, {ID: 1, Slots: []layout.StoreID{{3}, {1}}}}
 	bytes := layout.SlotBytes{{10, 10}, {10, 10}}
@@ -46,8 +45,7 @@ func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 	}
 }
 
-// A decision about a store is judged by what parts lack, as a question about
-// stopping nodes is.
+// The evaluation of a drive state change takes missing chunks into account, as the evaluation of a node stop does.
 func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 	const all, size = 1<<6 - 1, 1 << 20
 	leave := func(g *layout.Group, slot int) { // the last store had it before
