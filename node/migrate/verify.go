@@ -45,8 +45,8 @@ func etagMD5(stub metadata.Object) []byte {
 	return nil
 }
 
-// judge reports whether the ETag or the checksum confirms the bytes. An ETag that does not match
-// proves nothing, because many only look like an MD5.
+// verify reports whether the ETag or the checksum confirms the bytes. An ETag that does not match proves nothing,
+// because many ETags only look like an MD5.
 func (e evidence) judge(stub metadata.Object, f source.Facts) (verified bool, err error) {
 	switch want := etagMD5(stub); {
 	case stub.Size == 0, want != nil && bytes.Equal(e.md5, want), e.checksum != nil && bytes.Equal(e.checksum, f.Checksum.Sum):

@@ -22,7 +22,7 @@ type KeyVersions struct {
 	Complete bool // they are all that the key has, newest first
 }
 
-// patientStore repeats a request that may have failed by chance, since a walk cannot be resumed.
+// retryingStore retries a request after an error that may be transient, because a walk cannot be resumed.
 type patientStore struct {
 	client *remote.Client
 	delay  time.Duration
