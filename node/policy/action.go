@@ -6,10 +6,10 @@ type Action uint8
 
 // The actions. What is not an action on a bucket asks for no right to one.
 const (
-	Public        Action = iota // whoever asks may, or rights are judged later
+	Public        Action = iota // open to any caller, or permissions are checked later
 	ListBuckets                 // those of who asks
 	CreateBucket                // for who asks
-	DeleteObjects               // each is judged as DeleteObject
+	DeleteObjects               // each key is checked as DeleteObject
 
 	ManageBucket // its settings, and its end; whatever a policy says
 	ReadStats

@@ -22,7 +22,7 @@ type test struct {
 	all      bool // every value of the request must pass, not just one
 	ifAbsent bool // the result for a request without the key
 	ifLost   bool // the result if the value cannot be known: a Deny applies, and an Allow does not
-	narrow   bool // it keeps an Allow for everybody from being public
+	narrow   bool // an Allow for all users is not public if it has this condition
 }
 
 // Holds implements Condition. The evaluator uses holds, which also reports the errors of Values.

@@ -41,7 +41,7 @@ func (e *Effort) spend(n int) bool {
 	return e.left >= 0
 }
 
-// ForKeys makes room for a request that names so many keys.
+// ForKeys raises the limit for a request that lists n keys.
 func (e *Effort) ForKeys(n int) { e.left += n * effortForKey }
 
 // maxFuzzy bounds the texts between two stars of a pattern with question marks, in

@@ -51,7 +51,8 @@ const (
 	currentFormat
 )
 
-// Users in policies that are no IDs. Everybody is one in ACLs too.
+// These values stand for users in policies, but are not user IDs. Everybody means all users, including anonymous
+// ones, and is also used in ACLs.
 const (
 	Everybody   = "*"
 	BucketOwner = ""

@@ -25,7 +25,7 @@ func policyOf(statements ...string) []byte {
 	return []byte(`{"Version":"2012-10-17","Statement":[{` + strings.Join(statements, "},{") + `}]}`)
 }
 
-// allowed is a statement that lets everybody read, with more members.
+// allowed returns the members of a statement that allows public reads, followed by more.
 func allowed(more string) string {
 	return `"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/*"` + more
 }

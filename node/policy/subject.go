@@ -17,7 +17,7 @@ type Subject struct {
 	HasReferer bool
 	From       netip.Addr
 	Forwarded  bool // From is no trusted proxy, but the request says that it was forwarded
-	Alone      bool // what is given to everybody is not given to him
+	Alone      bool // permissions granted to all users do not apply to this subject
 
 	Agent  string // the program that asks
 	Secure bool   // nobody listens between the client and us, or a proxy that we trust
