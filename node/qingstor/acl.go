@@ -67,7 +67,7 @@ func checkACL(c *call, text []byte) (any, error) {
 	return l, nil
 }
 
-// check judges one entry and fills in the name that clients want of each.
+// check validates one grant and fills in the grantee's name, which clients expect in every grant.
 func (g *aclGrant) check() error {
 	switch g.Permission {
 	case "READ", "WRITE", "FULL_CONTROL":

@@ -28,7 +28,7 @@ type call struct {
 	caller *object.Credential    // nil: anonymous
 	bucket metadata.BucketRights // zero for service operations and bucket creation
 
-	alone     bool // what is given to everybody does not count
+	alone     bool // ignore permissions that are granted to all users
 	judge     *object.Judge
 	operation *dialect.Operation // once a policy condition has asked
 }

@@ -46,7 +46,8 @@ func (c *call) moveObject(ctx context.Context) error {
 	return c.created(c.Objects.Move(ctx, c.bucket.Name, c.addr.key, c.source(moveSource)))
 }
 
-// source finds the object that a header names, and judges the conditions on it.
+// source returns a function that finds the source object given in a header, and evaluates the request's conditions
+// on it.
 func (c *call) source(header string) func(context.Context) (metadata.Object, error) {
 	return func(ctx context.Context) (metadata.Object, error) {
 		o, err := findSource(ctx, c, header, c.Objects.Stat)

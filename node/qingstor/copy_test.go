@@ -262,7 +262,7 @@ func TestCopyConditionsHold(t *testing.T) {
 		"x-qs-copy-source-if-modified-since: "+dateD), 201)
 }
 
-// A source that changes between being judged and being copied is judged anew.
+// If the source changes between the check of its conditions and the copy, the conditions are checked again.
 func TestCopyIsOfWhatWasJudged(t *testing.T) {
 	s := newHello(t)
 	changes := 0

@@ -48,8 +48,8 @@ func spiteful(prefix string, most int) string {
 	return many(maxCORSTexts, most, func(i int) string { return fmt.Sprintf(`"%s*aa%db*"`, prefix, i%1000) })
 }
 
-// largeSettings are documents of that size, those that are judged for every request
-// among them.
+// largeSettings returns settings documents of the given size, including those that are evaluated for every
+// request.
 func largeSettings(size int) map[string]string {
 	const actions = `"get_object","create_object","delete_object","head_object","list_objects","head_bucket","get_bucket_stats","initiate_multipart_upload","upload_object_part","list_object_parts","complete_multipart_upload","abort_multipart_upload"`
 	return map[string]string{

@@ -93,8 +93,8 @@ func parseDelete(text []byte) (keys []object.Target, quiet bool, err error) {
 	return keys, req.Quiet, nil
 }
 
-// deleteKeys deletes a few at a time and reports in the order of keys. Policies
-// speak of keys, so each is judged.
+// deleteKeys deletes a few keys at a time, and reports the results in the order of keys. It authorizes each key
+// separately, because a policy can apply to individual keys.
 func (c *call) deleteKeys(ctx context.Context, keys []object.Target) (deleteList, error) {
 	if err := c.body.Hold(object.DeleteManyMemory(len(keys))); err != nil {
 		return deleteList{}, err

@@ -47,9 +47,9 @@ func (c *call) fetchObject(ctx context.Context) error {
 	return c.created(c.Objects.Put(ctx, c.draft(c.addr.key, attributes), object.Payload{Body: body, Size: body.Size}))
 }
 
-// checkReplaced judges the one condition of a fetch. It is on the object that
-// will be replaced, not on the source, and does not hold where there is none.
-// What comes in while the source is read is not looked at again.
+// checkReplaced evaluates the only condition that a fetch supports. The condition applies to the object that will
+// be replaced, not to the source, and fails if there is no such object. It is not evaluated again for an object
+// that is written while the source is being read.
 func (c *call) checkReplaced(ctx context.Context) error {
 	date := c.r.Header.Get("X-Qs-Fetch-If-Unmodified-Since")
 	if _, err := http.ParseTime(date); err != nil {

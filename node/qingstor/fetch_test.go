@@ -143,7 +143,7 @@ func TestFetchAsksNobodyElse(t *testing.T) {
 	if len(asked) != 4 {
 		t.Errorf("asked %v", asked)
 	}
-	// A name is judged by what it leads to at the moment of the connection.
+	// A host name is checked by the address that it resolves to when the connection is made.
 	s.handler.Fetcher = fetch.New(fetch.Config{Hosts: []string{"LocalHost:" + port}})
 	s.refuses(t, fetchFrom("http://localhost:"+port+"/"), 403, "permission_denied")
 	if len(asked) != 4 {

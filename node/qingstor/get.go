@@ -94,8 +94,7 @@ func (c *call) wantedSpan(info metadata.Object) (s object.Span, partial bool, er
 	return s, true, nil
 }
 
-// checkConditions judges the conditions of a GET or HEAD. done means that 304
-// has been answered.
+// checkConditions evaluates the conditions of a GET or HEAD. done means that it has sent a 304 response.
 func (c *call) checkConditions(o metadata.Object) (done bool, err error) {
 	switch object.ReadConditions(c.r.Header, "").Judge(o) {
 	case object.Fail:

@@ -95,7 +95,7 @@ func readUserMetadata(kept object.Attributes, h http.Header) error {
 	return nil
 }
 
-// validMetaName judges a name in lower case.
+// validMetaName reports whether a lower-case name is valid for user metadata.
 func validMetaName(name string) bool {
 	return name != "" && strings.IndexFunc(name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.", r)

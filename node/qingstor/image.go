@@ -233,10 +233,9 @@ func (c *call) authoriseSave(ctx context.Context, to *picture.Target) error {
 	return c.authoriseBeside(ctx, to.Bucket, to.Key, object.CreateObject)
 }
 
-// authoriseBeside lets in who may have an action on an object that only the
-// action names. No signature covers the action, so whoever was given a
-// presigned URL could write another one into it: such a URL has only the rights
-// that everybody has there, within the limits of the key that signed it.
+// authoriseBeside authorizes access to an object that appears only in the request's image action. No signature
+// covers the image action, so the holder of a presigned URL could replace it. A presigned URL therefore has only
+// anonymous permissions on such an object, further limited by the key that signed it.
 func (c *call) authoriseBeside(ctx context.Context, bucket, key string, do object.Action) error {
 	rights, err := c.Objects.BucketRights(ctx, bucket)
 	if err != nil {

@@ -229,7 +229,7 @@ func TestPicturesWait(t *testing.T) {
 	}
 }
 
-// A picture that takes too long makes room for others.
+// A picture that takes too long is cancelled, so that others can be processed.
 func TestPicturesTakeAMinute(t *testing.T) {
 	s := pictureServer(t)
 	d := s.handler.pictures

@@ -69,8 +69,8 @@ func (r lifecycleRule) action() (name string, days int) {
 	return "", 0
 }
 
-// checkLifecycle judges a document. Rules that were there before keep their
-// birth, so that a client that sends the same rules every day has them applied.
+// checkLifecycle validates a lifecycle document. Rules that already existed keep their creation time, so that they
+// take effect even if a client sends the same rules every day.
 func checkLifecycle(c *call, text []byte) (any, error) {
 	l, err := readSetting[lifecycle](text)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// oneWebhook has a webhook that everybody may use. No worker runs, so nothing is sent.
+// oneWebhook has one webhook that all users may use. No worker runs, so nothing is sent.
 type oneWebhook struct{ notify.Targets }
 
 func (oneWebhook) WebhookByURL(_ context.Context, url, _ string) (metadata.Target, error) {

@@ -135,7 +135,7 @@ func (c *condition) read() object.Condition {
 	return read
 }
 
-// networks are those that were judged when the policy was set.
+// networks returns the parsed networks. They were validated when the policy was set.
 func (in *sourceIn) networks() []netip.Prefix {
 	networks := make([]netip.Prefix, 0, len(in.SourceIP))
 	for _, text := range in.SourceIP {

@@ -15,8 +15,8 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// postObject takes a file from a browser's form. Who sends it is in the form
-// itself, so rights are judged when its fields are known.
+// postObject stores a file from a browser's form. The credentials are in the form itself, so permissions are
+// checked after its fields have been read.
 func (c *call) postObject(ctx context.Context) error {
 	payload, err := c.payload()
 	if err != nil {
@@ -108,10 +108,10 @@ func (c *call) authenticateForm(ctx context.Context, f form) error {
 	return c.checkReach(f)
 }
 
-// checkReach judges the fields by which a signer may say for which bucket a form
-// is, and until when. Without them it is for all that he may write to, for ever.
-// The end is a Unix time, as in a presigned URL; a date, or the usual 0, is a
-// header of the object.
+// checkReach checks the fields with which a signer can limit a form to one bucket and give it an expiry time.
+// Without them, the form never expires and is valid for every bucket that the signer may write to. The field
+// "expires" is an expiry time if it is a Unix time, as in a presigned URL. If it is a date, or the usual 0, it is
+// a header of the object.
 func (c *call) checkReach(f form) error {
 	if bucket, given := f.Fields["bucket"]; given && bucket != c.bucket.Name {
 		return object.Refuse(errFormPolicyViolated, "The form is signed for another bucket")

@@ -52,7 +52,7 @@ func (r route) is(one []object.Action) bool { return slices.Contains(one, r.acti
 func TestRightsOfEveryRoute(t *testing.T) {
 	names := slices.Sorted(maps.Keys(policyActions))
 	statement := func(effect string) string {
-		var half []string // a statement has room for so many
+		var half []string // one statement is too small for all actions
 		for _, list := range [][]string{names[:len(names)/2], names[len(names)/2:]} {
 			half = append(half, `{"id":"`+list[0]+`","user":"*","effect":"`+effect+`","action":["`+strings.Join(list, `","`)+`"],"resource":["mybucket","mybucket/*"]}`)
 		}
@@ -148,8 +148,8 @@ func TestNobodyChoosesHeaders(t *testing.T) {
 	s.refuses(t, request{method: "GET", target: "/mybucket/object", accessKey: "NOBODY"}, 401, "invalid_access_key_id")
 }
 
-// What everybody may read, a stranger's signature does not make look like
-// something else.
+// A signed request may override response headers only if its user has a permission of their own. Public read
+// access is not enough, because any user could then make the object look like something else.
 func TestOnlyOwnRightsChooseHeaders(t *testing.T) {
 	grantUser := func(id string) string { return `{"grantee":{"type":"user","id":"` + id + `"},"permission":"READ"}` }
 	const toAll, toGroup = `user:"*"`, `{"grantee":{"type":"group","name":"QS_ALL_USERS"},"permission":"READ"}`

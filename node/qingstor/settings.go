@@ -12,13 +12,14 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// maxSettingBody leaves room for what is written more tersely when it is kept.
+// maxSettingBody is larger than the limit of a stored setting, because a setting is stored in a more compact form
+// than clients may send.
 const maxSettingBody = 2 * metadata.MaxSettingSize
 
 // maxKeptRules bounds any list in a setting.
 const maxKeptRules = 1000
 
-// setting is a document of a bucket: how it is judged, and what is shown of it.
+// setting is a configuration document of a bucket, with the functions that validate it and show it to clients.
 type setting struct {
 	check func(c *call, text []byte) (document any, err error)
 	show  func(ctx context.Context, c *call, document []byte) (any, error)

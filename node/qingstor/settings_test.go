@@ -175,8 +175,8 @@ func TestUnknownLifecycleRulesDoNothing(t *testing.T) {
 	}
 }
 
-// Whatever a client sends as a setting is refused with a status of 400 or 501,
-// or kept in a form that is judged the same and shown.
+// Every setting that a client sends is either refused with status 400 or 501, or stored in a form that passes the
+// same validation and can be shown.
 func FuzzSettings(f *testing.F) {
 	names := []string{"acl", "cors", "policy", "notification", "mirror", "logging", "replication", "lifecycle"}
 	for i, text := range []string{

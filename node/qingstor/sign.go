@@ -83,9 +83,8 @@ func canonicalHeaders(h http.Header) string {
 	return strings.Join(lines, "")
 }
 
-// canonicalPaths is the path as sent, then as the SDKs encode it, in case
-// something on the way encoded it anew. Clients do not agree whether the root
-// of a bucket ends in a slash.
+// canonicalPaths returns the path as it was sent, and then as the SDKs encode it, in case a proxy re-encoded it.
+// Clients disagree on whether the root of a bucket ends in a slash.
 func canonicalPaths(a address) []string {
 	prefix := ""
 	if a.virtualHost {

@@ -129,8 +129,8 @@ func findSource[T any](ctx context.Context, c *call, header string, open func(co
 	return found, err
 }
 
-// sourceHolds judges the conditions on a source. All that fail are 412, also
-// those that would make a GET answer 304.
+// sourceHolds evaluates the conditions on a source object. Every failure is a 412, including those for which a GET
+// would return 304.
 func sourceHolds(h http.Header, prefix string, o metadata.Object) error {
 	if object.ReadConditions(h, prefix+"-").Judge(o) != object.Hold {
 		return object.ErrPrecondition

@@ -554,8 +554,8 @@ func FuzzProcess(f *testing.F) {
 	f.Add(stood(f, marked(12, 10), 5), "rotate:a_90|watermark:t_YQ|format:t_webp")
 	f.Add(written(f, PNG, marked(12, 10)), "resize:h_20|format:t_tiff|info")
 	limits := Limits{Decoded: 1 << 20, Pixels: 1 << 14, Result: 1 << 18}
-	// What is allocated in all, not at a time: by every step anew, and by
-	// coders besides.
+	// This limits the total of all allocations, not the peak. Every step allocates again, and so do the encoders
+	// and decoders.
 	const most = 24 << 20
 	f.Fuzz(func(t *testing.T, picture []byte, action string) {
 		a, err := Parse(action)

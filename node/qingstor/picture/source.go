@@ -29,9 +29,8 @@ const (
 	WebP Format = "webp"
 )
 
-// codec is what is known of a format. DecodeConfig and decode are the two
-// halves of the same package's reader, which reads sizes once: those that were
-// judged are those that memory is taken for.
+// codec describes an image format. config and decode use the same package's reader, which reads the dimensions
+// only once. So decode allocates memory for the same dimensions that were validated after config.
 type codec struct {
 	magic  string // "?" is any byte
 	config func(io.Reader) (image.Config, error)

@@ -15,8 +15,8 @@ type step interface {
 	apply(context.Context, image.Image) (image.Image, error)
 }
 
-// sizer is a step whose result may have another size, which is told here so that
-// an action can be judged before anything is decoded.
+// sizer is a step that can change the size of a picture. It reports the resulting size, so that an action can be
+// validated before anything is decoded.
 type sizer interface {
 	size(image.Point) (image.Point, error)
 }
