@@ -51,8 +51,8 @@ type Request struct {
 	// MayDestroy returns an error unless the caller may delete versions. It is not asked about delete
 	// markers. Optional.
 	MayDestroy func() error
-	// MayRead returns the judge that has allowed the caller to read the version of the request. Without
-	// it, nothing is described.
+	// MayRead returns the object.Judge that authorized the caller to read the requested version. Without that
+	// permission, nothing is described.
 	MayRead func() (*object.Judge, error)
 	// MayReuse returns an error unless the caller may replicate another key too, and with remove delete
 	// it. Without it, nothing is renamed in place.
