@@ -29,8 +29,8 @@ type stamp struct {
 	change  uint64 // the number of the source's change that wrote its data; 0 if that is unknown
 }
 
-// A stamp with a change number packs its last three fields into the 24 characters that the first
-// two take in hex. Stores, and earlier releases, leave no room for a longer one.
+// A stamp with a change number packs its last three fields (content, state and change) into the 24 characters that
+// content and state take in hex. Destination stores and earlier releases leave no space for a longer stamp.
 var packing = base64.NewEncoding("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.")
 
 const (
