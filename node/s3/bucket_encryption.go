@@ -78,7 +78,8 @@ func (c *call) blockingRule(ctx context.Context) (*encryptionRule, error) {
 	return rule, xml.Unmarshal(metadata.ReadBlockedEncryption(document).Rule, rule)
 }
 
-// putEncryption refuses what would keep everybody from writing.
+// putEncryption sets the default encryption of a bucket. It refuses a configuration that would make all writes
+// fail.
 func (c *call) putEncryption(ctx context.Context) error {
 	var d bucketEncryption
 	if err := c.readXML(&d); err != nil {

@@ -241,8 +241,8 @@ func findSource[T any](ctx context.Context, c *call, open func(context.Context, 
 	return found, bucket, err
 }
 
-// sourceHolds judges the conditions on a source. All that fail are 412, also
-// those that would make a GET answer 304.
+// sourceHolds evaluates the conditions on a source object. Every failure is a 412, including those for which a GET
+// would return 304.
 func sourceHolds(h http.Header, o metadata.Object) error {
 	conditions := object.ReadConditions(h, copySource+"-")
 	if result := conditions.Judge(o); result != object.Hold {

@@ -108,7 +108,8 @@ func (c *call) deleteObjects(ctx context.Context) error {
 	return c.xml(result)
 }
 
-// deleteAll deletes a few at a time. Policies speak of keys, so each is judged.
+// deleteAll deletes a few objects at a time. It authorizes each key separately, because a policy can apply to
+// individual keys.
 func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.Deleted, []error) {
 	c.judge.ForKeys(len(objects))
 	check, checkBypass := c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)

@@ -73,8 +73,8 @@ func (c *call) headObject(ctx context.Context) error {
 	return nil
 }
 
-// describe judges the conditions on an object, and writes what is to be said of it and of
-// the piece that is wanted. done means that 304 was answered.
+// describe evaluates the conditions on an object, and writes the headers for the object and for the requested
+// piece. done means that it has sent a 304 response.
 func (c *call) describe(info metadata.Object, o *object.Reader) (wanted piece, done bool, err error) {
 	overrides, err := c.readOverrides()
 	if err != nil {

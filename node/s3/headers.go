@@ -70,7 +70,7 @@ func readStorageClass(h http.Header) (string, error) {
 // readUserMetadata keeps values as they came, whatever encoding clients gave them.
 func readUserMetadata(kept object.Attributes, h http.Header) error {
 	total := 0
-	if len(h[replicate.Header]) > 0 { // a copy has room for its stamp, however much metadata its source has
+	if len(h[replicate.Header]) > 0 { // a copy may add its stamp, however much metadata its source has
 		total -= len(replicate.StampName) + replicate.StampSize
 	}
 	for header, values := range h {

@@ -120,7 +120,7 @@ func (r lifecycleRule) aboutVersions() bool {
 	return r.Noncurrent != nil || len(r.OldMoves) > 0 || r.Markers != nil || e.Marker != nil || e.AllVersions != nil
 }
 
-// read reads what was judged when it was set.
+// read converts the rules of the document, which was validated when it was set.
 func (d lifecycle) read() (rules []object.LifecycleRule) {
 	for _, r := range d.Rules {
 		read := object.LifecycleRule{ID: r.ID, Off: r.Status != "Enabled", Midnights: true, Given: time.Unix(r.Given, 0)}

@@ -59,7 +59,8 @@ func (c *call) listen(ctx context.Context) error {
 	return nil
 }
 
-// listenAccess implements notify.Access. Each check has its own Judge, whose work is limited.
+// listenAccess implements notify.Access. Each check uses a new object.Judge, because the work that one may do is
+// limited.
 type listenAccess struct{ *call }
 
 // authenticate gives the caller its present permissions.

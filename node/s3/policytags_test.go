@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// grant lets everybody do something to objects if a condition holds.
+// grant returns a statement that allows all users an action on objects if a condition holds.
 func grant(action, condition string) string {
 	return fmt.Sprintf(`{"Effect":"Allow","Principal":"*","Action":%q,"Resource":"arn:aws:s3:::bucket/*","Condition":{%s}}`, action, condition)
 }

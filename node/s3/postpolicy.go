@@ -105,7 +105,7 @@ func (p *formPolicy) add(condition json.RawMessage) error {
 // uncovered are fields that need no condition.
 var uncovered = []string{"policy", "x-amz-signature", "awsaccesskeyid", "signature"}
 
-// judge compares the fields of a form with the policy, which has to cover each.
+// check compares the fields of a form with the policy, which must cover every field.
 func (p formPolicy) judge(fields map[string]string) error {
 	covered := map[string]bool{}
 	for _, c := range p.conditions {

@@ -87,7 +87,7 @@ func meantBy(h http.Header) meant {
 	return meant{h.Get(ifMatch), h.Get(ifMatchModified), h.Get(ifMatchSize)}
 }
 
-// judge returns nil if o is the object that is meant.
+// check returns nil if o matches the ETag, size and modification time that the client gave.
 func (m meant) judge(o metadata.Object) error {
 	if m.etag != "" && m.etag != "*" && object.Unquote(m.etag) != o.ETag {
 		return conditionFailed(ifMatch)
