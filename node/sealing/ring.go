@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// A Ring is the sealing keys of a node. Its first key seals; all of them open, so a ring is
-// changed by putting a new key in front and sealing everything anew.
+// A Ring holds the key-encryption keys of a node. The first key encrypts, and all keys decrypt. To rotate keys,
+// put a new key in front and re-encrypt everything.
 type Ring []sealingKey
 
 type sealingKey struct {
