@@ -20,7 +20,7 @@ type Watch struct {
 // Seen is what happened since a watcher asked last.
 type Seen struct {
 	Requests []Request `json:"requests,omitempty"`
-	Lost     int64     `json:"lost,omitempty"` // further ones, that there was no room for
+	Lost     int64     `json:"lost,omitempty"` // the number of requests dropped because the buffer was full
 	Sums     Sums      `json:"sums,omitempty"`
 }
 
@@ -46,7 +46,7 @@ type Tap struct {
 type watch struct {
 	Watch
 	ends time.Time
-	room int // bytes
+	room int // free space in the buffer, in bytes
 	seen Seen
 }
 
