@@ -31,7 +31,7 @@ type trial struct {
 }
 
 const (
-	patience  = 4 * time.Minute  // of every wait
+	patience  = 4 * time.Minute  // limits every wait
 	afterCure = 15 * time.Second // of silence: the leader looks every 10 s
 	bucket    = "watched"
 )

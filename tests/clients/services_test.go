@@ -19,8 +19,7 @@ import (
 // servicesModule is the module that pins services which keep their data in a store.
 const servicesModule = "services"
 
-// Services that keep their data in a store are set up as the manual says. They are dear to
-// build.
+// Services that keep their data in an object store are set up as the manual says. They are expensive to build.
 func TestS3Services(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: takes minutes")

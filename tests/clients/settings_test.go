@@ -131,7 +131,7 @@ func (s *officialSDK) contains(got, want map[string]any) bool {
 	return true
 }
 
-// acl opens a bucket to everybody and closes it again.
+// acl makes a bucket public and then private again.
 func (s *officialSDK) acl(b func() *service.Bucket) {
 	out, err := b().GetACL()
 	s.ok(err)

@@ -96,8 +96,8 @@ func chunksOn(c *testcluster.Cluster, i int) (ids []layout.ChunkID) {
 	return ids
 }
 
-// A node that is gone for good is missed, its slots go to the others, and they make
-// its chunks anew. Health says so only when two more may go.
+// When a node is permanently lost, its slots are reassigned to the other nodes, which rebuild its chunks. The
+// cluster reports that it is healthy only once it can lose two more nodes.
 func TestNodeGoneForGoodIsReplaced(t *testing.T) {
 	rnd := testrand.New(t)
 	c := startSpare(t, testcluster.ShortGrace)

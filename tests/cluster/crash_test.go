@@ -195,7 +195,7 @@ func TestCrashesBetweenChunksAndRecord(t *testing.T) {
 		}
 		for _, i := range victims {
 			c.Must(c.Start(i))
-			before[i] = 0 // it counts anew
+			before[i] = 0 // the node's counter restarts at zero
 		}
 		c.WaitReady()
 		sweep()

@@ -72,9 +72,9 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 	}
 }
 
-// A drive that is gone costs its own chunks: the node starts with the other one,
-// does not take the mount point for a new drive, and makes the chunks anew. A
-// drive that is put in its place is filled. Nodes fail as a whole as before.
+// Losing a drive loses only its own chunks. The node starts with its other drive, does not mistake the mount point
+// for a new drive, and rebuilds the chunks. A replacement drive is filled. The cluster still tolerates the failure
+// of whole nodes.
 func TestADriveIsLostAndReplaced(t *testing.T) {
 	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{}

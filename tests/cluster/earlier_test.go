@@ -18,8 +18,8 @@ func refilled(c *testcluster.Cluster, i int) error {
 	return err
 }
 
-// A node that comes back from yesterday's copy while the others run is found out
-// before it has a say, and filled anew.
+// A node that starts from a stale copy of its directory while the others run is detected before it can vote, and
+// its registry resyncs.
 func TestAnOldDirectoryIsFilledWhileOthersRun(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)

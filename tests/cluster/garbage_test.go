@@ -194,8 +194,8 @@ func TestReaderOfWhatIsFreedGetsOldBytesOrIsCutOff(t *testing.T) {
 	}
 }
 
-// What a coordinator left behind is freed once it has started anew, and what it
-// may still be writing is not.
+// The orphans that a coordinator left behind are freed once it has restarted. Chunks that it may still be writing
+// are not freed.
 func TestOrphansOfAnEndedIncarnationAreFreed(t *testing.T) {
 	c := start(t, func(cfg *node.Config) { cfg.OrphanInterval = 50 * time.Millisecond })
 	body, err := upload(t.Context(), c, []int{2}, "object", 1, 4<<20, 100_000)

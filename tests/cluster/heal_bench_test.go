@@ -134,9 +134,9 @@ func driveRate(b *testing.B, size int64) float64 {
 	return float64(count) / took
 }
 
-// What clients feel of a heal with the default settings: the 99th percentile of
-// PUTs while the chunks of one node of seven are made anew on all others, by that
-// before.
+// BenchmarkPutsDuringAHeal measures how a heal with the default settings affects clients. It divides the 99th
+// percentile of PUT latency while six nodes rebuild the chunks of a seventh by the same percentile before the
+// heal.
 func BenchmarkPutsDuringAHeal(b *testing.B) {
 	const size, count, lost = 64 << 10, 6000, 7
 	for b.Loop() {

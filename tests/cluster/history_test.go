@@ -75,7 +75,7 @@ func TestAnOldDirectoryTakesNothingAwayInSilence(t *testing.T) {
 	putBack(c, 2, yesterday)
 	c.Must(errors.Join(c.Start(2), c.Start(3)))
 	c.Await("two nodes that cannot know", func() error { return c.Client(3).CreateBucket(t.Context(), "acknowledged-later") })
-	// With the later term node 1 would be elected, and the other two would be the ones to stand aside.
+	// If node 1 had the later term, it would be elected, and the other two nodes would be quarantined instead.
 	c.Await("a later term than that of node 1", func() error {
 		now, err := c.Admin(2).Status(t.Context())
 		if err != nil || now.Leader != nil && now.Term > first.Term+1 {

@@ -271,8 +271,8 @@ func (o *order) unmount(i int) {
 	}
 }
 
-// mount brings a drive back. A node that waits for it finds it by itself; one that has
-// begun anew meanwhile is stopped first.
+// mount brings a drive back. A node that is waiting for the drive finds it automatically. A node that has
+// meanwhile initialized a new data directory is stopped first.
 func (o *order) mount(i int) {
 	if _, err := os.Stat(filepath.Join(o.c.Dir(i), "node.json")); err == nil || o.rnd.IntN(2) == 0 {
 		o.kill(i)

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// appoint sets the duty of a node's store and waits until no slot is under way.
+// appoint sets the state of a node's drive and waits until no slot is moving.
 func appoint(c *testcluster.Cluster, i int, duty string) {
 	c.T.Helper()
 	s := nodeNamed(c, 1, i).Stores[0]
@@ -126,9 +126,9 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 	}
 }
 
-// A backup may be older than the chunks of parts that were stored anew since, whose chunks
-// in it are gone: every part is stored anew from those that are there, though no record
-// names them and every store looks for orphans all the time.
+// A backup may be older than the re-encoding of some parts, so the chunks that it references are gone. Every such
+// part is salvaged from the chunks that exist, although no record references them and every drive scans for
+// orphans continuously.
 func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t, eagerly, func(cfg *node.Config) {

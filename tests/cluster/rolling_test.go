@@ -109,8 +109,7 @@ func (r *rolling) settle(through int) (objects []string) {
 	return objects
 }
 
-// checkMargins makes sure that every part of some objects survives the loss of
-// one more store.
+// checkRedundancy checks that every part of the objects survives the loss of one more drive.
 func (r *rolling) checkMargins(through int, objects []string) {
 	r.T.Helper()
 	for _, key := range objects {
@@ -130,10 +129,9 @@ func (r *rolling) checkMargins(through int, objects []string) {
 	}
 }
 
-// Nodes that are stopped and started one after the other, each when all is whole
-// and the cluster says that it may be, fail no operation of a client that tries a
-// second node, and take no part below a margin of one: neither one that was there
-// before, nor one that was stored without the node.
+// The nodes are restarted one at a time, each once the cluster is healthy and reports that the node can be
+// stopped. No operation may fail for a client that retries on a second node. Every part must still survive the
+// loss of one more drive, whether it was stored before the restart or while the node was down.
 func TestRollingRestartFailsNobody(t *testing.T) {
 	rnd := testrand.New(t)
 	r := &rolling{Cluster: start(t, func(cfg *node.Config) { cfg.HealInterval = 100 * time.Millisecond })}

@@ -15,9 +15,9 @@ import (
 
 var healParts = flag.Int("heal.parts", 200, "parts of TestASecondLossDuringTheHeal")
 
-// A node that is lost for good while the chunks of another are being made anew
-// costs nothing either: every read is exact meanwhile, and when the cluster calls
-// itself whole, every part is, and two more nodes may go.
+// No data is lost if a second node fails permanently while the chunks of the first are being rebuilt. Every read
+// returns the right bytes meanwhile. When the cluster reports that it is healthy, every part is complete, and two
+// more nodes can fail.
 func TestASecondLossDuringTheHeal(t *testing.T) {
 	rnd := testrand.New(t)
 	c := startNodes(t, 8, scheme, func(cfg *node.Config) {

@@ -16,10 +16,9 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Property: the version of a cluster rises by itself, with a pledge of every node on its
-// disk. A node that has pledged more than its program knows, because it was taken back to
-// an older one, stays up, serves its stores and says what it needs; with the right
-// program it goes on with the copy it had.
+// Property: the cluster version rises automatically, and every node stores it on disk as its minimum version. A
+// node that was downgraded to a binary below its minimum version stays up, serves its drives and reports what it
+// needs. With the right binary, it continues with its existing copy of the registry.
 func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 	t.Parallel()
 	rnd := testrand.New(t)
@@ -68,7 +67,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 
 var errWait = errors.New("not yet")
 
-// pledge changes what a node that is down has pledged, and returns what it had.
+// setMinVersion changes the minimum version of a stopped node, and returns the previous value.
 func pledge(t *testing.T, c *testcluster.Cluster, node int, v metadata.Version) metadata.Version {
 	t.Helper()
 	path := filepath.Join(c.Dir(node), "node.json")

@@ -21,7 +21,7 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// patience bounds every wait; it is no claim about speed.
+// waitTimeout limits every wait. It is not a performance requirement.
 var patience = time.Minute
 
 func TestMain(m *testing.M) {

@@ -111,7 +111,7 @@ func searchInterrupted(b *browser, _ *site) {
 	b.await("held.aborted")
 }
 
-// searchLimit sorts with room for two results.
+// searchLimit sorts with a limit of two results.
 func searchLimit(b *browser, _ *site) {
 	b.eval(`Promise.all(['scan', 'results'].map(name => import('./views/objects/' + name + '.js'))).then(([{Scan}, {results}]) => {
 		const scan = new Scan({bucket: 'many', prefix: '', search: '', sort: '-size'}, '', 2);

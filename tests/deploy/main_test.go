@@ -19,7 +19,7 @@ import (
 
 const root = "../.."
 
-// patience bounds every wait; it is no claim about speed.
+// waitTimeout limits every wait. It is not a performance requirement.
 const patience = 3 * time.Minute
 
 var (

@@ -103,8 +103,8 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// comesAtOnce reports whether a node says without having tried that it cannot: it has no
-// room, or the cluster is too young for conditions.
+// comesAtOnce reports whether a node refused an operation without attempting it, because it lacks capacity or
+// because the cluster version is too low for conditional writes.
 func comesAtOnce(in history.Input, status int, code string) bool {
 	return status == http.StatusInsufficientStorage || code == "SlowDown" || status == http.StatusServiceUnavailable && in.Conditional()
 }

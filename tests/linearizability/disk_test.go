@@ -55,9 +55,8 @@ func unmountRegistry(dataDir string) error {
 	return err
 }
 
-// fillDisks takes all room from the registries of up to four nodes, again and
-// again, for they have reserves. It has hit when one of them says that it has
-// none.
+// fillDisks uses up the free space of the registries of up to four nodes. It does so repeatedly, because they have
+// reserves. hit is true if one of the nodes reported that it has no free space.
 func (s *strike) fillDisks() (hit bool, err error) {
 	victims, release := s.victims(1 + s.rnd.IntN(nodes/2+1))
 	defer release()
@@ -88,7 +87,7 @@ func (s *strike) fillDisks() (hit bool, err error) {
 	return hit, nil
 }
 
-// hog makes a file take what room there is but for some bytes.
+// hog grows a file until only rest bytes of its file system are free.
 func hog(f *os.File, rest int64) error {
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {

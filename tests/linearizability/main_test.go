@@ -45,7 +45,7 @@ var (
 const (
 	nodes    = 6
 	bucket   = "linearizability"
-	patience = 2 * time.Minute // bounds every wait; no claim about speed
+	patience = 2 * time.Minute // limits every wait; not a performance requirement
 )
 
 // partd is the program under test, built once.

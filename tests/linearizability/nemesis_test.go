@@ -313,7 +313,7 @@ func (s *strike) nodeID(i int) (id layout.NodeID, err error) {
 	return identity.Node, err
 }
 
-// verbTimeout bounds the patience of an operator.
+// verbTimeout is how long the simulated operator waits for a command.
 const verbTimeout = 15 * time.Second
 
 // demote takes a voter's vote, the leader's more often than not, and later

@@ -25,7 +25,7 @@ const (
 	avoidFor          = 2 * time.Second       // a node that did not answer
 )
 
-// timeouts of clients: impatient, ordinary, and longer than the node's own.
+// timeouts are the timeouts of clients: short, ordinary, and longer than the node's own.
 var timeouts = []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 1500 * time.Millisecond, 7 * time.Second}
 
 // work is one history in the making.
@@ -285,8 +285,8 @@ func (w *work) onUpload(rnd *rand.Rand, in history.Input, u *upload) (history.In
 	return in, body
 }
 
-// newWish picks parts for a Complete: some of those that were sent, mostly by
-// their ETags, now and then one that was not.
+// pickParts picks the parts for a Complete. It picks some of the parts that were sent, mostly with their ETags,
+// and occasionally a part that was not sent.
 func (u *upload) newWish(rnd *rand.Rand) (wish []history.Part) {
 	for number := 1; number <= 3; number++ {
 		p, sent := u.parts[number]
@@ -306,8 +306,8 @@ func (u *upload) newWish(rnd *rand.Rand) (wish []history.Part) {
 	return wish
 }
 
-// named is a wish with an ETag for each part, without which S3 takes none. A part that
-// was not sent gets that of no bytes, which nobody sends.
+// named returns the part list with an ETag for each part, which S3 requires. A part that was not sent gets the
+// ETag of an empty part, which no client sends.
 func (u *upload) named(wish []history.Part) []history.Part {
 	wish = slices.Clone(wish)
 	for i, p := range wish {
@@ -390,7 +390,7 @@ func (w *work) askFrozen(ctx context.Context, node int) {
 	}
 }
 
-// patienceWhenFrozen bounds a question to a frozen node.
+// frozenTimeout limits a request to a frozen node.
 const patienceWhenFrozen = 3 * time.Second
 
 // look reads everything the history left behind, until each question is

@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// patience is how long the tests may take to catch a mutant.
+// catchTimeout is how long the tests may take to catch a mutant.
 const patience = 2 * time.Minute
 
 // A mutant is one change of one file. Old must be there exactly once.

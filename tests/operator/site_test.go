@@ -25,7 +25,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-const patience = 2 * time.Minute // bounds every wait; no claim about speed
+const patience = 2 * time.Minute // limits every wait; not a performance requirement
 
 // site is a cluster of four processes that has every kind of secret, and logs all it can.
 type site struct {

@@ -18,7 +18,7 @@ import (
 	"github.com/partstore/partstore/internal/testbin"
 )
 
-// patience bounds every wait; it is no claim about speed.
+// waitTimeout limits every wait. It is not a performance requirement.
 const patience = time.Minute
 
 // Each test runs in a child process with its own network and mounts. So tests run in

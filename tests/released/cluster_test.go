@@ -28,8 +28,7 @@ import (
 const (
 	bucket = "released"
 
-	// requestPatience is how long a client waits for a node that says nothing
-	// before it turns to another.
+	// requestTimeout is how long a client waits for an unresponsive node before it tries another.
 	requestPatience = 30 * time.Second
 )
 

@@ -47,7 +47,7 @@ func (u *upgrade) tryFeatures(node int) {
 		u.operate(node, "node", "drain", fmt.Sprintf("node%d", drained), "--wait", testwait.Timeout.String())
 		u.takeBack(today.partctl, drained)
 	}
-	if u.tries%4 == 2 && u.Count() == 6 && u.old.knows >= growsSince { // nodes of both programs store parts anew
+	if u.tries%4 == 2 && u.Count() == 6 && u.old.knows >= growsSince { // nodes of both releases re-encode parts
 		u.operate(node, "scheme", "set", []string{"2+2", "3+2"}[u.tries/4%2], "--force")
 	}
 	u.AwaitReady()

@@ -47,7 +47,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 	t.Logf("in all: %d clusters, %d starts of nodes", lives, starts)
 }
 
-// disturb starts one node or two anew, with one program or another.
+// disturb restarts one or two nodes, with the current release or an older one.
 func (u *upgrade) disturb(rnd *rand.Rand, older []programs) int {
 	u.T.Helper()
 	program := today

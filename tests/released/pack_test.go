@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// fullSize says in an archive how long a file is that ends with zeros; they are left
-// out. Without that, the room that files reserve would be most of it.
+// fullSize is the archive record that holds the length of a file whose trailing zeros were left out. Otherwise,
+// preallocated space would make up most of the archive.
 const fullSize = "PARTSTORE.size"
 
 // pack writes a directory to a compressed archive.

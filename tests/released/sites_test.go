@@ -315,7 +315,7 @@ func (s *sites) checkLocks() {
 	s.wantS3(http.StatusNoContent, "DELETE", s.Versions["hold"], "")
 }
 
-// fillQuotas leaves room for one more object in a bucket, and for 400 more bytes of a user.
+// fillQuotas sets quotas that allow one more object in a bucket, and 400 more bytes for a user.
 func (s *sites) fillQuotas(p programs) {
 	s.obey(p.partctl, "bucket create limited", "quota set --bucket limited --objects 2",
 		"user create tenant --id usr-tenant", "bucket create rented --owner tenant", "quota set --user tenant --bytes 1000")

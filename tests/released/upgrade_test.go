@@ -29,7 +29,7 @@ type upgrade struct {
 	*cluster
 	*ledger
 	calm    sync.RWMutex // clients hold it while they do something
-	patient bool         // clients go on trying, for nodes are killed as well
+	patient bool         // set when nodes are also killed, so that one retry is not enough
 	done    atomic.Int64 // operations
 	retried atomic.Int64 // of those, at a second node
 	tries   int          // of features
@@ -40,8 +40,8 @@ type upgrade struct {
 	waiting map[int]bool // the nodes that run them
 }
 
-// try has an operation done by a client that turns to the next node once when it
-// fails, and no oftener unless it is patient.
+// try runs an operation as a client would. After a failure it retries on the next node: once, or more often if
+// u.keepRetrying is set.
 func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, node int) error) bool {
 	at := 1 + rnd.IntN(u.Count())
 	once := func(node int) error {
@@ -73,8 +73,8 @@ func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, 
 	return true
 }
 
-// run stores objects, reads, replaces and deletes them, until ctx ends or something
-// fails. The pauses leave a busy machine room for the nodes.
+// run stores, reads, replaces and deletes objects until ctx ends or something fails. It pauses so that the nodes
+// get CPU time on a busy machine.
 func (u *upgrade) run(ctx context.Context, rnd *rand.Rand, name string) {
 	var keys []string
 	for i, ok := 0, true; ok && ctx.Err() == nil; i++ {

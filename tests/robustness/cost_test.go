@@ -30,8 +30,8 @@ type costs struct {
 	clients *running // if they are measured
 }
 
-// Nodes join, the scheme changes, and a node is drained. None of that moves a tenth more
-// than it must, or takes from any part the margin of the scheme that it had or gets.
+// Nodes join, the scheme changes, and a node is drained. No change may move over 10% more data than necessary, or
+// leave a part with less redundancy than its old or new scheme provides.
 func TestWhatChangesCost(t *testing.T) {
 	t.Parallel()
 	c, joining, env := &costs{}, 1, []string{"PARTSTORE_SCHEME=2+1"}
@@ -77,8 +77,8 @@ func (c *costs) serve(b book) {
 	c.keys = b.keys()[:objects]
 }
 
-// moveSlots judges a command that gives slots to other stores. What must move is what stores
-// have more afterwards.
+// moveSlots checks the cost of a command that reassigns slots to other drives. The data that must move is the data
+// that drives have gained afterwards.
 func (c *costs) moveSlots(what string, margin int, before map[layout.StoreID]int, command ...string) {
 	moved := c.during(what, margin, "partstore_heal_bytes_total", func() {
 		c.operate(command...)
@@ -91,7 +91,7 @@ func (c *costs) moveSlots(what string, margin int, before map[layout.StoreID]int
 	c.judgeBytes(what, moved, must)
 }
 
-// reencode judges a change of scheme. Each object must be read once and written once.
+// reencode checks the cost of a scheme change. Each object must be read once and written once.
 func (c *costs) reencode(to layout.Scheme) {
 	what, size := "scheme "+to.String(), int64(costObject)
 	moved := c.during(what, 1, "partstore_scheme_moved_bytes_total", func() {
@@ -108,8 +108,8 @@ func (c *costs) judgeBytes(what string, moved, must int) {
 	}
 }
 
-// during returns how much a counter of all nodes grows during a change. Meanwhile it looks
-// at the clients if there are any, else at the margins.
+// during returns how much a counter grows on all nodes during a change. Meanwhile it measures the clients if there
+// are any, and otherwise checks the redundancy.
 func (c *costs) during(what string, margin int, counter string, change func()) int {
 	before := c.total(counter)
 	if c.clients != nil {

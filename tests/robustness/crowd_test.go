@@ -120,7 +120,7 @@ func TestACrowdOfSlowClients(t *testing.T) {
 	}
 }
 
-// from dials from an address of this machine, with little room for what arrives.
+// from dials from an address of this machine, with a small receive buffer.
 func from(host int) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(host))}}
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {

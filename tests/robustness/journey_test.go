@@ -77,7 +77,7 @@ type journey struct {
 	book    book
 	kept    []string // keys that are never written again
 	now     stage
-	margin  atomic.Int32 // that parts have at any moment, but for what a kill takes
+	margin  atomic.Int32 // spare chunks that every part must have, except during a kill
 	looks   atomic.Int32 // at parts, for that
 	scrapes atomic.Int32 // of metrics, for that
 	away    sync.RWMutex // held while a node is

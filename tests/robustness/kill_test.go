@@ -19,10 +19,9 @@ import (
 
 const (
 	bucket   = "robustness"
-	patience = 2 * time.Minute // bounds every wait; no claim about speed
+	patience = 2 * time.Minute // limits every wait; not a performance requirement
 
-	// requestPatience is how long a client waits for a node that says nothing
-	// before it turns to another.
+	// requestTimeout is how long a client waits for an unresponsive node before it tries another.
 	requestPatience = 20 * time.Second
 )
 

@@ -146,7 +146,7 @@ func describe(lap report.Point) string {
 	return fmt.Sprintf("%d done, %d failed, longest gap %.0f ms, p50 %.1f ms, p99 %.1f ms", lap.Count, lap.Errors, lap.Gap, lap.P50, lap.P99)
 }
 
-// hurt does a fault to nodes, all at once, until mend is called.
+// inject injects a fault into the nodes, all at once. The fault lasts until undo is called.
 func (c *cluster) hurt(do faults.Kind, nodes ...int) (mend func()) {
 	c.T.Helper()
 	undo, err := faults.Over(c.Cluster.Cluster).Hurt(c.T.Context(), faults.Fault{Do: do}, nodes...)

@@ -26,13 +26,13 @@ func (b bySpare) least() int {
 
 var spareMetric = regexp.MustCompile(`(?m)^partstore_(groups|parts)\{spare="(-?\d+)"\} ([1-9]\d*)$`)
 
-// margins are what one scrape says of the cluster.
+// redundancy is the cluster's redundancy according to one scrape of the metrics.
 type margins struct {
 	groups, parts bySpare
 	allReached    bool // of the stores
 }
 
-// margins asks the first node.
+// redundancy scrapes the metrics of the first node.
 func (c *cluster) margins() (margins, error) {
 	resp, err := http.Get(c.AdminURL(1) + "/metrics")
 	if err != nil {
@@ -67,8 +67,8 @@ func (c *cluster) awaitSpare(want int, allReached bool) {
 	})
 }
 
-// judgeMargins holds the metrics against what every group and every part must be able to lose.
-// It reports whether it could, which it cannot while a store is missed.
+// checkRedundancy checks the metrics against the number of chunks that every group and every part must be able to
+// lose. It returns false if it could not check, as when a drive is unreachable.
 func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
 	m, err := c.margins()
 	if err != nil || !m.allReached {
@@ -82,8 +82,8 @@ func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
 
 const marginPoll = 100 * time.Millisecond
 
-// keepsMargin demands the full margin of every part, all through a change without writers.
-// Empty groups of a scheme before may have less.
+// keepsRedundancy checks that every part keeps the given number of spare chunks throughout a change without
+// writers. Empty groups of a previous scheme may have fewer.
 func (c *cluster) keepsMargin(margin int, change func()) {
 	c.T.Helper()
 	c.awaitMargins("parts are counted", func(m margins) bool { return m.parts.least() == margin })
@@ -103,8 +103,8 @@ func (c *cluster) keepsMargin(margin int, change func()) {
 	change()
 }
 
-// watchMargins judges all groups and parts between the kills. Every group keeps the margin. A
-// part that is written meanwhile is acknowledged with a write quorum, which may be one chunk less.
+// watchRedundancy checks all groups and parts between the kills. Every group must keep its redundancy. A part that
+// is written meanwhile is acknowledged with a write quorum, so it may have one chunk less.
 func (j *journey) watchMargins(ctx context.Context) {
 	for margin := int(j.margin.Load()); ctx.Err() == nil; time.Sleep(marginPoll) {
 		j.away.RLock()
