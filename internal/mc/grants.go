@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 const (
@@ -95,9 +97,7 @@ func (p *bucketPolicy) allGrants() []grant {
 // grantsOf returns the grants that say all that a statement says, or nil if there are none.
 func (p *bucketPolicy) grantsOf(raw json.RawMessage) (grants []grant, sid string) {
 	var s statement
-	decoder := json.NewDecoder(strings.NewReader(string(raw)))
-	decoder.DisallowUnknownFields()
-	if decoder.Decode(&s) != nil || s.Effect != "Allow" || !isEveryone(s.Principal) {
+	if strictjson.DecodeFirst(raw, &s) != nil || s.Effect != "Allow" || !isEveryone(s.Principal) {
 		return nil, ""
 	}
 	prefixes := []string{""}

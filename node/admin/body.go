@@ -2,7 +2,6 @@ package admin
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // maxBody limits the JSON body of a request, in bytes.
@@ -23,18 +22,12 @@ const maxBody = 4 << 20
 // decodeBody reads one JSON value. Its errors never quote a value, which may be a secret.
 func decodeBody(r io.Reader, v any) error {
 	var body bytes.Buffer
-	d := json.NewDecoder(io.TeeReader(r, &body))
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
+	err := strictjson.Decode(io.TeeReader(r, &body), v)
 	if err == nil {
-		if _, err = d.Token(); err == io.EOF {
-			if !utf8.Valid(body.Bytes()) { // encoding/json would replace such bytes
-				return errors.New("the request body is not valid UTF-8")
-			}
-			return checkDropped(body.Bytes(), reflect.TypeOf(v).Elem())
-		} else if !errors.As(err, new(*http.MaxBytesError)) {
-			return errors.New("the request body has data after the JSON object")
+		if !utf8.Valid(body.Bytes()) { // encoding/json would replace such bytes
+			return errors.New("the request body is not valid UTF-8")
 		}
+		return strictjson.Walk(body.Bytes(), reflect.TypeOf(v).Elem(), checkDropped)
 	}
 	var (
 		syntax    *json.SyntaxError
@@ -43,6 +36,8 @@ func decodeBody(r io.Reader, v any) error {
 	switch {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return fmt.Errorf("the request body is larger than %d MiB", maxBody>>20)
+	case errors.Is(err, strictjson.ErrTrailingData):
+		return errors.New("the request body has data after the JSON object")
 	case err == io.EOF:
 		return errors.New("the request needs a JSON body")
 	case errors.Is(err, io.ErrUnexpectedEOF):
@@ -60,47 +55,23 @@ func decodeBody(r io.Reader, v any) error {
 }
 
 // checkDropped refuses what encoding/json silently drops: a repeated field, and a null such as "dry_run": null.
-// The value has already been decoded into t. Embedded documents are left to their own parsers.
-func checkDropped(value []byte, t reflect.Type) error {
-	value = bytes.TrimSpace(value)
-	switch kind := t.Kind(); {
-	case reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
-	case value[0] == 'n' && (kind == reflect.Bool || kind == reflect.Struct):
-		return errors.New("the request body has null where an object, true or false is expected")
-	case kind == reflect.Pointer && value[0] != 'n':
-		return checkDropped(value, t.Elem())
-	case kind == reflect.Slice && value[0] == '[':
-		var elements []json.RawMessage
-		err := json.Unmarshal(value, &elements)
-		for _, element := range elements {
-			err = cmp.Or(err, checkDropped(element, t.Elem()))
-		}
-		return err
-	case (kind == reflect.Struct || kind == reflect.Map) && value[0] == '{':
-		seen := map[string]bool{}
-		return jsondoc.Members(value, func(name string, member json.RawMessage) error {
-			name, memberType := jsonMember(t, name)
-			if seen[name] {
-				return fmt.Errorf("the field %.40q is given more than once", name)
-			}
-			seen[name] = true
-			return checkDropped(member, memberType)
-		})
+// The body has already been decoded. Embedded documents are left to their own parsers.
+func checkDropped(v strictjson.Value) (descend bool, err error) {
+	if v.Repeated {
+		return false, fmt.Errorf("the field %.40q is given more than once", v.Name)
 	}
-	return nil
-}
-
-// jsonMember returns the canonical name and the type of a member of a map or struct.
-func jsonMember(t reflect.Type, name string) (string, reflect.Type) {
-	if t.Kind() == reflect.Map {
-		return name, t.Elem()
+	t := v.Type
+	for t != nil && t.Kind() == reflect.Pointer && v.Token != nil {
+		t = t.Elem()
 	}
-	for _, f := range reflect.VisibleFields(t) {
-		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); strings.EqualFold(tag, name) {
-			return tag, f.Type
-		}
+	if t == nil || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return false, nil
 	}
-	return name, reflect.TypeFor[any]()
+	kind := t.Kind()
+	if v.Token == nil && (kind == reflect.Bool || kind == reflect.Struct) {
+		return false, errors.New("the request body has null where an object, true or false is expected")
+	}
+	return kind == reflect.Slice || kind == reflect.Struct || kind == reflect.Map, nil
 }
 
 // hasBody reports whether a request has a body other than the empty values that some clients always send.

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/front"
@@ -87,13 +87,11 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
 		return refuse(http.StatusUnsupportedMediaType, "InvalidRequest", "The Content-Type must be application/json.")
 	}
-	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyLimit(r)))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(v); err != nil {
-		return invalid("The body must be a JSON object of at most %d KiB: %v", bodyLimit(r)>>10, err)
-	}
-	if _, err := decoder.Token(); err != io.EOF {
+	switch err := strictjson.Decode(http.MaxBytesReader(w, r.Body, bodyLimit(r)), v); {
+	case errors.Is(err, strictjson.ErrTrailingData):
 		return invalid("The body has data after the JSON object.")
+	case err != nil:
+		return invalid("The body must be a JSON object of at most %d KiB: %v", bodyLimit(r)>>10, err)
 	}
 	return nil
 }

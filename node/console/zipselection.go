@@ -1,11 +1,10 @@
 package console
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/console/internal/zipstream"
 )
 
@@ -20,11 +19,9 @@ type zipSelection struct {
 
 // decode reads and validates a selection.
 func (s *zipSelection) decode(text []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
 	notFolder := func(name string) bool { return name != "" && !strings.HasSuffix(name, "/") }
 	tooLong := func(name string) bool { return len(s.Prefix)+len(name) > 1024 }
-	switch err := decoder.Decode(s); {
+	switch err := strictjson.DecodeFirst(text, s); {
 	case err != nil:
 		return invalid("The selection is malformed: %.200v", err)
 	case s.Bucket == "" || len(s.Files)+len(s.Folders) == 0:

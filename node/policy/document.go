@@ -1,11 +1,11 @@
 package policy
 
 import (
-	"bytes"
 	"encoding/json"
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 )
 
 // document is an AWS policy as it is written.
@@ -55,17 +55,10 @@ type list[T any] []T
 
 func (l *list[T]) UnmarshalJSON(b []byte) error {
 	if b[0] == '[' {
-		return strictly(b, (*[]T)(l))
+		return strictjson.DecodeFirst(b, (*[]T)(l))
 	}
 	*l = make(list[T], 1)
-	return strictly(b, &(*l)[0])
-}
-
-// strictly reads JSON without members that nobody knows.
-func strictly(b []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	return d.Decode(v)
+	return strictjson.DecodeFirst(b, &(*l)[0])
 }
 
 // principals are users as the object service knows them.

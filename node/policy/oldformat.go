@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -41,7 +42,7 @@ var oldActions = map[string]Actions{
 // releases did: they merged the statements of a repeated Statement field.
 func parseOld(text []byte) (Policy, error) {
 	var d document[statement]
-	if err := strictly(text, &d); err != nil {
+	if err := strictjson.DecodeFirst(text, &d); err != nil {
 		return nil, malformed("Invalid policy: %v", err)
 	}
 	return newParser(oldFormat, d.Version).policy(d.Statements)

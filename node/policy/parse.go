@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 )
 
@@ -56,12 +57,12 @@ func parse(text []byte) (Policy, error) {
 
 func decode(text []byte, identity bool) (version string, _ []statement, _ error) {
 	var d document[json.RawMessage]
-	if err := strictly(text, &d); err != nil {
+	if err := strictjson.DecodeFirst(text, &d); err != nil {
 		return "", nil, malformed("Invalid policy: %s", jsondoc.Field(err))
 	}
 	statements := make([]statement, len(d.Statements))
 	for i, raw := range d.Statements {
-		if err := strictly(raw, &statements[i]); err != nil {
+		if err := strictjson.DecodeFirst(raw, &statements[i]); err != nil {
 			return "", nil, inStatement(i, err)
 		}
 		if identity {

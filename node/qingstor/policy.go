@@ -1,7 +1,6 @@
 package qingstor
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/object"
 )
@@ -190,9 +190,7 @@ func checkPolicyFields(text []byte) error {
 		return err
 	}
 	for i, raw := range p.Statement {
-		d := json.NewDecoder(bytes.NewReader(raw))
-		d.DisallowUnknownFields()
-		if err := d.Decode(new(statement)); err != nil {
+		if err := strictjson.DecodeFirst(raw, new(statement)); err != nil {
 			return object.Refuse(errInvalidRequest, "Statement %d: %s", i+1, jsondoc.Field(err))
 		}
 	}

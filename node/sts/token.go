@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/sealing"
@@ -110,9 +111,7 @@ func (s *Service) open(purpose sealing.Purpose, keyID, token string, now time.Ti
 
 // decode refuses unknown fields, because one that a later release adds may be a restriction.
 func (x *session) decode(content []byte) error {
-	decoder := json.NewDecoder(bytes.NewReader(content))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(x)
+	err := strictjson.DecodeFirst(content, x)
 	if err == nil && x.Policy != nil {
 		x.limit, err = policy.ParseIdentity(x.Policy)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/policy"
 	"github.com/partstore/partstore/node/s3"
 )
@@ -126,9 +127,7 @@ func (c policyConverter) encode(d policyDocument[statement]) ([]byte, error) {
 
 // parse fails unless a statement means the same here.
 func (c policyConverter) parse(text []byte) (s statement, err error) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&s); err != nil {
+	if err := strictjson.DecodeFirst(text, &s); err != nil {
 		return s, errors.New(strings.Replace(err.Error(), "json: unknown field", "it uses", 1))
 	}
 	var principal struct{ AWS list[string] }

@@ -1,7 +1,6 @@
 package minioiam
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/partstore/partstore/internal/jsondoc"
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/policy"
 )
@@ -95,9 +95,7 @@ func decode(text []byte) (d document, err error) {
 	if len(text) > 4*metadata.MaxPolicySize {
 		return d, fmt.Errorf("the policy has %d bytes; at most %d are allowed", len(text), metadata.MaxPolicySize)
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&d); err != nil {
+	if err := strictjson.DecodeFirst(text, &d); err != nil {
 		return d, fmt.Errorf("the policy is invalid: %s", jsondoc.Field(err))
 	}
 	for _, s := range d.Statement {

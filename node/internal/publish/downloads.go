@@ -1,11 +1,11 @@
 package publish
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
 
+	"github.com/partstore/partstore/internal/strictjson"
 	"github.com/partstore/partstore/node/s3"
 )
 
@@ -32,9 +32,7 @@ func (t *texts) UnmarshalJSON(b []byte) error {
 
 // readDownload returns false for every other statement, and for that of a website.
 func readDownload(statement json.RawMessage) (s download, ok bool) {
-	d := json.NewDecoder(bytes.NewReader(statement))
-	d.DisallowUnknownFields()
-	if d.Decode(&s) != nil || s.Sid == grantSid || s.Effect != "Allow" || !slices.Equal(s.Action, texts{"s3:GetObject"}) {
+	if strictjson.DecodeFirst(statement, &s) != nil || s.Sid == grantSid || s.Effect != "Allow" || !slices.Equal(s.Action, texts{"s3:GetObject"}) {
 		return s, false
 	}
 	var principal map[string]texts
