@@ -24,8 +24,8 @@ func (r *racedCluster) ChangeMembers(ctx context.Context, c metadata.MembersChan
 
 func TestAMemberChangeYieldsOnlyToAnotherOperator(t *testing.T) {
 	tests := []struct {
-		name, wish, version string
-		status, changes     int
+		name, desiredRole, version string
+		status, changes            int
 	}{
 		{"the leader changed a vote", "none", "0", 0, 1},
 		{"an operator decided", "no-vote", "0", 1, 0},
@@ -34,7 +34,7 @@ func TestAMemberChangeYieldsOnlyToAnotherOperator(t *testing.T) {
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			f := newFakeCluster()
-			raced := &racedCluster{f, func() { f.members.Members[2].Wish = tc.wish }}
+			raced := &racedCluster{f, func() { f.members.Members[2].Wish = tc.desiredRole }}
 			status, _, stderr := partctl(t, raced, "member", "remove", "node2", "--yes", "--version", tc.version)
 			if status != tc.status || len(f.changes) != tc.changes {
 				t.Errorf("status %d after %d changes, want %d after %d: %s", status, len(f.changes), tc.status, tc.changes, stderr)

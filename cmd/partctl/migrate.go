@@ -42,14 +42,14 @@ func (e *env) onBucket(cmd *cobra.Command, required bool, f func(ctx context.Con
 
 // migrationWait is what the flags --wait and --for ask for.
 type migrationWait struct {
-	patience time.Duration
-	goal     string
+	timeout time.Duration
+	goal    string
 }
 
 const goalIndexed = "indexed"
 
 func (w *migrationWait) addFlags(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&w.patience, "wait", 0, "how long to wait for the state given by --for (default: do not wait)")
+	cmd.Flags().DurationVar(&w.timeout, "wait", 0, "how long to wait for the state given by --for (default: do not wait)")
 	cmd.Flags().StringVar(&w.goal, "for", admin.MigrationCopied, "`state` to wait for: indexed (clients can switch) or copied")
 }
 
@@ -57,7 +57,7 @@ func (w *migrationWait) check(cmd *cobra.Command) error {
 	switch {
 	case w.goal != goalIndexed && w.goal != admin.MigrationCopied:
 		return fmt.Errorf("%w: invalid --for %q; use indexed or copied", errUsage, w.goal)
-	case w.patience < 0, w.patience == 0 && cmd.Flags().Changed("for"):
+	case w.timeout < 0, w.timeout == 0 && cmd.Flags().Changed("for"):
 		return fmt.Errorf("%w: give --wait a positive duration, such as 1h", errUsage)
 	}
 	return nil
@@ -117,7 +117,7 @@ versions that failed.`,
 			return err
 		}
 		switch {
-		case *dryRun && wait.patience > 0:
+		case *dryRun && wait.timeout > 0:
 			return fmt.Errorf("%w: --dry-run and --wait cannot be combined", errUsage)
 		case *all && *dryRun:
 			return e.planStore(ctx, c, start)
@@ -130,7 +130,7 @@ versions that failed.`,
 		if err != nil {
 			return err
 		}
-		if wait.patience > 0 {
+		if wait.timeout > 0 {
 			return e.awaitMigration(ctx, c, bucket, admin.DefaultMigrationFailures, wait)
 		}
 		return e.printMigration(m)
@@ -162,11 +162,11 @@ migration cannot get there without you.`,
 			return err
 		case *all:
 			return e.showStore(ctx, c, *from, wait)
-		case bucket == "" && (wait.patience > 0 || cmd.Flags().Changed("failures")):
+		case bucket == "" && (wait.timeout > 0 || cmd.Flags().Changed("failures")):
 			return fmt.Errorf("%w: --wait needs --bucket or --all, and --failures needs --bucket", errUsage)
 		case bucket == "":
 			return e.listMigrations(ctx, c)
-		case wait.patience > 0:
+		case wait.timeout > 0:
 			return e.awaitMigration(ctx, c, bucket, *failures, wait)
 		}
 		m, err := c.Migration(ctx, bucket, *failures)
@@ -199,7 +199,7 @@ const migrationPoll = 250 * time.Millisecond
 // awaitMigration outlasts leader changes and restarts.
 func (e *env) awaitMigration(ctx context.Context, c *admin.Client, bucket string, failures int, wait migrationWait) error {
 	progress := e.newProgress("Migrating")
-	polling, stop := context.WithTimeout(ctx, wait.patience)
+	polling, stop := context.WithTimeout(ctx, wait.timeout)
 	defer stop()
 	for range polls(polling, migrationPoll) {
 		look, cancel := context.WithTimeout(ctx, lookTimeout)

@@ -72,11 +72,11 @@ func (e *env) showStore(ctx context.Context, c *admin.Client, target string, wai
 
 // awaitStore waits, if that was asked for, until no bucket is on its way to the goal. It then prints the state.
 func (e *env) awaitStore(ctx context.Context, c *admin.Client, s *storeMigration, wait migrationWait, table func(io.Writer)) error {
-	if wait.patience == 0 {
+	if wait.timeout == 0 {
 		return degradedIf(s.needsAttention(), e.print(s, table))
 	}
 	progress := e.newProgress("Migrating")
-	polling, stop := context.WithTimeout(ctx, wait.patience)
+	polling, stop := context.WithTimeout(ctx, wait.timeout)
 	defer stop()
 	for range polls(polling, migrationPoll+time.Duration(len(s.Buckets))*2*time.Millisecond) {
 		look, cancel := context.WithTimeout(ctx, lookTimeout)

@@ -42,7 +42,7 @@ func (e *env) okToRemove(ctx context.Context, c *admin.Client, names []string) e
 	if err != nil {
 		return err
 	}
-	v := judgeRemoval(members.Members, list.Nodes, names)
+	v := evaluateRemoval(members.Members, list.Nodes, names)
 	err = e.print(v, func(w io.Writer) {
 		for _, name := range v.Unknown {
 			fmt.Fprintf(w, "The cluster has no node %s.\n", terminal.Word(name))
@@ -61,7 +61,7 @@ func (e *env) okToRemove(ctx context.Context, c *admin.Client, names []string) e
 }
 
 // evaluateRemoval checks every node that has one of the names, because a new node can reuse a name.
-func judgeRemoval(members []admin.Member, nodes []admin.Node, names []string) removalVerdict {
+func evaluateRemoval(members []admin.Member, nodes []admin.Node, names []string) removalVerdict {
 	v := removalVerdict{Problems: []string{}, Unknown: []string{}}
 	for _, name := range names {
 		known := false

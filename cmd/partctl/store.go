@@ -16,15 +16,15 @@ import (
 
 func newStore(e *env) *cobra.Command {
 	cmd := group("drive", "List, add, drain and replace drives", newStoreList(e), newStoreAdd(e),
-		newStoreDuty(e, "drain", "draining", "Move all data off a drive while it stays online",
+		newDriveStateCommand(e, "drain", "draining", "Move all data off a drive while it stays online",
 			`Move a drive's data to other drives. The drive keeps serving until the move is
 complete. "partctl drive list" shows the progress, and "partctl drive in" cancels
-the drain.`+marginHelp),
-		newStoreDuty(e, "out", "out", "Mark a drive out and rebuild its data on other drives",
+the drain.`+safetyCheckHelp),
+		newDriveStateCommand(e, "out", "out", "Mark a drive out and rebuild its data on other drives",
 			`Treat a drive as lost and rebuild its chunks on other drives. If the drive comes
-back, "partctl drive in" returns it to service.`+marginHelp),
+back, "partctl drive in" returns it to service.`+safetyCheckHelp),
 		newStoreReplace(e),
-		newStoreDuty(e, "in", "in", "Return a drive to service or cancel its drain",
+		newDriveStateCommand(e, "in", "in", "Return a drive to service or cancel its drain",
 			"Return a drive that is marked out to service, or cancel its drain."))
 	cmd.Aliases = []string{"store"}
 	return cmd
@@ -110,7 +110,7 @@ func stateOf(s admin.Store) string {
 }
 
 // safetyCheckHelp is the help text shared by the commands that take a drive out of use.
-const marginHelp = `
+const safetyCheckHelp = `
 
 If there is too little redundancy or free space, nothing is changed and the exit
 status is 4. --override allow-data-loss skips this check. On a terminal, a
@@ -119,8 +119,8 @@ destructive change shows its plan and asks first, unless you add --yes.`
 const overrideDriveChecks = "`name` of an override: allow-data-loss (or no-margin) skips the checks of redundancy and free space"
 
 // newDriveStateCommand returns a command that sets the state of a drive.
-func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
-	d := admin.StoreDecision{Duty: duty}
+func newDriveStateCommand(e *env, verb, state, short, long string) *cobra.Command {
+	d := admin.StoreDecision{Duty: state}
 	override, yes := "", false
 	cmd := &cobra.Command{
 		Use:     verb + " DRIVE",
@@ -150,7 +150,7 @@ func newStoreDuty(e *env, verb, duty, short, long string) *cobra.Command {
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "show the plan without changing anything")
 	cmd.Flags().StringVar(&d.Reason, "reason", "by an operator", "`text` to record as the reason")
 	cmd.Flags().StringVar(&override, "override", "", overrideDriveChecks)
-	if duty != "in" {
+	if state != "in" {
 		cmd.Flags().BoolVar(&yes, "yes", false, yesSkipsQuestion)
 	}
 	return cmd

@@ -89,7 +89,7 @@ func describeAdded(d admin.AddedDrive) string {
 
 // newStoreReplace marks a drive dead, or with --with, puts a new one in its place.
 func newStoreReplace(e *env) *cobra.Command {
-	cmd := newStoreDuty(e, "replace", "dead", "Replace a drive with a new one, or mark it dead permanently",
+	cmd := newDriveStateCommand(e, "replace", "dead", "Replace a drive with a new one, or mark it dead permanently",
 		`With --with, add PATH as a new drive of the same node, and retire DRIVE. If DRIVE
 can still be read, it stays in use until its data has moved, and is then marked
 dead and closed. Otherwise it is marked dead at once, and its data is rebuilt.
@@ -97,7 +97,7 @@ PATH may be the old drive's mount point, once the new drive is mounted there.
 If the command is interrupted, run it again.
 
 Without --with, only mark the drive dead. Its chunks are rebuilt on other drives,
-and its node closes it, so that you can unmount it. This cannot be undone.`+marginHelp)
+and its node closes it, so that you can unmount it. This cannot be undone.`+safetyCheckHelp)
 	cmd.Example = "  partctl drive replace DRIVE_ID --with /mnt/drive3\n" + cmd.Example
 	var q admin.DriveReplacement
 	flags, markDead := cmd.Flags(), cmd.RunE

@@ -39,13 +39,13 @@ keeps retrying while the node is unreachable.`,
 		Args: exactly(),
 	}
 	state := cmd.Flags().String("for", "healthy", "`state` to wait for: healthy, clean or upgraded")
-	patience := cmd.Flags().Duration("timeout", 10*time.Minute, "maximum time to wait; 0 checks once")
+	timeout := cmd.Flags().Duration("timeout", 10*time.Minute, "maximum time to wait; 0 checks once")
 	cmd.RunE = e.runs(func(ctx context.Context, c *admin.Client, _ []string) error {
 		missing, known := states[*state]
 		if !known {
 			return fmt.Errorf("%w: invalid --for %q; use healthy, clean or upgraded", errUsage, *state)
 		}
-		return e.wait(ctx, *state, *patience, func(ctx context.Context) ([]string, error) {
+		return e.wait(ctx, *state, *timeout, func(ctx context.Context) ([]string, error) {
 			waits, err := missing(ctx, c)
 			if !errors.Is(err, admin.ErrUnauthorized) {
 				return waits, err
@@ -91,8 +91,8 @@ func polls(ctx context.Context, interval time.Duration) func(func() bool) {
 	}
 }
 
-func (e *env) wait(ctx context.Context, state string, patience time.Duration, missing func(context.Context) ([]string, error)) error {
-	polling, stop := context.WithTimeout(ctx, patience) // does not interrupt a request, so --timeout 0 checks once
+func (e *env) wait(ctx context.Context, state string, timeout time.Duration, missing func(context.Context) ([]string, error)) error {
+	polling, stop := context.WithTimeout(ctx, timeout) // does not interrupt a request, so --timeout 0 checks once
 	defer stop()
 	var last []string
 	for range polls(polling, waitPoll) {
@@ -117,7 +117,7 @@ func (e *env) wait(ctx context.Context, state string, patience time.Duration, mi
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err := e.print(waited{WaitsFor: last}, func(w io.Writer) { fmt.Fprintf(w, "The cluster is not %s after %s.\n", state, patience) })
+	err := e.print(waited{WaitsFor: last}, func(w io.Writer) { fmt.Fprintf(w, "The cluster is not %s after %s.\n", state, timeout) })
 	return errors.Join(err, errDegraded)
 }
 
