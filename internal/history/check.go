@@ -50,7 +50,7 @@ const (
 // those without an answer had their effect; the others come last, where they
 // explain nothing and contradict nothing. A search with all of them at any place
 // takes time that doubles with each. Not to find an order this way proves nothing.
-func explained(ops []porcupine.Operation, patience time.Duration) bool {
+func explained(ops []porcupine.Operation, timeout time.Duration) bool {
 	var sure, doubtful []porcupine.Operation
 	seen, contested := seenETags(ops), slices.ContainsFunc(ops, wasRefused)
 	for _, op := range ops {
@@ -72,7 +72,7 @@ func explained(ops []porcupine.Operation, patience time.Duration) bool {
 	for size := range len(doubtful) + 1 {
 		tries := 0
 		for chosen := range subsets(doubtful, size) {
-			if tries++; tries > guesses || time.Since(begun) > patience {
+			if tries++; tries > guesses || time.Since(begun) > timeout {
 				return false
 			}
 			guess := slices.Concat(sure, chosen)

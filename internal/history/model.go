@@ -28,11 +28,11 @@ type object struct {
 // upload is an upload that was initiated. An ended one is remembered: a
 // Complete that is repeated gets the answer it got.
 type upload struct {
-	id    string
-	parts []Part // by number; nil once it ended
-	ended bool
-	wish  string // the parts that its Complete listed; "" if it was aborted
-	etag  string // of the object it became
+	id       string
+	parts    []Part // by number; nil once it ended
+	ended    bool
+	partList string // the parts that its Complete listed; "" if it was aborted
+	etag     string // of the object it became
 }
 
 // step returns whether in, done alone in state s, is answered with out, and the
@@ -57,13 +57,13 @@ func (s *state) do(in Input, out Output) (Output, *state) {
 	case PutPart, ListParts, FindUpload, Complete:
 		return s.onUpload(in)
 	case PutObject:
-		if outcome := s.judge(in); outcome != OK {
+		if outcome := s.checkConditions(in); outcome != OK {
 			return Output{Outcome: outcome}, s
 		}
 		etag := in.Parts[0].ETag
 		return Output{Outcome: OK, ETag: etag}, s.withObject(&object{etag, unnumbered(in.Parts)})
 	case DeleteObject:
-		if outcome := s.judge(in); outcome != OK {
+		if outcome := s.checkConditions(in); outcome != OK {
 			return Output{Outcome: outcome}, s
 		}
 		return Output{Outcome: OK}, s.withObject(nil)
@@ -77,7 +77,7 @@ func (s *state) do(in Input, out Output) (Output, *state) {
 }
 
 // checkConditions returns OK if the conditions of an operation hold, and otherwise the outcome of their failure.
-func (s *state) judge(in Input) Outcome {
+func (s *state) checkConditions(in Input) Outcome {
 	switch {
 	case in.IfETag != "" && s.object == nil:
 		return NotFound
@@ -114,7 +114,7 @@ func (s *state) onUpload(in Input) (Output, *state) {
 	known := at >= 0
 	open := known && !s.uploads[at].ended
 	switch {
-	case in.Kind == Complete && known && s.uploads[at].wish == wishOf(in.Parts):
+	case in.Kind == Complete && known && s.uploads[at].partList == partListOf(in.Parts):
 		return Output{Outcome: OK, ETag: s.uploads[at].etag}, s
 	case !open:
 		return Output{Outcome: NotFound}, s
@@ -127,7 +127,7 @@ func (s *state) onUpload(in Input) (Output, *state) {
 	case in.Kind == ListParts:
 		return Output{Outcome: OK, Parts: s.uploads[at].parts}, s
 	}
-	if outcome := s.judge(in); outcome != OK {
+	if outcome := s.checkConditions(in); outcome != OK {
 		return Output{Outcome: outcome}, s
 	}
 	return s.complete(at, in.Parts)
@@ -150,7 +150,7 @@ func (s *state) complete(at int, want []Part) (Output, *state) {
 		chosen = append(chosen, p)
 	}
 	o := &object{ETagOf(chosen), unnumbered(chosen)}
-	after := s.withUpload(at, upload{id: u.id, ended: true, wish: wishOf(want), etag: o.etag}).withObject(o)
+	after := s.withUpload(at, upload{id: u.id, ended: true, partList: partListOf(want), etag: o.etag}).withObject(o)
 	return Output{Outcome: OK, ETag: o.etag}, after
 }
 
@@ -168,7 +168,7 @@ func ETagOf(parts []Part) string {
 }
 
 // partListOf encodes the parts that a Complete lists. A repeated Complete must list the same parts.
-func wishOf(parts []Part) string {
+func partListOf(parts []Part) string {
 	var b strings.Builder
 	for _, p := range parts {
 		fmt.Fprintf(&b, "%d:%s,", p.Number, p.ETag)
@@ -252,7 +252,7 @@ func (o *object) equal(p *object) bool {
 }
 
 func (u upload) equal(v upload) bool {
-	return u.id == v.id && u.ended == v.ended && u.wish == v.wish && slices.Equal(u.parts, v.parts)
+	return u.id == v.id && u.ended == v.ended && u.partList == v.partList && slices.Equal(u.parts, v.parts)
 }
 
 func (s *state) String() string {
@@ -266,7 +266,7 @@ func (s *state) String() string {
 		switch {
 		case !u.ended:
 			fmt.Fprintf(&b, "; upload %s %s", short(u.id), describeParts(u.parts))
-		case u.wish == "":
+		case u.partList == "":
 			fmt.Fprintf(&b, "; upload %s aborted", short(u.id))
 		default:
 			fmt.Fprintf(&b, "; upload %s completed", short(u.id))

@@ -12,7 +12,7 @@ import (
 )
 
 // checkTimeout limits every check. It is not a performance requirement.
-const patience = time.Minute
+const checkTimeout = time.Minute
 
 // script writes a history by hand. Time passes by one with every call and
 // return.
@@ -90,7 +90,7 @@ func (s *script) put(upload string, ps ...Part) {
 
 func (s *script) check(t *testing.T, want bool) {
 	t.Helper()
-	got := Check(s.ops, patience)
+	got := Check(s.ops, checkTimeout)
 	if got.Undecided || got.Linearizable != want {
 		t.Errorf("linearizable: %v (undecided: %v), want %v, of", got.Linearizable, got.Undecided, want)
 		for _, op := range s.ops {
@@ -535,7 +535,7 @@ func TestSaveWritesTheOperationsAndAPicture(t *testing.T) {
 	s.initiate(u)
 	s.do(on(PutPart, u, a1), lost)
 	s.do(on(ListParts, u), missing)
-	v := Check(s.ops, patience)
+	v := Check(s.ops, checkTimeout)
 	if v.Linearizable {
 		t.Fatal("a false 404 is explained")
 	}
