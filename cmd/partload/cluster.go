@@ -106,9 +106,9 @@ func (t *trial) aimAtCluster() {
 	}
 }
 
-// hurt takes the cluster through the plan. Unless the run has a time of its own, it ends
+// injectFaults takes the cluster through the plan. Unless the run has a time of its own, it ends
 // with the plan.
-func (t *trial) hurt(ctx context.Context, run runner) ([]faults.Mark, error) {
+func (t *trial) injectFaults(ctx context.Context, run runner) ([]faults.Mark, error) {
 	if t.planPath == "" {
 		return nil, nil
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/load/report"
 )
 
@@ -31,7 +31,7 @@ enough, otherwise blocks of time within the runs.`,
 			if err := errors.Join(errA, errB); err != nil {
 				return err
 			}
-			c := judge.Compare(a, b, block)
+			c := analysis.Compare(a, b, block)
 			if c.Differences == nil {
 				return errors.New("the reports have no operation in common")
 			}
@@ -40,7 +40,7 @@ enough, otherwise blocks of time within the runs.`,
 		Example: "  partload cmp before.json after.json",
 	}
 	output.declare(cmd.Flags(), "table", "json")
-	cmd.Flags().DurationVar(&block, "block", judge.Block, "`duration` of a block; shorter blocks can make noise look significant")
+	cmd.Flags().DurationVar(&block, "block", analysis.Block, "`duration` of a block; shorter blocks can make noise look significant")
 	return cmd
 }
 
@@ -59,11 +59,11 @@ func readSide(side string) (reports []*report.Report, err error) {
 	return reports, nil
 }
 
-func describeComparison(c judge.Comparison) string {
+func describeComparison(c analysis.Comparison) string {
 	t := report.Table{Head: []string{"operation", "metric", "A", "B", "difference", "95% interval", "p", "verdict"}}
 	for _, d := range c.Differences {
 		interval, p := fmt.Sprintf("%+.1f%% to %+.1f%%", d.Low, d.High), fmt.Sprintf("%.3f", d.P)
-		if d.Verdict == judge.TooShort {
+		if d.Verdict == analysis.TooShort {
 			interval, p = "-", "-"
 		}
 		t.Rows = append(t.Rows, []string{d.Operation, d.Figure, fmt.Sprintf("%.2f", d.A), fmt.Sprintf("%.2f", d.B), fmt.Sprintf("%+.1f%%", d.Percent), interval, p, d.Verdict})

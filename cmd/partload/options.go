@@ -18,8 +18,8 @@ import (
 
 	"github.com/partstore/partstore/internal/cliflag"
 	"github.com/partstore/partstore/internal/load"
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/load/faults"
-	"github.com/partstore/partstore/internal/load/judge"
 	"github.com/partstore/partstore/internal/load/mix"
 )
 
@@ -37,7 +37,7 @@ type options struct {
 
 	plan  faults.Plan
 	timed bool // --duration was given
-	slo   judge.SLO
+	slo   analysis.SLO
 
 	probes int64 // requests that detected the API; MaxRequests is lower by them
 }
@@ -151,7 +151,7 @@ func (o *options) parse() error {
 		parseFlag("max-bytes", o.maxBytes, &o.MaxBytes, mix.ParseSize),
 		parseFlag("until-stable", o.stable, &o.Stable, parseShare),
 		parseFlag("faults", o.planPath, &o.plan, faults.ReadPlan),
-		parseFlag("slo", o.objectives, &o.slo, func(s string) (judge.SLO, error) { return judge.ParseSLO(s, o.Operations()) }),
+		parseFlag("slo", o.objectives, &o.slo, func(s string) (analysis.SLO, error) { return analysis.ParseSLO(s, o.Operations()) }),
 	)
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/load/report"
 )
 
@@ -28,11 +28,11 @@ func newReport(e env) *cobra.Command {
 				return err
 			}
 			if objectives != "" {
-				slo, err := judge.ParseSLO(objectives, slices.Sorted(maps.Keys(r.Operations)))
+				slo, err := analysis.ParseSLO(objectives, slices.Sorted(maps.Keys(r.Operations)))
 				if err != nil {
 					return fmt.Errorf("%w: --slo: %w", errUsage, err)
 				}
-				r.SLO = slo.Judge(r)
+				r.SLO = slo.Evaluate(r)
 			}
 			return cmp.Or(writeReport(e.out, r, output.form), verdict(r, false))
 		},

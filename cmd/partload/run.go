@@ -66,7 +66,7 @@ func (o *options) run(ctx context.Context, e env) (err error) {
 	if err != nil {
 		r.Error = err.Error()
 	}
-	r.Settings, r.SLO = o.settings(), o.slo.Judge(r)
+	r.Settings, r.SLO = o.settings(), o.slo.Evaluate(r)
 	r.Settings["store version"] = t.storeVersion(ctx)
 	if err := errors.Join(saveReport(r, o.reports), writeReport(e.out, r, o.output.form)); err != nil {
 		return errors.Join(err, r.Err())
@@ -181,13 +181,13 @@ func (t *trial) measure(ctx context.Context, run runner) (*report.Report, error)
 	defer t.progress.during(ctx, describeTotals(run))()
 	var marks []faults.Mark
 	var planErr, serverErr error
-	hurting, mend := context.WithCancel(ctx)
-	defer mend()
+	injecting, stopFaults := context.WithCancel(ctx)
+	defer stopFaults()
 	var plan sync.WaitGroup
-	plan.Go(func() { marks, planErr = t.hurt(hurting, run) })
+	plan.Go(func() { marks, planErr = t.injectFaults(injecting, run) })
 	r, err := run.Measure(ctx)
 	if err != nil || r.EndedBy != "duration" { // else only the wait for a clean cluster is left, as a rule
-		mend()
+		stopFaults()
 	}
 	plan.Wait()
 	if r != nil {

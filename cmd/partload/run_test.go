@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/terminal"
 )
 
@@ -74,7 +74,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-func TestReportsAreSavedJudgedAndCompared(t *testing.T) {
+func TestReportsAreSavedEvaluatedAndCompared(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "r")
 	status, _, stderr := partload(t, startFake(t, &fakeServer{}), "--ops", "50", "--part-size", "10",
 		"--slo", "put.p99<1us,lost==0", "--report", saved+".json", "--report", saved+".html")
@@ -83,9 +83,9 @@ func TestReportsAreSavedJudgedAndCompared(t *testing.T) {
 		t.Errorf("status %d, stderr %q, page %s", status, stderr, page)
 	}
 	if status, _, stderr := command[any](t, "report", saved+".json", "--slo", "put.p99>=1us,errors<0.1%"); status != 0 {
-		t.Errorf("judged anew: status %d, stderr %q", status, stderr)
+		t.Errorf("evaluated again: status %d, stderr %q", status, stderr)
 	}
-	if status, c, stderr := command[judge.Comparison](t, "cmp", saved+".json", filepath.Dir(saved)); status != 0 || c.Differences[0].Percent != 0 {
+	if status, c, stderr := command[analysis.Comparison](t, "cmp", saved+".json", filepath.Dir(saved)); status != 0 || c.Differences[0].Percent != 0 {
 		t.Errorf("cmp: status %d, %+v, stderr %q", status, c, stderr)
 	}
 }

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/load/content"
-	"github.com/partstore/partstore/internal/load/judge"
 	"github.com/partstore/partstore/internal/load/ledger"
 	"github.com/partstore/partstore/internal/load/mix"
 	"github.com/partstore/partstore/internal/load/report"
@@ -142,7 +142,7 @@ func (l *Load) keepTime(ctx context.Context, meter *report.Meter) {
 		case <-up:
 			l.Stop("duration")
 		case <-look:
-			if l.cfg.Stable > 0 && judge.Stable(meter.Timeline(), l.cfg.Stable) {
+			if l.cfg.Stable > 0 && analysis.Stable(meter.Timeline(), l.cfg.Stable) {
 				l.Stop("stable")
 			}
 		case <-l.stopped:

@@ -39,7 +39,7 @@ var inTestBuild = []scenario{
 		x.must(err)
 		c.plant(3-leader, "miscounting")
 		return func() {
-			replace, err := hurtable.Hurt(x.Context(), faults.Fault{Do: faults.Wipe}, 3-leader)
+			replace, err := hurtable.Inject(x.Context(), faults.Fault{Do: faults.Wipe}, 3-leader)
 			x.must(err)
 			x.must(replace(), c.WaitReady(x.Context()))
 		}

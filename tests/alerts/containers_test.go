@@ -18,27 +18,27 @@ import (
 // inContainers are the faults that the compose cluster can have.
 var inContainers = []scenario{
 	{"one node is killed", "NodeUnreachable GroupDegraded", func(x *trial) func() {
-		return x.containers().hurt(faults.Kill, 4)
+		return x.containers().inject(faults.Kill, 4)
 	}},
 	{"two nodes are cut off", "GroupWithoutMargin!", func(x *trial) func() {
-		return x.containers().hurt(faults.Cut, 4, 5)
+		return x.containers().inject(faults.Cut, 4, 5)
 	}},
 	{"three voters are killed", "NoLeader! ClientsFail!", func(x *trial) func() {
 		c := x.containers()
 		voters, spare := c.roles()
 		x.load(c.client(spare))
-		return c.hurt(faults.Kill, voters[:3]...)
+		return c.inject(faults.Kill, voters[:3]...)
 	}},
 	{"a drive is wiped and two nodes are killed", "GroupUnreadable! SlotsMoving NotHealed", func(x *trial) func() {
 		c := x.containers()
 		voters, spare := c.roles()
 		x.partctl("repair", "pause")
-		c.hurt(faults.Wipe, spare)()
+		c.inject(faults.Wipe, spare)()
 		x.await("the new drive has the slots", func() error {
 			return x.prometheus.Has(`partstore_finding{code="slots_moving"} unless on () partstore_finding{code="slots_waiting"}`)
 		})
 		defer x.partctl("repair", "resume")
-		return c.hurt(faults.Kill, voters[:2]...)
+		return c.inject(faults.Kill, voters[:2]...)
 	}},
 	{"a store is out and there is no other", "SlotsWaiting", func(x *trial) func() {
 		x.containers()
@@ -55,7 +55,7 @@ var inContainers = []scenario{
 		return x.containers().do(faults.Fault{Do: faults.Fill, Percent: 80}, 2)
 	}},
 	{"a drive is full", "DrivesFull RegistryRoom", func(x *trial) func() {
-		return x.containers().hurt(faults.Fill, 2)
+		return x.containers().inject(faults.Fill, 2)
 	}},
 	{"all drives are full", "DrivesFull! RegistryRoom!", func(x *trial) func() {
 		return x.containers().do(faults.Fault{Do: faults.Fill, Percent: 97}, 1, 2, 3, 4, 5, 6)
@@ -76,15 +76,15 @@ var inContainers = []scenario{
 	}},
 	{"one node is upgraded", "UpgradeUnfinished", func(x *trial) func() {
 		c := x.containersOfLastRelease()
-		c.hurt(faults.Upgrade, 1)()
-		return func() { c.hurt(faults.Upgrade, 2, 3, 4, 5, 6)() }
+		c.inject(faults.Upgrade, 1)()
+		return func() { c.inject(faults.Upgrade, 2, 3, 4, 5, 6)() }
 	}},
 	{"a node goes back after the upgrade", "NodeOutdated", func(x *trial) func() {
 		c := x.containersOfLastRelease()
-		c.hurt(faults.Upgrade, 1, 2, 3, 4, 5, 6)()
+		c.inject(faults.Upgrade, 1, 2, 3, 4, 5, 6)()
 		x.partctl("wait", "--for", "upgraded", "--timeout", "10s")
 		c.do(faults.Fault{Do: faults.Upgrade, To: "partstore-chaos-from:" + x.project}, 3)()
-		return func() { c.hurt(faults.Upgrade, 3)() }
+		return func() { c.inject(faults.Upgrade, 3)() }
 	}},
 }
 
@@ -133,22 +133,22 @@ func (c containers) client(node int) *qsclient.Client {
 	return &qsclient.Client{Endpoint: c.Nodes[node-1].Endpoint, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, HTTP: http.DefaultClient}
 }
 
-func (c containers) hurt(kind faults.Kind, nodes ...int) (cure func()) {
+func (c containers) inject(kind faults.Kind, nodes ...int) (cure func()) {
 	return c.do(faults.Fault{Do: kind}, nodes...)
 }
 
 func (c containers) do(f faults.Fault, nodes ...int) (cure func()) {
-	mend, err := c.Hurt(c.x.Context(), f, nodes...)
+	undo, err := c.Inject(c.x.Context(), f, nodes...)
 	c.x.must(err)
-	return func() { c.x.must(mend()) }
+	return func() { c.x.must(undo()) }
 }
 
 // freeze may be called by any goroutine.
 func (c containers) freeze(length time.Duration, nodes ...int) {
-	mend, err := c.Hurt(c.x.Context(), faults.Fault{Do: faults.Freeze}, nodes...)
+	undo, err := c.Inject(c.x.Context(), faults.Fault{Do: faults.Freeze}, nodes...)
 	if err == nil {
 		time.Sleep(length)
-		err = mend()
+		err = undo()
 	}
 	if err != nil {
 		c.x.Error(err)

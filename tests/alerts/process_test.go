@@ -41,7 +41,7 @@ var inProcess = []scenario{
 		return c.kill(4)
 	}},
 	{"one of three nodes is lost", "GroupNarrowed RegistryVote", func(x *trial) func() {
-		c := x.nodes(3, x.twoDrives, impatient)
+		c := x.nodes(3, x.twoDrives, shortOutGrace)
 		c.kill(3)
 		return func() { x.follow(admin.ReasonVote); c.add() }
 	}},
@@ -150,7 +150,7 @@ func (x *trial) twoDrives(cfg *node.Config) {
 	x.must(os.MkdirAll(cfg.StoreDirs[0], 0o700))
 }
 
-func impatient(cfg *node.Config) { cfg.OutGrace = 8 * time.Second }
+func shortOutGrace(cfg *node.Config) { cfg.OutGrace = 8 * time.Second }
 
 // beforeSync has every sync of a store ask first.
 func beforeSync(ask func(path string) error) func(*node.Config) {

@@ -31,9 +31,9 @@ type trial struct {
 }
 
 const (
-	patience  = 4 * time.Minute  // limits every wait
-	afterCure = 15 * time.Second // of silence: the leader looks every 10 s
-	bucket    = "watched"
+	waitTimeout = 4 * time.Minute  // limits every wait
+	afterCure   = 15 * time.Second // of silence: the leader looks every 10 s
+	bucket      = "watched"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -65,7 +65,7 @@ func run(t *testing.T, env []string, name string, args ...string) {
 
 func (x *trial) await(what string, look func() error) {
 	x.Helper()
-	if err := testwait.Poll(patience, look); err != nil {
+	if err := testwait.Poll(waitTimeout, look); err != nil {
 		x.Fatalf("%s: %v\n%v", what, err, x.tryPartctl("health"))
 	}
 }

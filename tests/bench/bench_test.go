@@ -108,7 +108,7 @@ func TestMediansAndSpread(t *testing.T) {
 	}
 }
 
-func TestGoalsAreJudged(t *testing.T) {
+func TestGoalsAreEvaluated(t *testing.T) {
 	g := goal{"put", []limit{rate(100), cpuGiB(1)}}
 	for rate, want := range map[float64]string{100: "met, met", 99: "missed, missed", 200: "met, met"} {
 		_, _, verdict := g.lines(figuresOf(row{operation: "put_part"}, []report.Report{*sample(rate)}))

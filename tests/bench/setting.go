@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/partstore/partstore/internal/load/judge"
+	"github.com/partstore/partstore/internal/load/analysis"
 	"github.com/partstore/partstore/internal/load/processes"
 	"github.com/partstore/partstore/internal/load/report"
 )
@@ -49,12 +49,12 @@ func compareSetting(ctx context.Context, o options) error {
 			reports[side] = append(reports[side], rep)
 		}
 		a, b := figuresOf(r, reports[0][1:]), figuresOf(r, reports[1][1:]) // the first turn warms up
-		printRatio(judge.Differ(r.name(o.tls), "rate", a.rate, b.rate))
-		printRatio(judge.Differ(r.name(o.tls), "CPU-ms/operation nodes", a.nodesPerOp, b.nodesPerOp))
+		printRatio(analysis.Differ(r.name(o.tls), "rate", a.rate, b.rate))
+		printRatio(analysis.Differ(r.name(o.tls), "CPU-ms/operation nodes", a.nodesPerOp, b.nodesPerOp))
 	}
 	return nil
 }
 
-func printRatio(d judge.Difference) {
+func printRatio(d analysis.Difference) {
 	fmt.Printf("| %s | %s | %.4g | %.4g | %.3f | %.3f to %.3f | %s |\n", d.Operation, d.Figure, d.A, d.B, d.B/d.A, 1+d.Low/100, 1+d.High/100, d.Verdict)
 }

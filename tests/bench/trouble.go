@@ -57,18 +57,18 @@ func (t trouble) strike(ctx context.Context, c *processes.Cluster, victims []int
 	if err := sleep(ctx, after); err != nil {
 		return err
 	}
-	mend, err := t.inject(ctx, c, victims)
+	undo, err := t.inject(ctx, c, victims)
 	if err != nil || t.kind != frozen {
 		return err
 	}
 	<-ctx.Done()
-	return mend() // a frozen node cannot be stopped
+	return undo() // a frozen node cannot be stopped
 }
 
 // inject stops, freezes or kills the victims.
-func (t trouble) inject(ctx context.Context, c *processes.Cluster, victims []int) (mend func() error, err error) {
+func (t trouble) inject(ctx context.Context, c *processes.Cluster, victims []int) (undo func() error, err error) {
 	do := map[string]faults.Kind{stopped: faults.Restart, frozen: faults.Freeze, killed: faults.Kill}[t.kind]
-	return faults.Over(c).Hurt(ctx, faults.Fault{Do: do}, victims...)
+	return faults.Over(c).Inject(ctx, faults.Fault{Do: do}, victims...)
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

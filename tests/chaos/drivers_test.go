@@ -78,7 +78,7 @@ func (l look) gone() bool {
 }
 
 // Every kind of fault shows in its own way, and the node is well after it.
-func TestEveryFaultHurtsAndIsMended(t *testing.T) {
+func TestEveryFaultTakesEffectAndIsUndone(t *testing.T) {
 	c := open(t)
 	client, err := admin.NewClient(c.Nodes[victim-1].Admin, c.AdminToken)
 	must(t, err)
@@ -114,11 +114,11 @@ func TestEveryFaultHurtsAndIsMended(t *testing.T) {
 		{faults.Fill, func(l look) bool { return slices.Contains(l.Tight, l.Node) }},
 		{faults.Wipe, look.gone},
 	} {
-		mend, err := c.Hurt(t.Context(), faults.Fault{Do: tc.do}, victim)
+		undo, err := c.Inject(t.Context(), faults.Fault{Do: tc.do}, victim)
 		must(t, err)
-		t.Cleanup(func() { must(t, mend()) })
+		t.Cleanup(func() { must(t, undo()) })
 		await(string(tc.do), tc.shows)
-		must(t, mend())
+		must(t, undo())
 		if after := await("health after "+string(tc.do), well); (after.Node.ID != before.Node.ID) != (tc.do == faults.Wipe) {
 			t.Errorf("after %s the node is %s, and was %s", tc.do, after.Node.ID, before.Node.ID)
 		}

@@ -67,7 +67,7 @@ func (s *strike) fillDisks() (hit bool, err error) {
 				err = errors.Join(err, f.Close(), os.Remove(f.Name()))
 			}
 		}
-		s.say("room again on nodes %v; one had none: %v; %v", victims, hit, err)
+		s.say("free space again on nodes %v; one had none: %v; %v", victims, hit, err)
 	}()
 	for i, victim := range victims {
 		if hogs[i], err = os.Create(filepath.Join(s.c.DataDir(victim), "registry", "hog")); err != nil {

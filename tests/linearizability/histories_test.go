@@ -235,7 +235,7 @@ func (r *campaign) strikeAll(faults []fault) error {
 
 // heal waits until every node is ready again: nothing keeps it any more.
 func (r *campaign) heal() error {
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), waitTimeout)
 	defer cancel()
 	err := r.c.WaitReady(ctx)
 	r.say("all nodes are ready: %v", err)
@@ -245,7 +245,7 @@ func (r *campaign) heal() error {
 // finish looks at what a history left behind, and checks it.
 func (r *campaign) finish(round int, w *work) {
 	t := r.t
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	errLook := w.look(ctx)
 	ops := w.rec.History()

@@ -43,9 +43,9 @@ var (
 )
 
 const (
-	nodes    = 6
-	bucket   = "linearizability"
-	patience = 2 * time.Minute // limits every wait; not a performance requirement
+	nodes       = 6
+	bucket      = "linearizability"
+	waitTimeout = 2 * time.Minute // limits every wait; not a performance requirement
 )
 
 // partd is the program under test, built once.

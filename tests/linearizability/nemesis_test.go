@@ -132,19 +132,19 @@ func (s *strike) killSome(n int) (bool, error) {
 	if len(victims) < n {
 		return false, nil
 	}
-	mend, err := s.hurt(faults.Kill, victims...)
+	undo, err := s.inject(faults.Kill, victims...)
 	if err != nil {
 		return false, err
 	}
 	s.say("killed nodes %v", victims)
 	s.wait()
 	s.say("start nodes %v", victims)
-	return true, mend()
+	return true, undo()
 }
 
-// hurt does one of the faults that plans have too.
-func (s *strike) hurt(do faults.Kind, victims ...int) (mend func() error, err error) {
-	return faults.Over(s.c.Cluster.Cluster).Hurt(s.ctx, faults.Fault{Do: do}, victims...)
+// inject does one of the faults that plans have too.
+func (s *strike) inject(do faults.Kind, victims ...int) (undo func() error, err error) {
+	return faults.Over(s.c.Cluster.Cluster).Inject(s.ctx, faults.Fault{Do: do}, victims...)
 }
 
 func (s *strike) terminate() (bool, error) {
@@ -182,13 +182,13 @@ func (s *strike) handOver() (bool, error) {
 
 func (s *strike) restart(i int) error {
 	s.say("stop node %d gracefully", i)
-	mend, err := s.hurt(faults.Restart, i)
+	undo, err := s.inject(faults.Restart, i)
 	if err != nil {
 		return fmt.Errorf("node %d did not stop with status 0: %w", i, err)
 	}
 	s.wait()
 	s.say("start node %d", i)
-	return mend()
+	return undo()
 }
 
 func (s *strike) pause() (bool, error) {
@@ -198,7 +198,7 @@ func (s *strike) pause() (bool, error) {
 		return false, nil
 	}
 	i := victims[0]
-	thaw, err := s.hurt(faults.Freeze, i)
+	thaw, err := s.inject(faults.Freeze, i)
 	if err != nil {
 		return false, err
 	}
@@ -272,7 +272,7 @@ func (s *strike) comeBackNew() (before, after layout.NodeID, err error) {
 	if err := s.c.Start(i); err != nil {
 		return before, before, err
 	}
-	err = testwait.Poll(patience, func() (err error) {
+	err = testwait.Poll(waitTimeout, func() (err error) {
 		if after, err = s.nodeID(i); err != nil {
 			s.giveUpStores(before)
 		}

@@ -22,7 +22,7 @@ import (
 
 // newVersionedWork creates a bucket with versioning and object lock, and returns a history on it.
 func newVersionedWork(ctx context.Context, c *cluster, name string, seed uint64) (*work, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	r := qsclient.Request{Method: http.MethodPut, Bucket: name, Header: http.Header{"X-Amz-Bucket-Object-Lock-Enabled": {"true"}}}
 	var resp testnodes.Response

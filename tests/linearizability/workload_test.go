@@ -57,10 +57,10 @@ type key struct {
 }
 
 type upload struct {
-	id    string
-	parts map[int]history.Part // last known to be sent
-	ended bool                 // somebody asked for its end
-	wish  []history.Part       // of the last Complete
+	id       string
+	parts    map[int]history.Part // last known to be sent
+	ended    bool                 // somebody asked for its end
+	partList []history.Part       // of the last Complete
 }
 
 func newWork(c *cluster, name string, seed uint64) *work {
@@ -272,12 +272,12 @@ func (w *work) onUpload(rnd *rand.Rand, in history.Input, u *upload) (history.In
 		in.Kind = history.ListParts
 	case dice < 94:
 		in.Kind = history.Complete
-		if u.wish == nil || rnd.IntN(3) > 0 {
-			u.wish = u.newWish(rnd)
+		if u.partList == nil || rnd.IntN(3) > 0 {
+			u.partList = u.pickParts(rnd)
 		}
-		in.Parts = u.wish
+		in.Parts = u.partList
 		if in.Dialect == s3 {
-			in.Parts = u.named(u.wish)
+			in.Parts = u.named(u.partList)
 		}
 	default:
 		in.Kind = history.Abort
@@ -287,10 +287,10 @@ func (w *work) onUpload(rnd *rand.Rand, in history.Input, u *upload) (history.In
 
 // pickParts picks the parts for a Complete. It picks some of the parts that were sent, mostly with their ETags,
 // and occasionally a part that was not sent.
-func (u *upload) newWish(rnd *rand.Rand) (wish []history.Part) {
+func (u *upload) pickParts(rnd *rand.Rand) (partList []history.Part) {
 	for number := 1; number <= 3; number++ {
 		p, sent := u.parts[number]
-		follows := len(wish) > 0 && u.parts[wish[len(wish)-1].Number].Size < largePartSize
+		follows := len(partList) > 0 && u.parts[partList[len(partList)-1].Number].Size < largePartSize
 		if !sent || follows && rnd.IntN(10) > 0 || rnd.IntN(4) == 0 {
 			continue
 		}
@@ -298,22 +298,22 @@ func (u *upload) newWish(rnd *rand.Rand) (wish []history.Part) {
 		if rnd.IntN(4) == 0 {
 			w.ETag = "" // whichever it is
 		}
-		wish = append(wish, w)
+		partList = append(partList, w)
 	}
-	if len(wish) == 0 {
-		wish = []history.Part{{Number: 1 + rnd.IntN(3)}}
+	if len(partList) == 0 {
+		partList = []history.Part{{Number: 1 + rnd.IntN(3)}}
 	}
-	return wish
+	return partList
 }
 
 // named returns the part list with an ETag for each part, which S3 requires. A part that was not sent gets the
 // ETag of an empty part, which no client sends.
-func (u *upload) named(wish []history.Part) []history.Part {
-	wish = slices.Clone(wish)
-	for i, p := range wish {
-		wish[i].ETag = cmp.Or(p.ETag, u.parts[p.Number].ETag, partOf(0, nil).ETag)
+func (u *upload) named(partList []history.Part) []history.Part {
+	partList = slices.Clone(partList)
+	for i, p := range partList {
+		partList[i].ETag = cmp.Or(p.ETag, u.parts[p.Number].ETag, partOf(0, nil).ETag)
 	}
-	return wish
+	return partList
 }
 
 // pick is an upload of the key, mostly one that is open; nil if there is none.
@@ -383,7 +383,7 @@ func (w *work) askFrozen(ctx context.Context, node int) {
 	for _, in := range questions {
 		in.Dialect = anyDialect(rnd)
 		w.waiting.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, patienceWhenFrozen)
+			ctx, cancel := context.WithTimeout(ctx, frozenTimeout)
 			defer cancel()
 			w.do(ctx, node, w.rec.Client(), in, nil)
 		})
@@ -391,7 +391,7 @@ func (w *work) askFrozen(ctx context.Context, node int) {
 }
 
 // frozenTimeout limits a request to a frozen node.
-const patienceWhenFrozen = 3 * time.Second
+const frozenTimeout = 3 * time.Second
 
 // look reads everything the history left behind, until each question is
 // answered.

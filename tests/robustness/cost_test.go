@@ -79,8 +79,8 @@ func (c *costs) serve(b book) {
 
 // moveSlots checks the cost of a command that reassigns slots to other drives. The data that must move is the data
 // that drives have gained afterwards.
-func (c *costs) moveSlots(what string, margin int, before map[layout.StoreID]int, command ...string) {
-	moved := c.during(what, margin, "partstore_heal_bytes_total", func() {
+func (c *costs) moveSlots(what string, spareChunks int, before map[layout.StoreID]int, command ...string) {
+	moved := c.during(what, spareChunks, "partstore_heal_bytes_total", func() {
 		c.operate(command...)
 		c.awaitSettled()
 	})
@@ -88,7 +88,7 @@ func (c *costs) moveSlots(what string, margin int, before map[layout.StoreID]int
 	for store, bytes := range c.held() {
 		must += max(0, bytes-before[store])
 	}
-	c.judgeBytes(what, moved, must)
+	c.checkBytes(what, moved, must)
 }
 
 // reencode checks the cost of a scheme change. Each object must be read once and written once.
@@ -98,10 +98,10 @@ func (c *costs) reencode(to layout.Scheme) {
 		c.setScheme(to)
 		c.awaitStage(stage{c.Nodes(), to, layout.LevelNode})
 	})
-	c.judgeBytes(what, moved, len(c.keys)*int(size+int64(to.Total())*to.ChunkSize(size)))
+	c.checkBytes(what, moved, len(c.keys)*int(size+int64(to.Total())*to.ChunkSize(size)))
 }
 
-func (c *costs) judgeBytes(what string, moved, must int) {
+func (c *costs) checkBytes(what string, moved, must int) {
 	c.T.Logf("%s: moved %.2f × the %d MiB that must move", what, float64(moved)/float64(must), must>>20)
 	if moved < must-must/10 || moved > must+must/10 {
 		c.T.Errorf("%s: %d bytes were moved, %d must be", what, moved, must)
@@ -110,12 +110,12 @@ func (c *costs) judgeBytes(what string, moved, must int) {
 
 // during returns how much a counter grows on all nodes during a change. Meanwhile it measures the clients if there
 // are any, and otherwise checks the redundancy.
-func (c *costs) during(what string, margin int, counter string, change func()) int {
+func (c *costs) during(what string, spareChunks int, counter string, change func()) int {
 	before := c.total(counter)
 	if c.clients != nil {
 		c.measure(what, change)
 	} else {
-		c.keepsMargin(margin, change)
+		c.keepsRedundancy(spareChunks, change)
 	}
 	return c.total(counter) - before
 }

@@ -39,7 +39,7 @@ func drainAmongKills(t *testing.T, rnd *rand.Rand) {
 	drained, through := 1+order[0], 1+order[1]
 	name := fmt.Sprint("node", drained)
 	begin := func() *testprocess.Process {
-		cmd := exec.Command(partctl, "node", "drain", name, "--wait", patience.String(), "--admin", c.AdminURL(through))
+		cmd := exec.Command(partctl, "node", "drain", name, "--wait", waitTimeout.String(), "--admin", c.AdminURL(through))
 		return testprocess.Spawn(t, cmd, testprocess.Options{})
 	}
 	command := begin()

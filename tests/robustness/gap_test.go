@@ -33,7 +33,7 @@ func takeOffline(kind faults.Kind) gapFault {
 		isVictim := func(n admin.NodeRef) bool { return n.Name == fmt.Sprint("node", victim) }
 		return func() {
 			c.AwaitStatus(1, "the node is reported offline", func(s admin.Status) bool { return slices.ContainsFunc(s.Down, isVictim) })
-		}, c.hurt(kind, victim)
+		}, c.inject(kind, victim)
 	}
 }
 
@@ -93,7 +93,7 @@ func (c *cluster) serveDuring(state string, victim int, change func()) book {
 	c.T.Helper()
 	clients := func(seed uint64, file string) *running {
 		cfg := c.loadConfig(4, seed, upTo(c.Nodes(), victim)...)
-		cfg.Timeout = patience
+		cfg.Timeout = waitTimeout
 		return c.newBook().start(cfg, file)
 	}
 	loads := map[string]*running{

@@ -73,15 +73,15 @@ func TestAClusterGrows(t *testing.T) {
 // journey is a cluster on its way.
 type journey struct {
 	*cluster
-	rnd     *rand.Rand
-	book    book
-	kept    []string // keys that are never written again
-	now     stage
-	margin  atomic.Int32 // spare chunks that every part must have, except during a kill
-	looks   atomic.Int32 // at parts, for that
-	scrapes atomic.Int32 // of metrics, for that
-	away    sync.RWMutex // held while a node is
-	second  atomic.Bool  // node 1 has a second drive
+	rnd         *rand.Rand
+	book        book
+	kept        []string // keys that are never written again
+	now         stage
+	spareChunks atomic.Int32 // spare chunks that every part must have, except during a kill
+	looks       atomic.Int32 // at parts, for that
+	scrapes     atomic.Int32 // of metrics, for that
+	away        sync.RWMutex // held while a node is
+	second      atomic.Bool  // node 1 has a second drive
 }
 
 func beginJourney(t *testing.T) *journey {
@@ -117,12 +117,12 @@ func beginJourney(t *testing.T) *journey {
 func (j *journey) reach(s stage, kills int) {
 	j.T.Helper()
 	began := time.Now()
-	j.margin.Store(int32(min(j.now.scheme.Parity, s.scheme.Parity)))
+	j.spareChunks.Store(int32(min(j.now.scheme.Parity, s.scheme.Parity)))
 	clients := j.book.start(j.loadConfig(4, j.rnd.Uint64(), upTo(s.nodes)...), journeyMix) // new nodes are asked as soon as they listen
 	look, end := context.WithCancel(j.T.Context())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { j.watch(look) })
-	watcher.Go(func() { j.watchMargins(look) })
+	watcher.Go(func() { j.watchRedundancy(look) })
 	j.progress(50, clients.successes)
 	if s.nodes == 1 {
 		j.second.Store(true)
@@ -213,7 +213,7 @@ func (c *cluster) awaitStage(s stage) {
 func (j *journey) leave(i int) {
 	j.T.Helper()
 	name := fmt.Sprint("node", i)
-	j.operate("node", "drain", name, "--wait", patience.String()) // its groups of the scheme before may have to end first
+	j.operate("node", "drain", name, "--wait", waitTimeout.String()) // its groups of the scheme before may have to end first
 	j.operate("node", "decommission", name, "--yes")
 	j.Must(j.Stop(i))
 }
@@ -233,7 +233,7 @@ func (c *cluster) operate(args ...string) {
 // watch has parts inspected, and compares how many chunks they could lose with what
 // they must have at any moment.
 func (j *journey) watch(ctx context.Context) {
-	rnd := rand.New(rand.NewPCG(uint64(j.margin.Load()), 1))
+	rnd := rand.New(rand.NewPCG(uint64(j.spareChunks.Load()), 1))
 	client := j.Admin(1)
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		key := j.kept[rnd.IntN(len(j.kept))]
@@ -251,8 +251,8 @@ func (j *journey) watch(ctx context.Context) {
 					good++
 				}
 			}
-			if spare := good - int(p.Scheme.Data); spare < int(j.margin.Load()) {
-				j.T.Errorf("%s could lose %d chunks, not %d: %+v", key, spare, j.margin.Load(), p)
+			if spare := good - int(p.Scheme.Data); spare < int(j.spareChunks.Load()) {
+				j.T.Errorf("%s could lose %d chunks, not %d: %+v", key, spare, j.spareChunks.Load(), p)
 			}
 		}
 	}

@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	bucket   = "robustness"
-	patience = 2 * time.Minute // limits every wait; not a performance requirement
+	bucket      = "robustness"
+	waitTimeout = 2 * time.Minute // limits every wait; not a performance requirement
 
 	// requestTimeout is how long a client waits for an unresponsive node before it tries another.
-	requestPatience = 20 * time.Second
+	requestTimeout = 20 * time.Second
 )
 
 // The programs under test, built once.
@@ -128,9 +128,9 @@ func TestSIGKILLOfOneNodeLosesNothing(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 5 {
 			progress()
-			mend := c.hurt(faults.Kill, 1+rnd.IntN(c.Nodes()))
+			undo := c.inject(faults.Kill, 1+rnd.IntN(c.Nodes()))
 			progress()
-			mend()
+			undo()
 			c.AwaitReady()
 		}
 	})
@@ -142,8 +142,8 @@ func TestSIGKILLOfAllNodesLosesNothing(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 2 {
 			progress()
-			mend := c.hurt(faults.Kill, 1, 2, 3, 4, 5, 6)
-			mend()
+			undo := c.inject(faults.Kill, 1, 2, 3, 4, 5, 6)
+			undo()
 			c.AwaitReady()
 		}
 		progress()
@@ -157,9 +157,9 @@ func TestAFrozenNodeLosesNothingAndStopsNobody(t *testing.T) {
 	underUploads(t, c, rnd, func(progress func()) {
 		for range 3 {
 			progress()
-			mend := c.hurt(faults.Freeze, 1+rnd.IntN(c.Nodes()))
+			undo := c.inject(faults.Freeze, 1+rnd.IntN(c.Nodes()))
 			progress()
-			mend()
+			undo()
 		}
 		progress()
 	})

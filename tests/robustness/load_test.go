@@ -44,7 +44,7 @@ func (c *cluster) loadConfig(clients int, seed uint64, nodes ...int) load.Config
 	cfg := load.Defaults()
 	cfg.AccessKeyID, cfg.SecretAccessKey, cfg.Bucket = c.AccessKeyID, c.SecretAccessKey, bucket
 	cfg.Clients, cfg.Seed, cfg.Keep = clients, seed, true
-	cfg.Timeout, cfg.Retries = requestPatience, int(patience/time.Second)
+	cfg.Timeout, cfg.Retries = requestTimeout, int(waitTimeout/time.Second)
 	for i := 1; i <= c.Nodes(); i++ {
 		if nodes == nil && c.Running(i) || slices.Contains(nodes, i) {
 			cfg.Endpoints = append(cfg.Endpoints, c.Endpoint(i))
@@ -147,9 +147,9 @@ func describe(lap report.Point) string {
 }
 
 // inject injects a fault into the nodes, all at once. The fault lasts until undo is called.
-func (c *cluster) hurt(do faults.Kind, nodes ...int) (mend func()) {
+func (c *cluster) inject(do faults.Kind, nodes ...int) (undo func()) {
 	c.T.Helper()
-	undo, err := faults.Over(c.Cluster.Cluster).Hurt(c.T.Context(), faults.Fault{Do: do}, nodes...)
+	undoFault, err := faults.Over(c.Cluster.Cluster).Inject(c.T.Context(), faults.Fault{Do: do}, nodes...)
 	c.Must(err)
-	return func() { c.Must(undo()) }
+	return func() { c.Must(undoFault()) }
 }

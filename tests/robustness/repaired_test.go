@@ -70,9 +70,9 @@ func TestEveryNodeServesSoonAfterARepair(t *testing.T) {
 				})
 			}
 			leader := c.withRole(admin.RoleLeader)
-			mend := c.hurt(fault, leader)
+			undo := c.inject(fault, leader)
 			time.Sleep(6 * time.Second) // the length of the outage
-			mend()
+			undo()
 			c.awaitListening(leader)
 			time.Sleep(servesAfter)
 			for _, i := range upTo(nodes) {

@@ -32,7 +32,7 @@ type driver interface {
 	// can says why a fault is not possible, and changes nothing.
 	can(ctx context.Context, f Fault, node int) error
 	// steps returns the steps that inject a fault and undo it. undo is also called after inject has failed.
-	steps(f Fault, node int) (hurt, mend step)
+	steps(f Fault, node int) (inject, undo step)
 }
 
 type step func(context.Context) error
@@ -96,28 +96,28 @@ func (c *Cluster) can(ctx context.Context, f Fault) error {
 
 // Inject injects a fault into the given nodes at once, ignoring the times and nodes in f. The fault lasts until
 // the first call of undo. If Inject returns an error, there is nothing to undo.
-func (c *Cluster) Hurt(ctx context.Context, f Fault, nodes ...int) (mend func() error, err error) {
+func (c *Cluster) Inject(ctx context.Context, f Fault, nodes ...int) (undo func() error, err error) {
 	f.Nodes, f.Role, f.For = nodes, "", longest
 	if err := errors.Join(f.validate(nil), c.can(ctx, f)); err != nil {
 		return nil, err
 	}
-	return c.hurt(ctx, f, nodes)
+	return c.inject(ctx, f, nodes)
 }
 
-func (c *Cluster) hurt(ctx context.Context, f Fault, nodes []int) (mend func() error, err error) {
-	hurts, mends := make([]step, len(nodes)), make([]step, len(nodes))
+func (c *Cluster) inject(ctx context.Context, f Fault, nodes []int) (undo func() error, err error) {
+	injects, undos := make([]step, len(nodes)), make([]step, len(nodes))
 	for i, node := range nodes {
-		hurts[i], mends[i] = c.driver.steps(f, node)
+		injects[i], undos[i] = c.driver.steps(f, node)
 		if f.Do == Wipe && c.operator != nil {
 			note, giveUp := c.operator.replacing(node)
-			hurts[i], mends[i] = note.then(hurts[i]), mends[i].then(giveUp)
+			injects[i], undos[i] = note.then(injects[i]), undos[i].then(giveUp)
 		}
 	}
-	mend = sync.OnceValue(func() error { return together(ctx, mends) })
-	if err := together(ctx, hurts); err != nil {
-		return nil, errors.Join(err, mend())
+	undo = sync.OnceValue(func() error { return together(ctx, undos) })
+	if err := together(ctx, injects); err != nil {
+		return nil, errors.Join(err, undo())
 	}
-	return mend, nil
+	return undo, nil
 }
 
 func together(ctx context.Context, steps []step) error {

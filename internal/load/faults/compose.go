@@ -38,29 +38,29 @@ func (d *composeDriver) can(ctx context.Context, f Fault, node int) error {
 	return nil
 }
 
-func (d *composeDriver) steps(f Fault, node int) (hurt, mend step) {
+func (d *composeDriver) steps(f Fault, node int) (inject, undo step) {
 	k := d.nodes[node-1]
 	kill, stop, start := command("kill", k.Name).then(command("wait", k.Name)), command("stop", k.Name), command("start", k.Name)
 	switch f.Do {
 	case Kill:
-		hurt, mend = kill, start
+		inject, undo = kill, start
 	case Freeze:
-		hurt, mend = command("pause", k.Name), command("unpause", k.Name)
+		inject, undo = command("pause", k.Name), command("unpause", k.Name)
 	case Cut:
-		hurt, mend = command("network", "disconnect", k.peerNetwork(), k.Name), k.connect()
+		inject, undo = command("network", "disconnect", k.peerNetwork(), k.Name), k.connect()
 	case Slow:
-		hurt = command("update", fmt.Sprint("--cpu-period=", slowPeriod.Microseconds()), fmt.Sprint("--cpu-quota=", slowQuota.Microseconds()), k.Name)
-		mend = command("update", "--cpu-quota=-1", k.Name)
+		inject = command("update", fmt.Sprint("--cpu-period=", slowPeriod.Microseconds()), fmt.Sprint("--cpu-quota=", slowQuota.Microseconds()), k.Name)
+		undo = command("update", "--cpu-quota=-1", k.Name)
 	case Fill:
-		hurt, mend = d.onDrive(k, "fill", strconv.Itoa(f.percent())), d.onDrive(k, "free")
+		inject, undo = d.onDrive(k, "fill", strconv.Itoa(f.percent())), d.onDrive(k, "free")
 	case Wipe:
-		hurt, mend = kill.then(d.onDrive(k, "wipe")), start
+		inject, undo = kill.then(d.onDrive(k, "wipe")), start
 	case Restart:
-		hurt, mend = stop, start
+		inject, undo = stop, start
 	case Upgrade:
-		hurt, mend = stop, d.recreate(k, cmp.Or(f.To, d.drives.Config.Image))
+		inject, undo = stop, d.recreate(k, cmp.Or(f.To, d.drives.Config.Image))
 	}
-	return hurt, mend
+	return inject, undo
 }
 
 func command(args ...string) step {

@@ -44,36 +44,36 @@ func (d processDriver) can(_ context.Context, f Fault, node int) error {
 	return nil
 }
 
-func (d processDriver) steps(f Fault, node int) (hurt, mend step) {
+func (d processDriver) steps(f Fault, node int) (inject, undo step) {
 	onNode := func(do func(int) error) step { return func(context.Context) error { return do(node) } }
 	onDrive := func(do func(string) error) step { return func(context.Context) error { return do(d.DataDir(node)) } }
 	switch f.Do {
 	case Kill:
-		hurt, mend = onNode(d.Kill), onNode(d.Start)
+		inject, undo = onNode(d.Kill), onNode(d.Start)
 	case Freeze:
-		hurt, mend = onNode(d.freeze), onNode(d.thaw)
+		inject, undo = onNode(d.freeze), onNode(d.thaw)
 	case Cut:
-		hurt, mend = d.cut(node)
+		inject, undo = d.cut(node)
 	case Slow:
-		hurt, mend = d.slow(node)
+		inject, undo = d.slow(node)
 	case Fill:
-		hurt, mend = onDrive(func(dir string) error { return drive.Fill(dir, f.percent()) }), onDrive(drive.Free)
+		inject, undo = onDrive(func(dir string) error { return drive.Fill(dir, f.percent()) }), onDrive(drive.Free)
 	case Wipe:
-		hurt, mend = onNode(d.Kill).then(onDrive(drive.Wipe)), onNode(d.Start)
+		inject, undo = onNode(d.Kill).then(onDrive(drive.Wipe)), onNode(d.Start)
 	case Restart:
-		hurt, mend = onNode(d.Stop), onNode(d.Start)
+		inject, undo = onNode(d.Stop), onNode(d.Start)
 	case Upgrade:
-		hurt, mend = onNode(d.Stop), func(context.Context) error {
+		inject, undo = onNode(d.Stop), func(context.Context) error {
 			d.Use(node, cmp.Or(f.To, d.Config().Partd))
 			return d.Start(node)
 		}
 	}
-	return hurt, mend
+	return inject, undo
 }
 
-func (d processDriver) cut(node int) (hurt, mend step) {
+func (d processDriver) cut(node int) (inject, undo step) {
 	var drops []*lan.Fault
-	hurt = func(context.Context) error {
+	inject = func(context.Context) error {
 		for other := 1; other <= d.Nodes(); other++ {
 			if other == node {
 				continue
@@ -88,7 +88,7 @@ func (d processDriver) cut(node int) (hurt, mend step) {
 		}
 		return nil
 	}
-	return hurt, func(context.Context) (all error) {
+	return inject, func(context.Context) (all error) {
 		for _, drop := range drops {
 			_, err := drop.Heal()
 			all = errors.Join(all, err)
@@ -103,14 +103,14 @@ const (
 	slowQuota  = slowPeriod / 20
 )
 
-func (d processDriver) slow(node int) (hurt, mend step) {
+func (d processDriver) slow(node int) (inject, undo step) {
 	var wg sync.WaitGroup
 	var err error
-	mended := make(chan struct{})
+	undone := make(chan struct{})
 	stutter := func() {
 		for err == nil {
 			select {
-			case <-mended:
+			case <-undone:
 				return
 			case <-time.After(slowQuota):
 			}
@@ -120,5 +120,5 @@ func (d processDriver) slow(node int) (hurt, mend step) {
 		}
 	}
 	return func(context.Context) error { wg.Go(stutter); return nil },
-		func(context.Context) error { close(mended); wg.Wait(); return err }
+		func(context.Context) error { close(undone); wg.Wait(); return err }
 }

@@ -109,10 +109,10 @@ func (r *run) round(ctx context.Context, faults []Fault) error {
 
 // fault injects one fault, waits for its duration, and undoes it.
 func (r *run) fault(ctx context.Context, f Fault) error {
-	patience, cancel := context.WithTimeout(ctx, r.settle)
+	settling, cancel := context.WithTimeout(ctx, r.settle)
 	defer cancel()
 	var nodes []int
-	if err := retry(patience, func(ctx context.Context) (err error) {
+	if err := retry(settling, func(ctx context.Context) (err error) {
 		nodes, err = r.take(ctx, f)
 		return err
 	}); err != nil {
@@ -125,10 +125,10 @@ func (r *run) fault(ctx context.Context, f Fault) error {
 	defer func() { r.release(nodes, m) }()
 
 	r.say("%s begins", m)
-	mend, err := r.hurt(ctx, f, nodes)
+	undo, err := r.inject(ctx, f, nodes)
 	if err == nil {
 		_ = tick.Sleep(ctx, f.For) // the end of ctx only makes the fault shorter
-		err = mend()
+		err = undo()
 	}
 	if err != nil {
 		m.Error = err.Error()

@@ -16,9 +16,9 @@ import (
 type model struct {
 	broken Kind // cannot be done
 
-	mu     sync.Mutex
-	hurt   int
-	healed time.Time
+	mu           sync.Mutex
+	activeFaults int
+	healed       time.Time
 }
 
 var errBroken = errors.New("broken")
@@ -27,7 +27,7 @@ func (*model) can(context.Context, Fault, int) error { return nil }
 func (*model) voters(context.Context) ([]int, error) { return []int{2, 1, 3}, nil }
 func (m *model) replacing(int) (note, giveUp step)   { return m.count(0, nil), m.count(0, nil) }
 
-func (m *model) steps(f Fault, _ int) (hurt, mend step) {
+func (m *model) steps(f Fault, _ int) (inject, undo step) {
 	if f.Do == m.broken {
 		return m.count(1, errBroken), m.count(-1, nil)
 	}
@@ -41,7 +41,7 @@ func (m *model) count(n int, err error) step {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.hurt, m.healed = m.hurt+n, time.Now().Add(20*time.Second)
+		m.activeFaults, m.healed = m.activeFaults+n, time.Now().Add(20*time.Second)
 		return err
 	}
 }
@@ -117,8 +117,8 @@ func runOnModel(t *testing.T, plan string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	marks, err := c.Run(ctx, p, nil)
-	if m.hurt != 0 {
-		t.Errorf("%d faults are not mended", m.hurt)
+	if m.activeFaults != 0 {
+		t.Errorf("%d faults were not undone", m.activeFaults)
 	}
 	second := func(at time.Time) float64 { return max(-1, at.Sub(start).Seconds()) }
 	var all []string

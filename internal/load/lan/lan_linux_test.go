@@ -11,7 +11,7 @@ import (
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.
-const patience = 30 * time.Second
+const waitTimeout = 30 * time.Second
 
 // unavailable is why there are no networks here.
 var unavailable error
@@ -169,7 +169,7 @@ func TestALossyLinkLosesSome(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got, lost bool
-	for deadline := time.Now().Add(patience); !got || !lost; {
+	for deadline := time.Now().Add(waitTimeout); !got || !lost; {
 		if time.Now().After(deadline) {
 			t.Fatalf("got %v, lost %v", got, lost)
 		}

@@ -79,11 +79,11 @@ func (r *Report) overTime(name string, width int) []chart.Plot {
 }
 
 func (r *Report) bands(numbered bool) (bands []chart.Band) {
-	room := 0.0 // the earliest time at which a label does not overlap the previous one
+	nextLabel := 0.0 // the earliest time at which a label does not overlap the previous one
 	for i, f := range r.Faults {
 		b := chart.Band{From: f.Began, To: f.Mended, Class: "fault", Title: f.Do + " " + f.Nodes}
-		if numbered && f.Began >= room {
-			b.Label, room = strconv.Itoa(i+1), f.Began+r.Seconds/60
+		if numbered && f.Began >= nextLabel {
+			b.Label, nextLabel = strconv.Itoa(i+1), f.Began+r.Seconds/60
 		}
 		bands = append(bands, b)
 		if numbered && f.ToClean != nil {

@@ -1,6 +1,6 @@
 // Package analysis evaluates reports: whether a run met its objectives, whether two runs differ significantly, and
 // whether a run was long enough. An objective that was not measured fails.
-package judge
+package analysis
 
 import (
 	"cmp"
@@ -85,7 +85,7 @@ func (t term) covers(name string) bool {
 }
 
 // Evaluate compares a report with the objectives.
-func (slo SLO) Judge(r *report.Report) (all []report.Objective) {
+func (slo SLO) Evaluate(r *report.Report) (all []report.Objective) {
 	for _, t := range slo {
 		v := t.measure(r) / units(t.figure)[t.unit]
 		met := map[string]bool{"<": v < t.bound, "<=": v <= t.bound, "==": v == t.bound, ">=": v >= t.bound, ">": v > t.bound}

@@ -27,16 +27,16 @@ func (b bySpare) least() int {
 var spareMetric = regexp.MustCompile(`(?m)^partstore_(groups|parts)\{spare="(-?\d+)"\} ([1-9]\d*)$`)
 
 // redundancy is the cluster's redundancy according to one scrape of the metrics.
-type margins struct {
+type redundancy struct {
 	groups, parts bySpare
 	allReached    bool // of the stores
 }
 
 // redundancy scrapes the metrics of the first node.
-func (c *cluster) margins() (margins, error) {
+func (c *cluster) redundancy() (redundancy, error) {
 	resp, err := http.Get(c.AdminURL(1) + "/metrics")
 	if err != nil {
-		return margins{}, err
+		return redundancy{}, err
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
@@ -45,13 +45,13 @@ func (c *cluster) margins() (margins, error) {
 		spare, _ := strconv.Atoi(m[2]) // the pattern has digits only
 		all[m[1]][spare], _ = strconv.Atoi(m[3])
 	}
-	return margins{all["groups"], all["parts"], bytes.Contains(b, []byte("\npartstore_stores_unreached 0\n"))}, err
+	return redundancy{all["groups"], all["parts"], bytes.Contains(b, []byte("\npartstore_stores_unreached 0\n"))}, err
 }
 
-func (c *cluster) awaitMargins(what string, ok func(margins) bool) {
+func (c *cluster) awaitRedundancy(what string, ok func(redundancy) bool) {
 	c.T.Helper()
 	c.Await(what, func() error {
-		m, err := c.margins()
+		m, err := c.redundancy()
 		if err == nil && !ok(m) {
 			err = fmt.Errorf("%+v", m)
 		}
@@ -62,15 +62,15 @@ func (c *cluster) awaitMargins(what string, ok func(margins) bool) {
 // awaitSpare waits until the worst group and the worst part can lose just so many chunks.
 func (c *cluster) awaitSpare(want int, allReached bool) {
 	c.T.Helper()
-	c.awaitMargins(fmt.Sprint(want, " spare chunks"), func(m margins) bool {
+	c.awaitRedundancy(fmt.Sprint(want, " spare chunks"), func(m redundancy) bool {
 		return m.groups.least() == want && m.parts.least() == want && m.allReached == allReached
 	})
 }
 
 // checkRedundancy checks the metrics against the number of chunks that every group and every part must be able to
 // lose. It returns false if it could not check, as when a drive is unreachable.
-func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
-	m, err := c.margins()
+func (c *cluster) checkRedundancy(ofGroups, ofParts int) bool {
+	m, err := c.redundancy()
 	if err != nil || !m.allReached {
 		return false
 	}
@@ -80,23 +80,23 @@ func (c *cluster) judgeMargins(ofGroups, ofParts int) bool {
 	return true
 }
 
-const marginPoll = 100 * time.Millisecond
+const redundancyPoll = 100 * time.Millisecond
 
 // keepsRedundancy checks that every part keeps the given number of spare chunks throughout a change without
 // writers. Empty groups of a previous scheme may have fewer.
-func (c *cluster) keepsMargin(margin int, change func()) {
+func (c *cluster) keepsRedundancy(spareChunks int, change func()) {
 	c.T.Helper()
-	c.awaitMargins("parts are counted", func(m margins) bool { return m.parts.least() == margin })
+	c.awaitRedundancy("parts are counted", func(m redundancy) bool { return m.parts.least() == spareChunks })
 	ctx, end := context.WithCancel(c.T.Context())
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer end()
 	watcher.Go(func() {
-		judged := false
-		for ; ctx.Err() == nil; time.Sleep(marginPoll) {
-			judged = c.judgeMargins(1, margin) || judged
+		checked := false
+		for ; ctx.Err() == nil; time.Sleep(redundancyPoll) {
+			checked = c.checkRedundancy(1, spareChunks) || checked
 		}
-		if !judged {
+		if !checked {
 			c.T.Error("margins were not judged")
 		}
 	})
@@ -105,10 +105,10 @@ func (c *cluster) keepsMargin(margin int, change func()) {
 
 // watchRedundancy checks all groups and parts between the kills. Every group must keep its redundancy. A part that
 // is written meanwhile is acknowledged with a write quorum, so it may have one chunk less.
-func (j *journey) watchMargins(ctx context.Context) {
-	for margin := int(j.margin.Load()); ctx.Err() == nil; time.Sleep(marginPoll) {
+func (j *journey) watchRedundancy(ctx context.Context) {
+	for spareChunks := int(j.spareChunks.Load()); ctx.Err() == nil; time.Sleep(redundancyPoll) {
 		j.away.RLock()
-		if j.judgeMargins(margin, min(margin, 1)) {
+		if j.checkRedundancy(spareChunks, min(spareChunks, 1)) {
 			j.scrapes.Add(1)
 		}
 		j.away.RUnlock()

@@ -1,4 +1,4 @@
-package judge
+package analysis
 
 import (
 	"encoding/json"
@@ -26,7 +26,7 @@ func TestObjectives(t *testing.T) {
 		"gap<1s": false, "lost==0": false, "wrong==2": true, "false_404==0": true,
 	} {
 		slo, err := ParseSLO(text, slices.Collect(maps.Keys(r.Operations)))
-		if got := slo.Judge(&r); err != nil || got[0].Met != want {
+		if got := slo.Evaluate(&r); err != nil || got[0].Met != want {
 			t.Errorf("%s: %+v, %v; want %v", text, got, err, want)
 		}
 	}
