@@ -49,7 +49,7 @@ func TestAFailureIsLoggedWhenItBeginsAndEnds(t *testing.T) {
 		out.Reset()
 		fail(1)
 		if got := lines(out); len(got) != 1 {
-			t.Errorf("when it begins anew that is logged as %q", got)
+			t.Errorf("when it starts again, that is logged as %q", got)
 		}
 		time.Sleep(2 * quiet) // for the timer
 	})
