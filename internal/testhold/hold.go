@@ -15,7 +15,7 @@ import (
 
 const (
 	// waitTimeout limits every wait. It is not a performance requirement.
-	patience = 3 * time.Minute
+	waitTimeout = 3 * time.Minute
 	// withheld is more than the closing boundary of a form, so that its file is incomplete too.
 	withheld = 12
 )
@@ -44,7 +44,7 @@ func dial(t testing.TB, r *http.Request) net.Conn {
 	conn, err := net.Dial("tcp", r.URL.Host)
 	if err == nil {
 		t.Cleanup(func() { _ = conn.Close() }) // it may be closed already
-		err = conn.SetDeadline(time.Now().Add(patience))
+		err = conn.SetDeadline(time.Now().Add(waitTimeout))
 	}
 	if err != nil {
 		t.Fatal(err)
