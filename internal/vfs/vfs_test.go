@@ -25,7 +25,7 @@ func TestFileSystemsAgree(t *testing.T) {
 			fsys, root := open(t)
 			t.Run("names", func(t *testing.T) { testNames(t, fsys, path.Join(root, "names")) })
 			t.Run("content", func(t *testing.T) { testContent(t, fsys, path.Join(root, "content")) })
-			t.Run("room", func(t *testing.T) { testRoom(t, fsys, path.Join(root, "room")) })
+			t.Run("room", func(t *testing.T) { testSpace(t, fsys, path.Join(root, "room")) })
 			t.Run("direct", func(t *testing.T) { testDirect(t, fsys, path.Join(root, "direct")) })
 			t.Run("lock", func(t *testing.T) { testLock(t, fsys, path.Join(root, "lock")) })
 			if space, err := fsys.Space(root); err != nil || space.Capacity <= 0 || space.Free > space.Capacity {
@@ -139,7 +139,7 @@ func testContent(t *testing.T, fsys vfs.FS, dir string) {
 }
 
 // testSpace writes several buffers at once and frees their space.
-func testRoom(t *testing.T, fsys vfs.FS, dir string) {
+func testSpace(t *testing.T, fsys vfs.FS, dir string) {
 	must(t, vfs.MkdirAll(fsys, dir))
 	name := path.Join(dir, "f")
 	write(t, fsys, name, "x")
