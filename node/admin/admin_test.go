@@ -475,7 +475,7 @@ func TestUnreachableNodeIsUnavailable(t *testing.T) {
 	}
 }
 
-func TestForeignErrorPageIsJudgedByItsStatus(t *testing.T) {
+func TestForeignErrorPageIsClassifiedByItsStatus(t *testing.T) {
 	tests := []struct {
 		status int
 		want   error

@@ -33,7 +33,7 @@ func (f finding) alert() string {
 // there is nothing to bridge.
 func (f finding) expression() string {
 	series := fmt.Sprintf("partstore_finding{code=%q,severity=%q}", f.code, f.severity)
-	if f.patience > bridge {
+	if f.alertAfter > bridge {
 		series = fmt.Sprintf("max_over_time(%s[%s])", series, minutes(bridge))
 	}
 	if f.code == ReasonNoLeader { // a single node that is cut off says so too
@@ -48,10 +48,10 @@ func alertRules() string {
 	var b strings.Builder
 	b.WriteString(generated + "groups:\n  - name: partstore-findings\n    rules:\n")
 	for _, f := range findings {
-		if f.patience == 0 {
+		if f.alertAfter == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, "      - alert: %s\n        expr: %s\n        for: %s\n", f.alert(), f.expression(), minutes(f.patience))
+		fmt.Fprintf(&b, "      - alert: %s\n        expr: %s\n        for: %s\n", f.alert(), f.expression(), minutes(f.alertAfter))
 		fmt.Fprintf(&b, "        labels:\n          severity: %s\n        annotations:\n", f.severity)
 		fmt.Fprintf(&b, "          summary: %q\n          description: %q\n", sentence(plain(f.means)), "Impact: "+f.risk+". Fix: "+plain(f.do)+".")
 		fmt.Fprintf(&b, "          runbook: docs/reference/health-codes.md#%s\n", f.code)
@@ -63,10 +63,10 @@ func alertCases() string {
 	var b strings.Builder
 	b.WriteString(generated + "rule_files: [findings.yml]\nevaluation_interval: 1m\ntests:\n")
 	for _, f := range findings {
-		if f.patience == 0 {
+		if f.alertAfter == 0 {
 			continue
 		}
-		n := int(f.patience.Minutes())
+		n := int(f.alertAfter.Minutes())
 		for _, c := range []struct {
 			name, values string
 			fires        int
@@ -77,7 +77,7 @@ func alertCases() string {
 			fmt.Fprintf(&b, "  - name: %s, %s, %s\n    interval: 1m\n    input_series:\n", f.code, f.severity, c.name)
 			fmt.Fprintf(&b, "      - series: 'partstore_finding{code=%q,severity=%q,job=\"partstore\",instance=\"node1\"}'\n        values: '%s'\n", f.code, f.severity, c.values)
 			fmt.Fprintf(&b, "    promql_expr_test:\n      - expr: 'count(ALERTS{alertname=%q,severity=%q,alertstate=\"firing\"}) or vector(0)'\n", f.alert(), f.severity)
-			fmt.Fprintf(&b, "        eval_time: %s\n        exp_samples: [{value: %d}]\n", minutes(f.patience+time.Minute), c.fires)
+			fmt.Fprintf(&b, "        eval_time: %s\n        exp_samples: [{value: %d}]\n", minutes(f.alertAfter+time.Minute), c.fires)
 		}
 	}
 	return b.String()
@@ -99,7 +99,7 @@ func TestTheAlertsAreThoseOfTheFindings(t *testing.T) {
 // Otherwise the alert of a warning would end just when the finding turns critical.
 func TestEveryCriticalFindingHasAnAlert(t *testing.T) {
 	for _, f := range findings {
-		if f.severity == SeverityCritical && f.patience == 0 {
+		if f.severity == SeverityCritical && f.alertAfter == 0 {
 			t.Errorf("%s has none", f.code)
 		}
 	}

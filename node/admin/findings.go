@@ -110,14 +110,14 @@ const (
 // finding is something to look for in a Status, and what is known of it beforehand.
 // docs/reference/health-codes.md is generated from the findings, and links are relative to it.
 type finding struct {
-	code     string
-	health   Health
-	severity Severity
-	patience time.Duration // how long the finding must last before its alert fires; 0 if it has no alert
-	means    string
-	risk     string
-	do       string
-	outage   bool // it ends when the offline nodes and drives come back, so new ones are not the first advice
+	code       string
+	health     Health
+	severity   Severity
+	alertAfter time.Duration // how long the finding must last before its alert fires; 0 if it has no alert
+	means      string
+	risk       string
+	do         string
+	outage     bool // it ends when the offline nodes and drives come back, so new ones are not the first advice
 
 	found func(*Status) string // says it of this cluster; "" if it is not so
 	nodes func(*Status) []NodeRef
@@ -136,7 +136,7 @@ const (
 // findings are in the order of how bad they are.
 var findings = []finding{
 	{
-		code: ReasonDamaged, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
+		code: ReasonDamaged, health: HealthUnavailable, severity: SeverityCritical, alertAfter: time.Minute,
 		means: "the only voter's registry is damaged or outdated, and it cannot be rebuilt automatically without risking acknowledged writes",
 		risk:  "all reads and writes are refused",
 		do:    "stop the node and [recover the registry](../guides/recover-quorum.md#recover-a-damaged-registry). Without `--confirm`, the command only shows what would be lost",
@@ -145,7 +145,7 @@ var findings = []finding{
 		cure:  func(s *Status) [][]string { return s.Recovery.commands() },
 	},
 	{
-		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, patience: time.Minute,
+		code: ReasonNoLeader, health: HealthUnavailable, severity: SeverityCritical, alertAfter: time.Minute,
 		means: "the registry has no leader, usually because a majority of its voters is offline. Clients get 503",
 		risk:  "all reads and writes are refused",
 		do:    "start the voters that are offline (`systemctl start partstore`), or wait if they are restarting. If a majority is lost permanently, stop this node and [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
@@ -156,7 +156,7 @@ var findings = []finding{
 		cure:  recoverQuorum,
 	},
 	{
-		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonNoGroups, health: HealthUnavailable, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "the cluster is still forming and has no placement groups yet",
 		risk:  "uploads are refused until the cluster has formed",
 		do:    "start the remaining nodes. If you set `scheme` to k+m, the cluster needs at least k+m drives",
@@ -165,7 +165,7 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
+		code: ReasonUnreadable, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute, outage: true,
 		means: "too many drives of a placement group are offline: fewer than k of its k+m chunks can be read",
 		risk:  "objects in these groups cannot be read",
 		do:    startOrWait + ". Mark a drive dead only if it is lost permanently: objects that have no other copy stay unreadable",
@@ -177,7 +177,7 @@ var findings = []finding{
 		cure:  goOnWithoutData,
 	},
 	{
-		code: ReasonSplit, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonSplit, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the metadata has diverged. The named node has acknowledged writes that the others lack, because one of them was started from a stale copy of its data directory",
 		risk:  "acknowledged writes are lost if you keep the wrong copy",
 		do:    "do not delete anything. Stop the named node and [choose which copy to keep](../guides/recover-quorum.md#resolve-diverged-metadata). To keep its metadata, stop all nodes and run `partctl registry recover` there and `partctl registry adopt` on the others. To drop its metadata, run `partctl registry discard` there",
@@ -187,7 +187,7 @@ var findings = []finding{
 		nodes: func(s *Status) []NodeRef { return s.Split },
 	},
 	{
-		code: ReasonDrivesFull, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonDrivesFull, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "too many drives are full, so uploads get 507. Reads and deletes continue",
 		risk:  "all uploads are refused",
 		do:    "delete objects or add drives; see [Drives are full](../guides/troubleshooting.md#drives-are-full). If one drive still has free space, [scheme 1+0](../guides/drives.md#use-all-drives-without-redundancy) can use it, without redundancy",
@@ -197,7 +197,7 @@ var findings = []finding{
 		cure: resumeUploads,
 	},
 	{
-		code: ReasonStoreFenced, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonStoreFenced, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "too many drives are fenced (read-only after a failed sync), so uploads get 503. Reads and deletes continue",
 		risk:  "all uploads are refused, and further drive failures can lose data",
 		do:    "check the drives and the kernel log (`dmesg`). Add drives or nodes to take the data, then [replace the fenced drives](../guides/drives.md#replace-a-drive)",
@@ -207,7 +207,7 @@ var findings = []finding{
 		nodes: fencedNodes, cure: replaceFenced,
 	},
 	{
-		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
+		code: ReasonAlone, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute, outage: true,
 		means: "one of two nodes is offline, or its registry is resyncing. A write must reach the registry of both nodes, so writes get 503. Reads continue",
 		risk:  "all writes are refused, and another failure will lose data",
 		do:    "start the other node (`systemctl start partstore`), or wait if it is restarting. If it is lost permanently, [replace it](../guides/nodes.md#replace-one-of-two-nodes), or [go back to one node](../guides/nodes.md#go-back-to-one-node) with one copy of each object",
@@ -218,7 +218,7 @@ var findings = []finding{
 		cure:  endAlone,
 	},
 	{
-		code: ReasonUploadsRefused, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute, outage: true,
+		code: ReasonUploadsRefused, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute, outage: true,
 		means: "too few drives are online to store uploads with redundancy, so they get 503. Reads and deletes continue",
 		risk:  "all uploads are refused, and the next drive failure loses data",
 		do:    startOrWait + ". If it is lost permanently, add a node or a drive: uploads resume within seconds. Without one, you can [continue with one drive](../guides/drives.md#continue-with-one-drive) and no redundancy",
@@ -231,7 +231,7 @@ var findings = []finding{
 		cure:  resumeUploads,
 	},
 	{
-		code: ReasonRoom, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonRoom, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "most voters are low on disk space for the registry, so uploads get 507. Reads and deletes continue",
 		risk:  "all uploads are refused",
 		do:    "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full) on the named nodes",
@@ -241,7 +241,7 @@ var findings = []finding{
 		nodes: func(s *Status) []NodeRef { return s.Tight },
 	},
 	{
-		code: ReasonCutOff, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonCutOff, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the node you asked receives messages from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter",
 		risk:  "requests to this node fail with 503",
 		do:    "allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes. `partctl doctor` shows which ports are blocked",
@@ -250,7 +250,7 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
-		code: ReasonKeyMissing, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonKeyMissing, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the named nodes lack a key-encryption key that SSE-S3 objects, access keys or the credentials of targets were encrypted with",
 		risk:  "requests for these objects, or with these access keys, get 503 from those nodes, which cannot use these targets either",
 		do:    "add the key to `sealing_keys`, or restore `secrets.json`, and restart the node. If `sealing_keys` was not set, list the keys in `secrets.json` first, because the setting overrides them. If the key is lost, delete the objects and access keys that need it, and set the credentials of the targets again",
@@ -259,14 +259,14 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
-		code: ReasonBucketRestoreStalled, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonBucketRestoreStalled, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the restore of a bucket to an earlier time cannot proceed, or has made no progress for a minute. The leader keeps retrying",
 		risk:  "clients get 503 for the objects of this bucket until the restore ends",
 		do:    "[fix the cause](bucket-restore.md#if-it-stalls) that the message names. To reopen the bucket partly restored, run `partctl bucket restore BUCKET --abort --yes`",
 		found: func(s *Status) string { return s.restoring(true) },
 	},
 	{
-		code: ReasonFeedBlocked, health: HealthUnavailable, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonFeedBlocked, health: HealthUnavailable, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the change feed of a bucket is full, and a notification target with `--on-full block` has not accepted its changes",
 		risk:  "writes and deletes in this bucket get 503 until the backlog shrinks. Reads continue",
 		do:    "repair the receiver; `partctl feed status` shows its last error. To accept writes now and lose the oldest notifications, run `partctl target update NAME --on-full drop`",
@@ -276,7 +276,7 @@ var findings = []finding{
 		cure: showFeeds,
 	},
 	{
-		code: ReasonObjectsLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonObjectsLost, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "some objects have too few intact chunks to be read or healed, and no offline drive has the missing ones, unless you marked it dead",
 		risk:  "downloads of these objects fail",
 		do:    "list the [lost objects](background-work.md#lost-objects). Upload each again from a backup, or delete it. In a versioned bucket, also delete the listed version. Check the drives of the named nodes",
@@ -287,7 +287,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "object", "lost") },
 	},
 	{
-		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
+		code: ReasonDiffers, health: HealthDegraded, severity: SeverityCritical, alertAfter: 5 * time.Minute,
 		means: "nodes have different registry contents at the same log index. A node that differs from the majority stops using its copy automatically",
 		risk:  "nodes may give different responses to the same request",
 		do:    "wait a few minutes: the node resyncs its registry, or reports `registry_split`. If there is no majority, leave all nodes as they are, collect a support bundle and compare their registries",
@@ -296,7 +296,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "support", "bundle") },
 	},
 	{
-		code: ReasonInconsistent, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute,
+		code: ReasonInconsistent, health: HealthDegraded, severity: SeverityCritical, alertAfter: 5 * time.Minute,
 		means: "the [registry audit](background-work.md#registry-audit) found rows that contradict each other. This indicates a bug or faulty memory",
 		risk:  "if the rows concern parts or the index, no chunks are deleted until an audit passes, so drives fill up. The named objects may be unreadable",
 		do:    "if the message names an index row, run `partctl registry reindex`; an audit follows automatically. Otherwise keep your older backups, collect a support bundle and [follow these steps](background-work.md#if-the-audit-fails)",
@@ -304,7 +304,7 @@ var findings = []finding{
 		cure:  func(s *Status) [][]string { return s.Audit.cure() },
 	},
 	{
-		code: ReasonReplicaDiverged, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonReplicaDiverged, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "a replica refuses its source, because the source has returned to an earlier state, or because the replica was made from a bucket with contents",
 		risk:  "the replica may have the only copy of some objects, and gets no new changes",
 		do:    "copy back what you need with `partctl feed copy-back BUCKET`, then [accept the source](../guides/second-site.md#continue-after-the-source-was-restored) with `partctl feed resume BUCKET`",
@@ -314,7 +314,7 @@ var findings = []finding{
 		cure: showFeeds,
 	},
 	{
-		code: ReasonFeedLost, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonFeedLost, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "notifications were dropped, because a [change feed](notifications.md#backlog-limits) was full or the receiver kept rejecting them",
 		risk:  "applications never learn of these changes. The objects are not affected",
 		do:    "repair the receiver, and have its owner catch up from a listing of the bucket. Then clear this finding with `partctl feed acknowledge`",
@@ -324,7 +324,7 @@ var findings = []finding{
 		cure: func(*Status) [][]string { return append(showFeeds(nil), []string{"partctl", "feed", "acknowledge"}) },
 	},
 	{
-		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, patience: 3 * time.Minute,
+		code: ReasonCertificateExpires, health: HealthDegraded, severity: SeverityCritical, alertAfter: 3 * time.Minute,
 		means: "the TLS certificate of the named nodes has expired",
 		risk:  "clients refuse to connect to these nodes",
 		do:    "[replace the files](../guides/tls.md) that `client_tls_cert` and `client_tls_key` point to. No restart is needed",
@@ -332,7 +332,7 @@ var findings = []finding{
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpired.nodes() },
 	},
 	{
-		code: ReasonDamaged, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonDamaged, health: HealthDegraded, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "the named nodes found their registry damaged or stale, and are resyncing it from the others. This needs a majority of the other voters",
 		risk:  "the registry has one copy fewer until the resync ends",
 		do:    "check the drives of these nodes, and whether someone restored an old data directory. The most recent discarded copy is kept in `registry-quarantined-<n>` in the data directory. If most voters are damaged, [recover without a quorum](../guides/recover-quorum.md#recover-without-a-quorum)",
@@ -343,7 +343,7 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
-		code: ReasonCutOff, health: HealthDegraded, severity: SeverityWarning, patience: 3 * time.Minute,
+		code: ReasonCutOff, health: HealthDegraded, severity: SeverityWarning, alertAfter: 3 * time.Minute,
 		means: "the named node receives messages from the registry leader but cannot connect to it, usually because of a one-way firewall rule. Leadership moves automatically if more nodes can reach another voter",
 		risk:  "requests to that node fail with 503",
 		do:    "allow connections to the peer and gossip ports (7071 and 7072) in both directions between all nodes. `partctl doctor` shows which ports are blocked",
@@ -352,7 +352,7 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
-		code: ReasonDisk, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
+		code: ReasonDisk, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "a node could not write or sync a registry file. It stops using its registry, retries every 2 s, and resumes automatically when the drive works again",
 		risk:  "the registry has one copy fewer until the drive works again",
 		do:    "check the drive that holds `data_dir`, and the kernel log (`dmesg`)",
@@ -363,7 +363,7 @@ var findings = []finding{
 		cure:  askDoctor,
 	},
 	{
-		code: ReasonOutdated, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonOutdated, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "a node runs a release that is too old for the cluster version, usually after a downgrade. It serves chunks from its drives, keeps its registry unchanged and waits",
 		risk:  "this node's copy of the registry is not updated",
 		do:    "[upgrade that node](../guides/upgrade.md) to the release that the others run",
@@ -374,7 +374,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "upgrade", "status") },
 	},
 	{
-		code: ReasonRoom, health: HealthDegraded, severity: SeverityWarning, patience: 10 * time.Minute,
+		code: ReasonRoom, health: HealthDegraded, severity: SeverityWarning, alertAfter: 10 * time.Minute,
 		means: "the named nodes are low on disk space for the registry",
 		risk:  "uploads will be refused when most voters are low on space",
 		do:    "free up space on [the drive that holds `data_dir`](../guides/troubleshooting.md#the-registrys-drive-is-full), or move `data_dir` to a dedicated drive",
@@ -385,7 +385,7 @@ var findings = []finding{
 		nodes: func(s *Status) []NodeRef { return s.Tight },
 	},
 	{
-		code: ReasonVote, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonVote, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "a node that is permanently lost is still a registry voter, and no other node can take its vote yet",
 		risk:  "the registry tolerates fewer node failures before it loses its quorum",
 		do:    "start the node if it still exists, or add a node. If at least three other voters remain, you can remove the lost node instead",
@@ -401,7 +401,7 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, patience: 5 * time.Minute, outage: true,
+		code: ReasonWithoutMargin, health: HealthDegraded, severity: SeverityCritical, alertAfter: 5 * time.Minute, outage: true,
 		means: "some placement groups have no redundancy left. Their data can still be read. A fenced drive counts as failed",
 		risk:  "one more drive failure will lose data",
 		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
@@ -412,7 +412,7 @@ var findings = []finding{
 		cure:  restoreRedundancy,
 	},
 	{
-		code: ReasonGroupDegraded, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonGroupDegraded, health: HealthDegraded, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "some placement groups have a drive offline. They can tolerate at least one more drive failure",
 		risk:  "fault tolerance is reduced",
 		do:    startOrWait + ". If it is lost permanently, [replace the node](../guides/nodes.md#replace-a-dead-node) or [the drive](../guides/drives.md#replace-a-drive)",
@@ -423,7 +423,7 @@ var findings = []finding{
 		cure:  replaceDown,
 	},
 	{
-		code: ReasonWaiting, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonWaiting, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "slots of drives that are marked out or dead have not been reassigned. If this lasts for minutes, no eligible drive has enough free space; the event `slots-wait` shows how much is needed",
 		risk:  "redundancy stays reduced, because the data of these drives is not rebuilt",
 		do:    "add a node or a drive, or delete objects. The rebuild then starts automatically",
@@ -433,7 +433,7 @@ var findings = []finding{
 		cure: inviteNode,
 	},
 	{
-		code: ReasonMoving, health: HealthDegraded, severity: SeverityWarning, patience: 12 * time.Hour,
+		code: ReasonMoving, health: HealthDegraded, severity: SeverityWarning, alertAfter: 12 * time.Hour,
 		means: "slots were reassigned to other drives, which are still copying or rebuilding the chunks",
 		risk:  "none while the move makes progress. If it stalls, some chunks may be unavailable",
 		do:    "wait. `partctl repair status` shows the progress",
@@ -443,7 +443,7 @@ var findings = []finding{
 		cure: func(*Status) [][]string { return commands("partctl", "repair", "status") },
 	},
 	{
-		code: ReasonNarrowed, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonNarrowed, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "the chunks of a lost node were rebuilt on nodes that already hold chunks of the same parts, so the cluster no longer tolerates a node failure",
 		risk:  "another node failure can lose data",
 		do:    "add a node. The data is then rebalanced automatically",
@@ -453,7 +453,7 @@ var findings = []finding{
 		cure: inviteNode,
 	},
 	{
-		code: ReasonNodeDown, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonNodeDown, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "a node that holds no slots is down",
 		risk:  "its capacity and its copy of the registry are unavailable",
 		do:    "start the node (`systemctl start partstore`), or wait if it is restarting. If you no longer need it, [remove it](../guides/nodes.md#remove-a-node)",
@@ -464,7 +464,7 @@ var findings = []finding{
 		cure:  removeIdle,
 	},
 	{
-		code: ReasonStoreDown, health: HealthDegraded, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonStoreDown, health: HealthDegraded, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a running node could not open one of its drives, or a directory listed in `store_dirs`",
 		risk:  "redundancy and capacity are reduced",
 		do:    "mount the drive; the node then uses it automatically. `partctl node list` shows why the drive is not open. If it is lost permanently, [replace it](../guides/drives.md#replace-a-drive)",
@@ -474,7 +474,7 @@ var findings = []finding{
 		cure: forgetMissing,
 	},
 	{
-		code: ReasonStoreFenced, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
+		code: ReasonStoreFenced, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "a drive is fenced: a sync failed, so it serves reads but accepts no writes",
 		risk:  "redundancy and capacity are reduced",
 		do:    "check the drive and the kernel log (`dmesg`), then [replace the drive](../guides/drives.md#replace-a-drive). If no other drive can take its data, add a drive or a node first",
@@ -484,7 +484,7 @@ var findings = []finding{
 		nodes: fencedNodes, cure: replaceFenced,
 	},
 	{
-		code: ReasonClock, health: HealthDegraded, severity: SeverityWarning, patience: 5 * time.Minute,
+		code: ReasonClock, health: HealthDegraded, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "the clocks of the named nodes differ from those of most voters by more than a minute, or no majority agrees on the time. A node that is off by 5 minutes reports itself not ready, because it would reject valid signatures",
 		risk:  "these nodes reject client requests once the clock is off by 5 minutes",
 		do:    "enable time synchronization (NTP) on these nodes: `timedatectl set-ntp true`. No restart is needed",
@@ -503,7 +503,7 @@ var findings = []finding{
 		cure: askDoctor,
 	},
 	{
-		code: ReasonDrivesFull, health: HealthDegraded, severity: SeverityWarning, patience: 10 * time.Minute,
+		code: ReasonDrivesFull, health: HealthDegraded, severity: SeverityWarning, alertAfter: 10 * time.Minute,
 		means: "some drives are full. New data goes to the other drives",
 		risk:  "uploads will be refused when too many drives are full",
 		do:    "delete objects or add drives; see [Drives are full](../guides/troubleshooting.md#drives-are-full)",
@@ -513,7 +513,7 @@ var findings = []finding{
 		cure: inviteNode,
 	},
 	{
-		code: ReasonDriveIncomplete, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonDriveIncomplete, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "drives of the named nodes lack chunks that they had stored, for example because a drive came back in an older state. The chunks are being rebuilt",
 		risk:  "the affected objects have less redundancy, so stopping another node can make them unreadable",
 		do:    "wait, and do not stop other nodes. `partctl repair status` shows the progress, and whether healing is paused",
@@ -524,7 +524,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
 	},
 	{
-		code: ReasonDriveUnchecked, health: HealthDegraded, severity: SeverityWarning, patience: 30 * time.Minute,
+		code: ReasonDriveUnchecked, health: HealthDegraded, severity: SeverityWarning, alertAfter: 30 * time.Minute,
 		means: "drives of the named nodes have not been [compared with the registry](background-work.md#healing) since they came back, or their node is not responding. This is normal right after a restart",
 		risk:  "the drives may lack chunks, so stopping another node can make objects unreadable",
 		do:    "wait, and do not stop other nodes. If this lasts, check that the node responds and can reach the registry leader",
@@ -544,7 +544,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "repair", "status") },
 	},
 	{
-		code: ReasonFeedPaused, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonFeedPaused, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "notifications and replication are paused, because the registry was restored or recovered",
 		risk:  "new changes are not delivered, and the change feeds fill up",
 		do:    "[resume delivery](replication.md#after-a-registry-restore) with `partctl feed resume`. If a bucket is replicated, first copy back what the backup lacks with `partctl feed copy-back BUCKET`; notifications do not need that",
@@ -552,7 +552,7 @@ var findings = []finding{
 		cure:  showFeeds,
 	},
 	{
-		code: ReasonFeedFilling, health: HealthOK, severity: SeverityWarning, patience: 5 * time.Minute,
+		code: ReasonFeedFilling, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "undelivered changes take more than half of `feed_bucket_limit` or `feed_total_limit`",
 		risk:  "at the limit, notifications are dropped or writes are refused, and replication needs a full scan",
 		do:    "repair the target that `partctl feed status` shows as behind, or [raise the limit](notifications.md#backlog-limits)",
@@ -560,7 +560,7 @@ var findings = []finding{
 		cure:  showFeeds,
 	},
 	{
-		code: ReasonFeedLag, health: HealthOK, severity: SeverityWarning, patience: 5 * time.Minute,
+		code: ReasonFeedLag, health: HealthOK, severity: SeverityWarning, alertAfter: 5 * time.Minute,
 		means: "a change has waited more than 15 minutes for its notification or replication. This is expected during the first copy of a large bucket",
 		risk:  "applications react late, and the replication destination lacks recent changes",
 		do:    "read the last error in `partctl feed status`, and check the target with `partctl target test NAME`. `partctl feed failures BUCKET` lists the keys that replication cannot copy",
@@ -568,7 +568,7 @@ var findings = []finding{
 		cure:  showFeeds,
 	},
 	{
-		code: ReasonMigrationFailing, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonMigrationFailing, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a migration cannot read its source or store the data, has stopped, could not copy some versions, or differs from its source",
 		risk:  "clients may get 503 for objects that are not copied yet. While the index is incomplete, they get 503 for the whole bucket",
 		do:    "run `partctl migrate status --bucket BUCKET`, and [fix the cause](migration.md#failures) that it names",
@@ -576,7 +576,7 @@ var findings = []finding{
 		cure:  migrationStatusCommands,
 	},
 	{
-		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, patience: 12 * time.Hour,
+		code: ReasonRestoreHold, health: HealthOK, severity: SeverityWarning, alertAfter: 12 * time.Hour,
 		means: "the registry was restored or recovered. The named nodes free no chunks, so that you can still restore a newer backup",
 		risk:  "deleted and overwritten objects keep using space, and drives fill up. Lifecycle rules are paused. No version in a bucket with object lock can be deleted",
 		do:    "check that the objects you expect are there, then [release the hold](../guides/back-up-and-restore.md#release-the-hold), which permanently deletes the data that the restored registry does not reference",
@@ -713,7 +713,7 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonSlow, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonSlow, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "a voter repeatedly stalls for at least twice `election_timeout`. Its machine is overloaded, or the CPU limit of its container is too low. It votes late, and leadership is moved away from it",
 		risk:  "the registry may be briefly without a leader",
 		do:    "give the node more CPU time, or make it a non-voter with `partctl member demote`",
@@ -724,7 +724,7 @@ var findings = []finding{
 		cure:  func(s *Status) [][]string { return forEach(s.Slow, "partctl", "member", "demote") },
 	},
 	{
-		code: ReasonCertificateExpires, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonCertificateExpires, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "the TLS certificate of the named nodes expires within 14 days. A certificate that is valid for a week or less is reported in the last 25% of its lifetime",
 		risk:  "clients will refuse to connect to these nodes when it expires",
 		do:    "[replace the files](../guides/tls.md) that `client_tls_cert` and `client_tls_key` point to. No restart is needed",
@@ -734,7 +734,7 @@ var findings = []finding{
 		nodes: func(s *Status) []NodeRef { return s.Upkeep.CertificatesExpiring.nodes() },
 	},
 	{
-		code: ReasonCertificateUnusable, health: HealthOK, severity: SeverityWarning, patience: 15 * time.Minute,
+		code: ReasonCertificateUnusable, health: HealthOK, severity: SeverityWarning, alertAfter: 15 * time.Minute,
 		means: "the TLS certificate files have changed and no longer contain a valid certificate and key. The node keeps serving the previous certificate",
 		risk:  "the node will not start after its next restart",
 		do:    "put [a matching certificate and key](../guides/tls.md) in these files, readable by the user that runs partd",
@@ -751,7 +751,7 @@ var findings = []finding{
 		found: func(s *Status) string { return s.Upkeep.InternalProxies.message(proxyFound) },
 	},
 	{
-		code: ReasonAccessKeyExpires, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonAccessKeyExpires, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "access keys expire within 7 days. Keys that are disabled or have already expired are not reported",
 		risk:  "clients that still use these keys will be refused when they expire",
 		do:    "create a new key with `partctl key create`, switch the clients to it, and delete the old key. If the access is meant to end, do nothing",
@@ -759,7 +759,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "key", "list") },
 	},
 	{
-		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonBackupOld, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "a scheduled registry backup failed on the named nodes, or is an hour overdue. Earlier backups are kept",
 		risk:  "if every copy of the registry is lost, you lose all writes since the newest backup",
 		do:    "check that `backup_dir` is mounted, writable and has free space. The node retries within 15 minutes. Until then, [back up the registry manually](../guides/back-up-and-restore.md#back-up-the-registry)",
@@ -770,7 +770,7 @@ var findings = []finding{
 		cure:  func(*Status) [][]string { return commands("partctl", "registry", "backup", "registry.backup") },
 	},
 	{
-		code: ReasonTaskOverdue, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonTaskOverdue, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "a drive has not been fully scrubbed for three times `scrub_period`, or a lifecycle or orphan scan began two days ago and has not succeeded since",
 		risk:  "damage goes unnoticed, or expired and unreferenced data keeps using space",
 		do:    "leave the node running until the task has [caught up](background-work.md#downtime-and-wrong-clocks). If it makes no progress, check the node's clock, check that healing is not paused, and search the log for `will retry`",
@@ -781,7 +781,7 @@ var findings = []finding{
 		},
 	},
 	{
-		code: ReasonProvisioning, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonProvisioning, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "the provisioning document of the named nodes differs from the registry. Its revision was already applied, an item has a conflict, or the cluster is not fully upgraded",
 		risk:  "the named buckets, users or keys are missing, or are not as the document declares",
 		do:    "to apply the document, raise its `revision` and restart the node, or run `partctl apply`. To keep the current state, update the document and restart the node. The node's log lists every item; see [provisioning conflicts](provisioning.md#conflicts)",
@@ -801,7 +801,7 @@ var findings = []finding{
 		cure: inviteNode,
 	},
 	{
-		code: ReasonDrivesFilling, health: HealthOK, severity: SeverityWarning, patience: time.Hour,
+		code: ReasonDrivesFilling, health: HealthOK, severity: SeverityWarning, alertAfter: time.Hour,
 		means: "some drives are more than 80% full",
 		risk:  "uploads will be refused when too many drives are full",
 		do:    "add drives or delete objects; see [Drives are full](../guides/troubleshooting.md#drives-are-full)",

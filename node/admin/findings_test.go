@@ -96,8 +96,8 @@ func codesPage() string {
 		}
 		b.WriteString("\n" + wrap(fmt.Sprintf("**Health `%s`, severity %s.** %s", f.health, f.severity, sentence(f.means)), "") + "\n")
 		b.WriteString(wrap("- Impact: "+f.risk+".", "  ") + wrap("- Fix: "+f.do+".", "  "))
-		if f.patience > 0 {
-			fmt.Fprintf(&b, "- Alert: `%s`, after %d min.\n", f.alert(), int(f.patience.Minutes()))
+		if f.alertAfter > 0 {
+			fmt.Fprintf(&b, "- Alert: `%s`, after %d min.\n", f.alert(), int(f.alertAfter.Minutes()))
 		}
 	}
 	return b.String()

@@ -58,7 +58,7 @@ func (s *Status) otherSetting() string {
 }
 
 // LittleRoom reports whether the free space of a registry, as in Status.Room, is "low" or "none".
-func LittleRoom(room string) bool { return room == "low" || room == "none" }
+func LittleRoom(level string) bool { return level == "low" || level == "none" }
 
 // registryFull reports whether the leader refuses what adds to the registry.
 func (s *Status) registryFull() bool {

@@ -9,9 +9,9 @@ import (
 // Nodes and drives that were replaced are not listed, and count neither as drives nor as capacity. All that may
 // still be needed, or may come back, are listed.
 func TestReplacedIsNotPresent(t *testing.T) {
-	const room = 1 << 30
-	up := Store{ID: layout.StoreID{1}, State: StoreUp, Duty: "in", Slots: 9, CapacityBytes: room, FreeBytes: room}
-	gone := Store{ID: layout.StoreID{2}, State: StoreDown, Duty: "dead", CapacityBytes: room, FreeBytes: -1}
+	const capacity = 1 << 30
+	up := Store{ID: layout.StoreID{1}, State: StoreUp, Duty: "in", Slots: 9, CapacityBytes: capacity, FreeBytes: capacity}
+	gone := Store{ID: layout.StoreID{2}, State: StoreDown, Duty: "dead", CapacityBytes: capacity, FreeBytes: -1}
 	leaving, away, there := gone, gone, gone
 	leaving.Leaving, away.Duty, there.State = 1, "out", StoreUp
 	tests := []struct {
@@ -20,16 +20,16 @@ func TestReplacedIsNotPresent(t *testing.T) {
 		stores   int // listed; -1: the node is not
 		capacity int64
 	}{
-		{"a sound node", Node{Alive: true, Stores: []Store{up}}, 1, room},
-		{"a drive that was replaced", Node{Alive: true, Stores: []Store{up, gone}}, 1, room},
-		{"a lost drive with chunks that nobody else has yet", Node{Alive: true, Stores: []Store{up, leaving}}, 2, 2 * room},
-		{"a drive that was given up and is there", Node{Alive: true, Stores: []Store{up, there}}, 2, room},
+		{"a sound node", Node{Alive: true, Stores: []Store{up}}, 1, capacity},
+		{"a drive that was replaced", Node{Alive: true, Stores: []Store{up, gone}}, 1, capacity},
+		{"a lost drive with chunks that nobody else has yet", Node{Alive: true, Stores: []Store{up, leaving}}, 2, 2 * capacity},
+		{"a drive that was given up and is there", Node{Alive: true, Stores: []Store{up, there}}, 2, capacity},
 		{"a node that came back with another directory", Node{Role: RoleNonvoter, Stores: []Store{gone}}, -1, 0},
-		{"the same, with chunks that nobody else has yet", Node{Role: RoleNonvoter, Stores: []Store{leaving}}, 1, room},
+		{"the same, with chunks that nobody else has yet", Node{Role: RoleNonvoter, Stores: []Store{leaving}}, 1, capacity},
 		{"the same, with a vote", Node{Role: RoleVoter, Stores: []Store{gone}}, 1, 0},
 		{"a node that stays away", Node{Role: RoleNonvoter, Stores: []Store{away}}, 1, 0},
 		{"the same, removed by an operator", Node{Role: RoleUnknown, Stores: []Store{away}}, -1, 0},
-		{"a node that was just stopped", Node{Role: RoleUnknown, Stores: []Store{{State: StoreDown, Duty: "in", CapacityBytes: room}}}, 1, room},
+		{"a node that was just stopped", Node{Role: RoleUnknown, Stores: []Store{{State: StoreDown, Duty: "in", CapacityBytes: capacity}}}, 1, capacity},
 	}
 	for _, tc := range tests {
 		stores, counts := -1, StoreCounts{}

@@ -31,8 +31,8 @@ func TestTheSummary(t *testing.T) {
 }
 
 func TestOnlyDrivesThatTakeChunksHaveSpace(t *testing.T) {
-	store := func(state StoreState, duty string, free int64) Store {
-		return Store{State: state, Duty: duty, CapacityBytes: 1000, FreeBytes: free}
+	store := func(state StoreState, driveState string, free int64) Store {
+		return Store{State: state, Duty: driveState, CapacityBytes: 1000, FreeBytes: free}
 	}
 	nodes := []Node{
 		{Name: "node1", Stores: []Store{store(StoreUp, "in", 750), store(StoreUp, "draining", 900), store(StoreFenced, "in", 900)}},

@@ -18,7 +18,7 @@ func TestUntrustedProxyIsOnlyAHint(t *testing.T) {
 		}
 	}
 	for _, f := range findings {
-		if f.code == ReasonProxyUntrusted && (f.health != HealthOK || f.patience != 0) {
+		if f.code == ReasonProxyUntrusted && (f.health != HealthOK || f.alertAfter != 0) {
 			t.Errorf("%+v", f)
 		}
 	}

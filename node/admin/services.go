@@ -37,7 +37,7 @@ func (h *handler) bindService() (all []Binding) {
 			}),
 			abortUpload.run(func(ctx context.Context, q uploadRef) error { return s.AbortUpload(ctx, metadata.UploadRef(q)) }),
 
-			listNodes.Handle(h.nodes), checkStop.Handle(h.judgeStop), invite.Handle(h.invite), bootstrap.Handle(s.FoundCluster),
+			listNodes.Handle(h.nodes), checkStop.Handle(h.evaluateStop), invite.Handle(h.invite), bootstrap.Handle(s.FoundCluster),
 			setDriveState.Handle(s.DecideStore), showUpgrade.get(s.Upgrade), holdUpgrade.run(s.HoldUpgrade),
 
 			showScheme.get(s.Scheme), changeScheme.Handle(h.changeScheme), pauseScheme.run(s.PauseScheme),

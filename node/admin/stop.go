@@ -39,7 +39,7 @@ func (c *Client) JudgeStop(ctx context.Context, nodes []layout.NodeID) (StopVerd
 	return checkStop.Call(ctx, c, strings.Join(names, ","))
 }
 
-func (h *handler) judgeStop(ctx context.Context, ids string) (StopVerdict, error) {
+func (h *handler) evaluateStop(ctx context.Context, ids string) (StopVerdict, error) {
 	var nodes []layout.NodeID
 	for name := range strings.SplitSeq(ids, ",") {
 		n, err := layout.ParseNodeID(name)

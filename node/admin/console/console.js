@@ -1,7 +1,7 @@
 // Shows GET v1/overview. Text of the cluster only ever becomes text nodes.
 
 const interval = 5000; // between two questions, in milliseconds
-const patience = 10000; // for an answer
+const responseTimeout = 10000; // milliseconds
 const namedNodes = 24; // more are shown as dots
 const worstNodes = 12; // of those, so many by name
 
@@ -263,7 +263,7 @@ async function ask(token) {
   // A header takes bytes, and a token may be any text.
   const headers = token ? {Authorization: `Bearer ${String.fromCharCode(...new TextEncoder().encode(token))}`} : {};
   try {
-    const response = await fetch('v1/overview', {headers, cache: 'no-store', signal: AbortSignal.timeout(patience)});
+    const response = await fetch('v1/overview', {headers, cache: 'no-store', signal: AbortSignal.timeout(responseTimeout)});
     return {status: response.status, body: await response.json()};
   } catch {
     return {body: {}};
