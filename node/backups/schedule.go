@@ -56,7 +56,7 @@ const (
 	// neededInterval is how often Config.Needed is asked while it says no.
 	neededInterval = 20 * time.Second
 	// maxOverdue is how long a backup may be due, or in progress, before it is reported as overdue.
-	patience = time.Hour
+	maxOverdue = time.Hour
 )
 
 // State is how the backups of a node are.
@@ -91,7 +91,7 @@ func (s *Schedule) State() State {
 	defer s.mu.Unlock()
 	now := s.cfg.Now()
 	overdue := min(now.Sub(s.newest.Add(s.cfg.Interval)), now.Sub(s.began))
-	state := State{Dir: s.cfg.Dir, Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > patience}
+	state := State{Dir: s.cfg.Dir, Made: s.newest, Fault: s.fault, Old: s.fault != nil || overdue > maxOverdue}
 	if !s.newest.IsZero() {
 		state.File = s.file(s.newest)
 	}

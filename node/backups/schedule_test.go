@@ -110,7 +110,7 @@ func TestAFailureIsReportedAndCostsNoBackup(t *testing.T) {
 			if got := runFor(t, cfg, day+time.Minute); !errors.Is(got.Fault, want) || got.Old != (want != nil) {
 				t.Errorf("%v, for a minute: %+v", want, got)
 			}
-			if got := runFor(t, cfg, patience+time.Minute); !got.Old || got.File != good.File {
+			if got := runFor(t, cfg, maxOverdue+time.Minute); !got.Old || got.File != good.File {
 				t.Errorf("%v, for long: %+v", want, got)
 			}
 			wantFiles(t, cfg.FS, "0101T000000Z.backup")
