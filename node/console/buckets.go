@@ -93,7 +93,7 @@ func (h *handler) subjectWith(r *http.Request, s *sts.ConsoleSession, describe f
 
 func (h *handler) summarize(ctx context.Context, who object.Subject, name string) (bucketSummary, error) {
 	ctx = metadata.PinBuckets(ctx, who.At)
-	summary, judge := bucketSummary{Name: name}, h.Objects.NewJudge(ctx)
+	summary, authorizer := bucketSummary{Name: name}, h.Objects.NewJudge(ctx)
 	b, err := h.Objects.BucketRights(ctx, name)
 	if err != nil {
 		return summary, err
@@ -101,16 +101,16 @@ func (h *handler) summarize(ctx context.Context, who object.Subject, name string
 	if h.WebsiteURL != nil {
 		summary.WebsiteURL = h.WebsiteURL(name)
 	}
-	if err = judge.Check(who, object.ReadStats.Need(), b, ""); err == nil {
+	if err = authorizer.Check(who, object.ReadStats.Need(), b, ""); err == nil {
 		summary.Replica = b.Replica
 		summary.Usage, err = h.usage(ctx, name)
 	}
 	if err != nil && !errors.Is(err, object.ErrDenied) {
 		return summary, err
 	}
-	if err = judge.Check(who, policy.Needs(object.ManageBucket, policy.S3GetBucketPolicyStatus), b, ""); err == nil {
+	if err = authorizer.Check(who, policy.Needs(object.ManageBucket, policy.S3GetBucketPolicyStatus), b, ""); err == nil {
 		summary.Public = new(bool)
-		*summary.Public, err = isPublic(judge, b)
+		*summary.Public, err = isPublic(authorizer, b)
 	}
 	if errors.Is(err, object.ErrDenied) {
 		err = nil
@@ -131,14 +131,14 @@ func (h *handler) usage(ctx context.Context, name string) (*bucketUsage, error) 
 }
 
 // isPublic reports whether a bucket's policy or ACL gives anonymous clients access that Block Public Access does not stop.
-func isPublic(judge *object.Judge, b metadata.BucketRights) (bool, error) {
+func isPublic(authorizer *object.Judge, b metadata.BucketRights) (bool, error) {
 	block := object.ReadPublicAccess(b.Public)
 	if len(b.Policy) > 0 && !block.RestrictPolicies {
-		if p, err := judge.Settings.Policy(b.Policy); err != nil || p.Public() {
+		if p, err := authorizer.Settings.Policy(b.Policy); err != nil || p.Public() {
 			return err == nil, err
 		}
 	}
-	acl, err := judge.ACL(b.ACL)
+	acl, err := authorizer.ACL(b.ACL)
 	return !block.IgnoreACLs && slices.ContainsFunc(acl, func(g object.Grant) bool {
 		return g.User == object.Everybody && (g.Read || g.Write || object.HonorsPublicRead(b))
 	}), err

@@ -90,11 +90,11 @@ func (h *handler) openDelivery(ctx context.Context, who object.Subject, b metada
 	if !rights.Created.Equal(b.Created) { // they are cached
 		return setting, metadata.ErrBucketNotFound
 	}
-	judge := h.Objects.NewJudge(ctx)
-	if err := judge.Check(who, policy.Needs(object.ManageBucket, get), rights, ""); err != nil {
+	authorizer := h.Objects.NewJudge(ctx)
+	if err := authorizer.Check(who, policy.Needs(object.ManageBucket, get), rights, ""); err != nil {
 		return setting, err
 	}
-	if err := judge.Check(who, policy.Needs(object.ManageBucket, put), rights, ""); errors.Is(err, object.ErrDenied) {
+	if err := authorizer.Check(who, policy.Needs(object.ManageBucket, put), rights, ""); errors.Is(err, object.ErrDenied) {
 		return setting, nil
 	} else if err != nil {
 		return setting, err

@@ -44,9 +44,9 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 	} else if err != nil {
 		return err
 	}
-	judge, who := h.Objects.NewJudge(r.Context()), h.subject(r, s)
+	authorizer, who := h.Objects.NewJudge(r.Context()), h.subject(r, s)
 	offer := func(who object.Subject, need policy.Need) bool {
-		return !errors.Is(judge.ProbePrefix(who, need, b, folder), object.ErrDenied)
+		return !errors.Is(authorizer.ProbePrefix(who, need, b, folder), object.ErrDenied)
 	}
 	uploader := h.subjectWith(r, s, func(op *dialect.Operation) {
 		op.SetCreates(true)
@@ -70,7 +70,7 @@ func (h *handler) getPermissions(w http.ResponseWriter, r *http.Request, s *sts.
 			op.Set(policy.KeyPrefix, prefix)
 			op.Set(policy.KeyDelimiter, "/")
 		})
-		if judge.May(lister, object.ListObjects, b, prefix) == nil || judge.CheckPrefix(uploader, object.CreateObject.Need(), b, prefix) == nil {
+		if authorizer.May(lister, object.ListObjects, b, prefix) == nil || authorizer.CheckPrefix(uploader, object.CreateObject.Need(), b, prefix) == nil {
 			may.Prefixes = append(may.Prefixes, prefix)
 		}
 	}
