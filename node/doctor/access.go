@@ -8,9 +8,9 @@ func AdminAccess(tokenRequired, restricted bool) admin.Check {
 	const check = "admin"
 	switch {
 	case tokenRequired:
-		return judge(check, true, "every request needs a token", "")
+		return newCheck(check, true, "every request needs a token", "")
 	case restricted:
-		return judge(check, true, "without a token, only root and the account that runs partd can make changes", "")
+		return newCheck(check, true, "without a token, only root and the account that runs partd can make changes", "")
 	}
 	return admin.Check{
 		Check: check, OK: true, Warning: true,

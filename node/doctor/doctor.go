@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-func judge(check string, ok bool, found, cure string) admin.Check {
+func newCheck(check string, ok bool, found, cure string) admin.Check {
 	if ok {
 		cure = ""
 	}
@@ -24,14 +24,14 @@ func judge(check string, ok bool, found, cure string) admin.Check {
 // ready.
 func Serving(err error) admin.Check {
 	if err == nil {
-		return judge("serves", true, "ready", "")
+		return newCheck("serves", true, "ready", "")
 	}
-	return judge("serves", false, err.Error(), "check the other failures listed here, and read the log of partd on that node: journalctl -u partstore")
+	return newCheck("serves", false, err.Error(), "check the other failures listed here, and read the log of partd on that node: journalctl -u partstore")
 }
 
 // Down is the failed check of a node that is offline.
 func Down(n admin.OfflineNode) admin.Check {
-	return judge("serves", false, "the node is down: "+n.Location(),
+	return newCheck("serves", false, "the node is down: "+n.Location(),
 		"start partd on that machine (systemctl start partstore) and read its log (journalctl -u partstore). "+
 			"If the machine is lost permanently, see docs/guides/nodes.md#replace-a-dead-node")
 }
@@ -45,11 +45,11 @@ func Clock(ahead time.Duration, unknown error) admin.Check {
 	const cure = "synchronize the clock: timedatectl set-ntp true"
 	switch ahead = ahead.Round(time.Millisecond); {
 	case unknown != nil:
-		return judge("clock", false, unknown.Error(), "start the nodes that are down; on every node, "+cure)
+		return newCheck("clock", false, unknown.Error(), "start the nodes that are down; on every node, "+cure)
 	case ahead < 0:
-		return judge("clock", -ahead <= clockOff, fmt.Sprintf("%s behind most nodes", -ahead), cure)
+		return newCheck("clock", -ahead <= clockOff, fmt.Sprintf("%s behind most nodes", -ahead), cure)
 	}
-	return judge("clock", ahead <= clockOff, fmt.Sprintf("%s ahead of most nodes", ahead), cure)
+	return newCheck("clock", ahead <= clockOff, fmt.Sprintf("%s ahead of most nodes", ahead), cure)
 }
 
 // Certificate checks the certificate for clients. c is nil if there is none.
@@ -57,28 +57,28 @@ func Certificate(c *admin.Certificate) admin.Check {
 	const cure = "put a valid certificate and key in the files client_tls_cert and client_tls_key; no restart is needed"
 	switch {
 	case c == nil:
-		return judge("certificate", true, "none is configured: clients use plain HTTP", "")
+		return newCheck("certificate", true, "none is configured: clients use plain HTTP", "")
 	case c.Fault != "":
-		return judge("certificate", false, c.Fault, cure)
+		return newCheck("certificate", false, c.Fault, cure)
 	}
 	found := fmt.Sprintf("for %s, valid until %s", strings.Join(c.Names, " "), c.NotAfter.UTC().Format(time.RFC3339))
-	return judge("certificate", !c.Expired && !c.Expiring, found, cure)
+	return newCheck("certificate", !c.Expired && !c.Expiring, found, cure)
 }
 
 // Backup checks the scheduled backups of a node. b is nil if none are scheduled.
 func Backup(b *admin.Backup) admin.Check {
 	if b == nil {
-		return judge("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
+		return newCheck("backups", true, "none are scheduled on this node; unless it is still starting, backup_dir is off", "")
 	}
-	return judge("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
+	return newCheck("backups", !b.Old, b.Dir+": "+b.String(), "check that backup_dir is mounted, writable and has free space")
 }
 
 // Keys checks that a node lacks no key-encryption key. missing holds the IDs of the keys that it lacks.
 func Keys(missing []string) admin.Check {
 	if len(missing) == 0 {
-		return judge("encryption keys", true, "no key-encryption key is missing", "")
+		return newCheck("encryption keys", true, "no key-encryption key is missing", "")
 	}
-	return judge("encryption keys", false, "SSE-S3 objects, access keys or targets need missing key-encryption keys: ID "+strings.Join(missing, ", "),
+	return newCheck("encryption keys", false, "SSE-S3 objects, access keys or targets need missing key-encryption keys: ID "+strings.Join(missing, ", "),
 		"add them to sealing_keys, or restore secrets.json, and restart the node")
 }
 
@@ -93,7 +93,7 @@ func Alike(check string, values map[string]string, cure string) (checks []admin.
 		}
 	}
 	for _, node := range nodes {
-		c := judge(check, values[node] == common, values[node], cure)
+		c := newCheck(check, values[node] == common, values[node], cure)
 		if c.Node = node; !c.OK {
 			c.Found += fmt.Sprintf(", but %s on %d of %d nodes", common, counts[common], len(nodes))
 		}

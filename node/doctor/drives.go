@@ -34,19 +34,19 @@ func (d *Drives) Examine(ctx context.Context, fs vfs.FS, dirs []string) (checks 
 	var running []<-chan singleflight.Result
 	for _, dir := range dirs {
 		running = append(running, d.trials.DoChan(dir, func() (any, error) {
-			return trial{append([]admin.Check{syncs(fs, dir), room(fs, dir)}, fileSystem(fs, dir)...), deviceOf(dir)}, nil
+			return trial{append([]admin.Check{syncs(fs, dir), checkFreeSpace(fs, dir)}, fileSystem(fs, dir)...), deviceOf(dir)}, nil
 		}))
 	}
 	first := map[string]string{} // directory on a device
 	for i, dir := range dirs {
 		t, ended := await(ctx, running[i])
 		if !ended {
-			checks = append(checks, judge("sync", false, dir+": the drive does not respond", lookAtDrive))
+			checks = append(checks, newCheck("sync", false, dir+": the drive does not respond", lookAtDrive))
 			continue
 		}
 		checks = append(checks, t.checks...)
 		if other := first[t.device]; other != "" && t.device != "" {
-			checks = append(checks, judge("drives", false, fmt.Sprintf("%s and %s are on the same file system, so they would fail together", other, dir),
+			checks = append(checks, newCheck("drives", false, fmt.Sprintf("%s and %s are on the same file system, so they would fail together", other, dir),
 				"mount a separate drive at each directory"))
 		}
 		first[t.device] = dir
@@ -71,7 +71,7 @@ const lookAtDrive = "check that the drive is mounted, has free space and is owne
 
 // Store returns the failed check for a drive that is not open or refuses writes.
 func Store(dir, fault string) admin.Check {
-	return judge("drives", false, dir+": "+fault, lookAtDrive+"; if the drive has failed, run partctl drive replace")
+	return newCheck("drives", false, dir+": "+fault, lookAtDrive+"; if the drive has failed, run partctl drive replace")
 }
 
 // A trial makes so many syncs, or as many as fit into its time. Every upload waits for two in a row.
@@ -84,11 +84,11 @@ const (
 func syncs(fs vfs.FS, dir string) admin.Check {
 	took, err := timeSyncs(fs, dir)
 	if err != nil {
-		return judge("sync", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
+		return newCheck("sync", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
 	}
 	slices.Sort(took)
 	median := took[len(took)/2]
-	return judge("sync", median <= slowSync, fmt.Sprintf("%s: median %s, slowest %s", dir, median, took[len(took)-1]),
+	return newCheck("sync", median <= slowSync, fmt.Sprintf("%s: median %s, slowest %s", dir, median, took[len(took)-1]),
 		"move the directory to a faster or dedicated drive")
 }
 
@@ -116,13 +116,13 @@ func timeSyncs(fs vfs.FS, dir string) (took []time.Duration, err error) {
 	return took, nil
 }
 
-func room(fs vfs.FS, dir string) admin.Check {
+func checkFreeSpace(fs vfs.FS, dir string) admin.Check {
 	s, err := fs.Space(dir)
 	if err != nil {
-		return judge("room", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
+		return newCheck("room", false, fmt.Sprintf("%s: %v", dir, err), lookAtDrive)
 	}
 	found := fmt.Sprintf("%s: %.1f of %.1f GiB free", dir, float64(s.Free)/(1<<30), float64(s.Capacity)/(1<<30))
-	return judge("room", s.Free >= s.Capacity/10, found, "keep 10% free: add a drive or a node, or delete objects; partctl bucket list --sort bytes shows the largest buckets")
+	return newCheck("room", s.Free >= s.Capacity/10, found, "keep 10% free: add a drive or a node, or delete objects; partctl bucket list --sort bytes shows the largest buckets")
 }
 
 func deviceOf(dir string) string {

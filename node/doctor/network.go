@@ -21,9 +21,9 @@ func Names(ctx context.Context, lookup func(context.Context, string) ([]string, 
 		return err
 	})
 	if failed != "" {
-		return judge("names", false, failed, "correct seeds and advertise, or add the names to DNS or /etc/hosts")
+		return newCheck("names", false, failed, "correct seeds and advertise, or add the names to DNS or /etc/hosts")
 	}
-	return judge("names", true, "all names in seeds and advertise resolve", "")
+	return newCheck("names", true, "all names in seeds and advertise resolve", "")
 }
 
 // Reach checks that the addresses of other nodes accept connections.
@@ -36,9 +36,9 @@ func Reach(ctx context.Context, dial func(ctx context.Context, network, addr str
 		return conn.Close()
 	})
 	if failed != "" {
-		return judge("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check the advertise setting of the unreachable node")
+		return newCheck("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check the advertise setting of the unreachable node")
 	}
-	return judge("ports", true, fmt.Sprintf("all %d checked ports of other nodes are reachable", len(addrs)), "")
+	return newCheck("ports", true, fmt.Sprintf("all %d checked ports of other nodes are reachable", len(addrs)), "")
 }
 
 // Free checks that a node that is not running could listen on the addresses.
@@ -51,9 +51,9 @@ func Free(addrs []string) admin.Check {
 		return ln.Close()
 	})
 	if failed != "" {
-		return judge("ports", false, failed, "choose other listen addresses, or stop the process that uses them; if partd is already running, use partctl doctor instead")
+		return newCheck("ports", false, failed, "choose other listen addresses, or stop the process that uses them; if partd is already running, use partctl doctor instead")
 	}
-	return judge("ports", true, strings.Join(addrs, " ")+" are free", "")
+	return newCheck("ports", true, strings.Join(addrs, " ")+" are free", "")
 }
 
 // failures tries all at the same time, and says which failed and why; "" if none did.
