@@ -203,13 +203,13 @@ func (c *consumer) startCalls(ctx context.Context) (next time.Time) {
 	switch opens := later(w.first.opens(), now); {
 	case len(w.first.keys) > 0:
 		next = earliest(next, opens)
-	case c.wantsRows() || c.read < c.head && c.hasRoom():
+	case c.wantsRows() || c.read < c.head && c.hasCapacity():
 		next = earliest(next, later(opens, c.readAt))
 	}
 	return next
 }
 
-func (c *consumer) hasRoom() bool {
+func (c *consumer) hasCapacity() bool {
 	size := c.window.size - c.window.aside
 	return size < readPage || size < maxWindow && c.loaded.Load() < maxLoaded
 }
@@ -219,7 +219,7 @@ func (c *consumer) load(ctx context.Context) error {
 	if err := c.loadRows(); err != nil {
 		return err
 	}
-	if c.read >= c.head || !c.hasRoom() {
+	if c.read >= c.head || !c.hasCapacity() {
 		return nil
 	}
 	entries, err := c.Registry.FeedEntries(ctx, c.stored.ConsumerID, c.read, readPage)

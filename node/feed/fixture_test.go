@@ -76,7 +76,7 @@ func testAt(t *testing.T, version metadata.Version, limits Limits, body func(f *
 	})
 }
 
-var roomy = Limits{Bucket: 256 << 20, Total: 1 << 30}
+var largeLimits = Limits{Bucket: 256 << 20, Total: 1 << 30}
 
 func (f *fixture) must(err error) {
 	f.Helper()

@@ -50,7 +50,7 @@ func flaky(ctx context.Context, _, _ string) error {
 }
 
 func TestEveryChangeArrivesInKeyOrder(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.receive(flaky)
 		for round := range 20 {
@@ -69,7 +69,7 @@ func TestEveryChangeArrivesInKeyOrder(t *testing.T) {
 }
 
 func TestADeadReceiverIsOnlyProbed(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.down()
 		f.put(numbered("k", 500)...)
@@ -90,7 +90,7 @@ func TestADeadReceiverIsOnlyProbed(t *testing.T) {
 }
 
 func TestFailingKeysDoNotStopOthers(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.receive(failKeys("bad", errDown))
 		f.put(numbered("bad", 5)...)
@@ -112,7 +112,7 @@ func TestFailingKeysDoNotStopOthers(t *testing.T) {
 }
 
 func TestARejectedMessageIsLostOnlyIfOthersSucceed(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		rejection := fmt.Errorf("status 400: %w", ErrRejected)
 		f.receive(failKeys("", rejection))
@@ -132,7 +132,7 @@ func TestARejectedMessageIsLostOnlyIfOthersSucceed(t *testing.T) {
 }
 
 func TestAnIdleWorkerTouchesNoRows(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.subscribe(bucket, metadata.ConsumerReplication, "site")
 		f.put("k")
@@ -147,7 +147,7 @@ func TestAnIdleWorkerTouchesNoRows(t *testing.T) {
 }
 
 func TestAFormerLeaderStops(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.receive(func(ctx context.Context, _, key string) error {
 			if key == "hangs" {
@@ -168,7 +168,7 @@ func TestAFormerLeaderStops(t *testing.T) {
 }
 
 func TestNewRulesApplyToTheNextWrite(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		for i := range 50 {
 			none := []metadata.Subscription{{Target: hook, Rules: []byte("none")}}
 			f.must(f.Subscribe(f.Context(), bucket, metadata.ConsumerNotification, []byte{metadata.SubscriptionForm}, none))
@@ -177,7 +177,7 @@ func TestNewRulesApplyToTheNextWrite(t *testing.T) {
 			f.subscribe(bucket, metadata.ConsumerNotification, hook)
 			f.put("wanted")
 			if f.pass(time.Second); len(slices.DeleteFunc(slices.Clone(f.got), func(e metadata.FeedEntry) bool { return e.Key != "wanted" })) != i+1 {
-				f.Fatalf("write %d was judged by the old rules", i)
+				f.Fatalf("write %d was matched against the old rules", i)
 			}
 		}
 	})
@@ -192,7 +192,7 @@ func (u uncertain) Advance(ctx context.Context, a metadata.Advance) error {
 }
 
 func TestALostResponseCountsNothingTwice(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.leads.Store(false)
 		f.pass(2 * time.Second)
 		f.worker.Registry = uncertain{f}
@@ -213,7 +213,7 @@ func TestALostResponseCountsNothingTwice(t *testing.T) {
 }
 
 func TestTheFeedOfADeletedBucketIsDeliveredAndRemoved(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerNotification, hook)
 		f.down()
 		f.put("k")

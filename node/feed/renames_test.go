@@ -121,7 +121,7 @@ func (m *mirror) wantEqual() {
 
 func TestTheDestinationKeepsRenamedObjects(t *testing.T) {
 	seed := testrand.Seed(t)
-	withMirror(t, roomy, func(m *mirror) {
+	withMirror(t, largeLimits, func(m *mirror) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		names := numbered("k", 8)
 		m.write(names...)
@@ -153,7 +153,7 @@ func TestTheDestinationKeepsRenamedObjects(t *testing.T) {
 }
 
 func TestARefusedCopyHoldsUpOnlyItsOldKey(t *testing.T) {
-	withMirror(t, roomy, func(m *mirror) {
+	withMirror(t, largeLimits, func(m *mirror) {
 		m.write("old", "other")
 		m.wantEqual()
 		m.receive(failKeys("bad", ErrRejected))
@@ -172,7 +172,7 @@ func TestARefusedCopyHoldsUpOnlyItsOldKey(t *testing.T) {
 }
 
 func TestSwapsDoNotDeadlock(t *testing.T) {
-	withMirror(t, roomy, func(m *mirror) {
+	withMirror(t, largeLimits, func(m *mirror) {
 		for size := 2; size <= 4; size++ {
 			names := numbered("k", size)
 			m.write(names...)
@@ -214,7 +214,7 @@ func TestACatchUpScanCopiesBeforeItDeletes(t *testing.T) {
 
 // An editor keeps the previous file, and saves more often than a transfer takes.
 func TestAKeyThatIsSavedWithABackupAllTheTimeIsDelivered(t *testing.T) {
-	withMirror(t, roomy, func(m *mirror) {
+	withMirror(t, largeLimits, func(m *mirror) {
 		m.write("x")
 		m.wantEqual()
 		m.receive(func(ctx context.Context, _, _ string) error { return tick.Sleep(ctx, 1500*time.Millisecond) })

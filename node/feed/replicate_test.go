@@ -21,7 +21,7 @@ func (f *fixture) wantReplicated() {
 }
 
 func TestReplicationConvergesUnderFaults(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.put(numbered("old", 250)...)
 		f.receive(flaky)
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
@@ -37,7 +37,7 @@ func TestReplicationConvergesUnderFaults(t *testing.T) {
 }
 
 func TestFailingKeysAreSetAsideAndSurviveTheLeader(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.pass(2 * time.Second)
 		f.receive(failKeys("bad", ErrRejected))
@@ -59,7 +59,7 @@ func TestFailingKeysAreSetAsideAndSurviveTheLeader(t *testing.T) {
 }
 
 func TestALongTransferReleasesTheCursor(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.pass(2 * time.Second)
 		f.receive(func(ctx context.Context, _, key string) error {
@@ -106,7 +106,7 @@ func TestOverflowFallsBackToAScan(t *testing.T) {
 }
 
 func TestThePeriodicScanRepairsTheDestination(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.put("k")
 		f.pass(5 * time.Second)
@@ -121,7 +121,7 @@ func TestThePeriodicScanRepairsTheDestination(t *testing.T) {
 }
 
 func TestPausedConsumersDeliverNothing(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.subscribe(bucket, metadata.ConsumerNotification, "events")
 		f.pass(2 * time.Second)
@@ -138,7 +138,7 @@ func TestPausedConsumersDeliverNothing(t *testing.T) {
 }
 
 func TestReplicationWaitsForABucketRestore(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		const versioned = "versioned"
 		f.must(f.CreateBucket(f.Context(), metadata.Bucket{Name: versioned, Versioning: metadata.VersioningEnabled}))
 		f.must(f.tryPut(versioned, "k"))
@@ -160,7 +160,7 @@ func TestReplicationWaitsForABucketRestore(t *testing.T) {
 }
 
 func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.pass(2 * time.Second)
 		var failures atomic.Int64
@@ -184,7 +184,7 @@ func TestSkippedKeysDoNotEndTheBackOff(t *testing.T) {
 
 func TestKeysThatCanNeverBeCopiedDoNotStopTheOthers(t *testing.T) {
 	const bad = maxWindow + maxRetries + 500
-	test(t, roomy, func(f *fixture) {
+	test(t, largeLimits, func(f *fixture) {
 		f.subscribe(bucket, metadata.ConsumerReplication, hook)
 		f.pass(2 * time.Second)
 		f.receive(failKeys("bad", ErrRejected))

@@ -63,7 +63,7 @@ func (c *consumer) stepScan(ctx context.Context) (next time.Time) {
 		c.unsaved = true
 		s.Scan = metadata.Scan{Running: true, Since: c.stored.Cursor, Began: now, Finished: s.Finished}
 	}
-	if s.comparing || s.open != nil || !c.hasRoom() {
+	if s.comparing || s.open != nil || !c.hasCapacity() {
 		return next
 	}
 	if time.Now().Before(s.due) {
