@@ -88,7 +88,7 @@ func New(cfg Config) *Fetcher {
 	for _, host := range cfg.Hosts {
 		f.hosts = append(f.hosts, strings.ToLower(host))
 	}
-	dialer := &net.Dialer{Timeout: fetchDialTimeout, Control: f.judgeAddress}
+	dialer := &net.Dialer{Timeout: fetchDialTimeout, Control: f.checkAddress}
 	f.client = &http.Client{
 		Transport: &http.Transport{
 			TLSClientConfig: &tls.Config{RootCAs: authorities.Public()},
@@ -100,7 +100,7 @@ func New(cfg Config) *Fetcher {
 				return errors.New("too many redirects")
 			}
 			r.Header.Del("Referer")
-			return f.judgeURL(r.URL)
+			return f.checkURL(r.URL)
 		},
 	}
 	if cfg.Transport != nil {
@@ -110,7 +110,7 @@ func New(cfg Config) *Fetcher {
 }
 
 // checkURL refuses a host that the operator has not listed.
-func (f *Fetcher) judgeURL(u *url.URL) error {
+func (f *Fetcher) checkURL(u *url.URL) error {
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
 	usual := port == "" || port == map[string]string{"http": "80", "https": "443"}[u.Scheme]
 	if usual && slices.Contains(f.hosts, host) || port != "" && slices.Contains(f.hosts, net.JoinHostPort(host, port)) {
@@ -120,7 +120,7 @@ func (f *Fetcher) judgeURL(u *url.URL) error {
 }
 
 // checkAddress is called for each address before the dialer connects to it.
-func (f *Fetcher) judgeAddress(_, address string, _ syscall.RawConn) error {
+func (f *Fetcher) checkAddress(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ type Download struct {
 
 // Open asks a source. The answer says how long it is, or it is none.
 func (f *Fetcher) Open(ctx context.Context, source *url.URL) (*Download, error) {
-	if err := f.judgeURL(source); err != nil {
+	if err := f.checkURL(source); err != nil {
 		return nil, object.Refuse(object.ErrDenied, "Fetching from this host is not allowed")
 	}
 	done, err := f.begin(ctx, source.String())

@@ -81,7 +81,7 @@ func hasDotSegment(key string) bool {
 
 // admit refuses a source that could never be fetched. f may be nil.
 func (f *Fetcher) admit(u *url.URL) error {
-	if f == nil || f.judgeURL(u) != nil {
+	if f == nil || f.checkURL(u) != nil {
 		return object.Refuse(ErrInvalidSite, "The host %.300q is not allowed as a mirror source. Ask the operator to add it to fetch_hosts.", u.Host)
 	}
 	if a, err := netip.ParseAddr(u.Hostname()); err == nil && !f.public(a) {
