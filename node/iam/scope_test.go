@@ -23,8 +23,8 @@ func allows(c object.Credential, need policy.Need, bucket, key string) bool {
 	if need.Action == policy.ListObjects {
 		who.Words, key = listing(key), ""
 	}
-	judge := object.Judge{Effort: *object.NewEffort()}
-	return judge.Check(who, need, metadata.BucketRights{Bucket: metadata.Bucket{Name: bucket, Owner: iam.Root}}, key) == nil
+	authorizer := object.Judge{Effort: *object.NewEffort()}
+	return authorizer.Check(who, need, metadata.BucketRights{Bucket: metadata.Bucket{Name: bucket, Owner: iam.Root}}, key) == nil
 }
 
 var (
