@@ -81,7 +81,7 @@ func (o *Operator) editPublic(ctx context.Context, bucket string, edit func(*met
 	return p, err
 }
 
-func describePublic(judge *object.Judge, b *metadata.BucketSettings, acl []byte) (admin.PublicAccess, error) {
+func describePublic(authorizer *object.Judge, b *metadata.BucketSettings, acl []byte) (admin.PublicAccess, error) {
 	block := object.ReadPublicAccess(b.PublicAccess)
 	p := admin.PublicAccess{Bucket: b.Name, Prefixes: publish.Downloads(b.Policy, b.Name), Ignored: block.RestrictPolicies}
 	for name, enabled := range map[string]bool{
@@ -93,7 +93,7 @@ func describePublic(judge *object.Judge, b *metadata.BucketSettings, acl []byte)
 	}
 	slices.Sort(p.Blocked)
 	if !block.IgnoreACLs {
-		grants, err := judge.ACL(acl)
+		grants, err := authorizer.ACL(acl)
 		if err != nil {
 			return p, err
 		}
@@ -113,7 +113,7 @@ func describePublic(judge *object.Judge, b *metadata.BucketSettings, acl []byte)
 	if err != nil || len(others) == 0 {
 		return p, err
 	}
-	policy, err := judge.Settings.Policy(others)
+	policy, err := authorizer.Settings.Policy(others)
 	p.OtherPolicy = policy.Public()
 	return p, err
 }
