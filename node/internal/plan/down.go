@@ -31,7 +31,7 @@ func rebuildable(left *layout.View, tallies []layout.Tally) bool {
 		g.Moves = moves
 		v.Groups = append(v.Groups, g)
 	}
-	spare, _ := margin(v)
+	spare, _ := faultTolerance(v)
 	spare, _ = ThinParts(v, tallies, spare, 0)
 	return spare >= 0
 }

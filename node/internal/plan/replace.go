@@ -29,10 +29,10 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state
 	if err != nil {
 		return r, err
 	}
-	judged, was := metadata.DutyDraining, t.Duty(old).State
+	assumed, was := metadata.DutyDraining, t.Duty(old).State
 	switch {
 	case state == admin.StoreDown || was == metadata.DutyDead:
-		r.Duty, judged = "dead", metadata.DutyDead
+		r.Duty, assumed = "dead", metadata.DutyDead
 	case state == admin.StoreFenced || was == metadata.DutyOut:
 		r.Duty = "out"
 	default:
@@ -51,13 +51,13 @@ func (p *Planner) PlanReplacement(ctx context.Context, old layout.StoreID, state
 	for i := range stores {
 		if stores[i].ID == old {
 			stores[i].State = state // gossip may be behind
-			if judged == metadata.DutyDraining {
+			if assumed == metadata.DutyDraining {
 				stores[i].State = admin.StoreUp // a fenced drive still supplies its chunks
 			}
 		}
 	}
 	nodes[at].Stores = append(stores, fresh)
-	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, judged)
+	r.StorePlan, err = p.planStore(ctx, t, nodes, admin.StoreDecision{Store: old}, assumed)
 	if was == metadata.DutyDead { // a new drive can only help
 		r.Problem = ""
 	}
@@ -75,12 +75,12 @@ func (p *Planner) Retire(ctx context.Context, old layout.StoreID, r admin.Replac
 			return err
 		}
 		was := t.Duty(old)
-		duty := metadata.Duty{Store: old, State: dutyStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
+		change := metadata.Duty{Store: old, State: driveStates[r.Duty], Version: was.Version, Reason: replacedBy + r.New.ID.String() + reason}
 		if was.State == metadata.DutyDead {
 			return nil
 		}
 		// The controller may have marked the drive out meanwhile.
-		if err := p.Registry.SetDuty(ctx, duty); !errors.Is(err, metadata.ErrDutyChanged) {
+		if err := p.Registry.SetDuty(ctx, change); !errors.Is(err, metadata.ErrDutyChanged) {
 			return err
 		}
 	}

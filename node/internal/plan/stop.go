@@ -40,7 +40,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 		return v, err
 	}
 	left := without(AsReported(p.View(), nodes), stop)
-	v = judgeStop(left, members.Members, stop)
+	v = evaluateStop(left, members.Members, stop)
 	v.SharedHardware = admin.SharingOf(nodes) != nil
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
@@ -58,7 +58,7 @@ func isMember(t metadata.Topology, id layout.NodeID) bool {
 }
 
 // evaluateStop reports what would remain of a cluster without the nodes in stop.
-func judgeStop(left *layout.View, members []admin.Member, stop []layout.NodeID) admin.StopVerdict {
+func evaluateStop(left *layout.View, members []admin.Member, stop []layout.NodeID) admin.StopVerdict {
 	v := admin.StopVerdict{Problems: []string{}}
 	voters := 0
 	for _, m := range members {
@@ -73,7 +73,7 @@ func judgeStop(left *layout.View, members []admin.Member, stop []layout.NodeID) 
 		v.Problems = append(v.Problems, fmt.Sprintf("the registry needs %d voters, and %d would be left", v.Majority, v.Voters))
 	}
 	var unreadable int
-	v.Margin, unreadable = margin(left)
+	v.Margin, unreadable = faultTolerance(left)
 	if unreadable > 0 {
 		v.Problems = append(v.Problems, fmt.Sprintf("data in %d of %d placement groups would be unreadable", unreadable, admin.CountGroups(left).Total))
 	}

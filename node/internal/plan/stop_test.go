@@ -54,7 +54,7 @@ func (r stopRecords) tallies(context.Context) (tallies []layout.Tally, _ error) 
 }
 
 // A part that lacks a chunk until it is healed survives less than its group.
-func TestJudgeStopCountsChunksThatWait(t *testing.T) {
+func TestEvaluateStopCountsMissingChunks(t *testing.T) {
 	all := uint32(1<<6 - 1)
 	part := func(durable uint32, scheme layout.Scheme, slots ...uint8) metadata.OwnedPart {
 		l := layout.Layout{Scheme: scheme, Slots: slots, Size: 1 << 20, Durable: durable}
@@ -65,12 +65,12 @@ func TestJudgeStopCountsChunksThatWait(t *testing.T) {
 	}
 	empty := part(0, layout.Scheme{})
 	for _, tc := range []struct {
-		name     string
-		part     metadata.OwnedPart
-		stop     []byte
-		change   func(*layout.View, *stopRecords)
-		margin   int
-		problems int
+		name      string
+		part      metadata.OwnedPart
+		stop      []byte
+		change    func(*layout.View, *stopRecords)
+		tolerance int
+		problems  int
 	}{
 		{"all there", wide(all), []byte{0, 5}, nil, 0, 0},
 		{"no chunks", empty, []byte{5}, nil, 1, 0},
@@ -110,25 +110,25 @@ func TestJudgeStopCountsChunksThatWait(t *testing.T) {
 				stop = append(stop, layout.NodeID{i})
 			}
 			left := without(view, stop)
-			v := judgeStop(left, members, stop)
+			v := evaluateStop(left, members, stop)
 			v.Problems = v.Problems[:0] // drop the problems of groups, which TestEvaluateStop covers
-			if err := JudgeParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.margin || len(v.Problems) != tc.problems {
-				t.Errorf("%+v, %v, want margin %d and %d problems", v, err, tc.margin, tc.problems)
+			if err := JudgeParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.tolerance || len(v.Problems) != tc.problems {
+				t.Errorf("%+v, %v, want margin %d and %d problems", v, err, tc.tolerance, tc.problems)
 			}
 		})
 	}
 }
 
-func TestJudgeStop(t *testing.T) {
+func TestEvaluateStop(t *testing.T) {
 	id := func(i int) layout.NodeID { return layout.NodeID{byte(i)} }
 	store := func(i int) layout.StoreID { return layout.StoreID{1, byte(i)} }
 	for _, tc := range []struct {
-		name     string
-		change   func(*layout.View, []admin.Member)
-		stop     []int
-		margin   int
-		voters   int
-		problems string // a word of each
+		name      string
+		change    func(*layout.View, []admin.Member)
+		stop      []int
+		tolerance int
+		voters    int
+		problems  string // a word of each
 	}{
 		{"one", nil, []int{0}, 1, 4, ""},
 		{"two", nil, []int{0, 5}, 0, 4, ""},
@@ -155,14 +155,14 @@ func TestJudgeStop(t *testing.T) {
 			for _, i := range tc.stop {
 				stop = append(stop, id(i))
 			}
-			got := judgeStop(without(view, stop), members, stop)
+			got := evaluateStop(without(view, stop), members, stop)
 			words := strings.Fields(tc.problems)
-			ok := got.Margin == tc.margin && got.Voters == tc.voters && got.Majority == 3 && len(got.Problems) == len(words)
+			ok := got.Margin == tc.tolerance && got.Voters == tc.voters && got.Majority == 3 && len(got.Problems) == len(words)
 			for i, word := range words {
 				ok = ok && strings.Contains(got.Problems[i], word)
 			}
 			if !ok {
-				t.Errorf("verdict %+v, want margin %d, voters %d, problems %q", got, tc.margin, tc.voters, tc.problems)
+				t.Errorf("verdict %+v, want margin %d, voters %d, problems %q", got, tc.tolerance, tc.voters, tc.problems)
 			}
 			if fresh, _ := stopBench(); fmt.Sprint(fresh.Stores[store(0)]) != fmt.Sprint(view.Stores[store(0)]) {
 				t.Error("the view was changed")

@@ -15,7 +15,7 @@ import (
 
 // DecideStore implements admin.Service.
 func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
-	state, ok := dutyStates[d.Duty]
+	state, ok := driveStates[d.Duty]
 	if !ok {
 		return admin.StorePlan{}, fmt.Errorf("%w: unknown drive state %q", admin.ErrInvalid, d.Duty)
 	}
@@ -44,13 +44,13 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	return plan, err
 }
 
-var dutyStates = map[string]metadata.DutyState{
+var driveStates = map[string]metadata.DutyState{
 	"in": metadata.DutyIn, "draining": metadata.DutyDraining, "out": metadata.DutyOut, "dead": metadata.DutyDead,
 }
 
 // planStore says what follows if a store gives up its slots, and others with it.
-func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
-	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, duty), t, nodes, d, duty)
+func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
+	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, state), t, nodes, d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -71,8 +71,8 @@ type PartRecords interface {
 
 // CounterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
 // up the chunks that it still has, so that decision does not rely on the index.
-func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, duty metadata.DutyState) PartCounter {
-	if slots := CountSlots(t)[id]; duty == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
+func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, state metadata.DutyState) PartCounter {
+	if slots := CountSlots(t)[id]; state == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
 		return records.ScanPartTallies
 	}
 	return records.PartTallies
@@ -81,7 +81,7 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, dut
 // EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
 // change, for a forecast. Parts that lack a chunk do not block the change for a draining drive, which still serves
 // reads. They block it for a drive that is down only if they need that drive.
-func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
+func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
 		return plan, nil, err
@@ -92,8 +92,8 @@ func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nod
 	t.Groups = NeededGroups(t, gone...)
 	now, left := ViewWithout(t, nodes, nil), ViewWithout(t, nodes, gone)
 	slots, gives := CountSlots(t)[id], now.Stores[id].Alive
-	plan.Margin, _ = margin(left)
-	drains, thin, least := duty == metadata.DutyDraining, int64(0), 0
+	plan.Margin, _ = faultTolerance(left)
+	drains, thin, least := state == metadata.DutyDraining, int64(0), 0
 	if gives {
 		least = 1
 	}

@@ -11,8 +11,8 @@ import (
 
 // fiveStores are on three nodes; two of them take no slots.
 func fiveStores(free int64) []admin.Node {
-	store := func(id byte, duty string) admin.Store {
-		return admin.Store{ID: layout.StoreID{id}, State: admin.StoreUp, Duty: duty, CapacityBytes: 100, FreeBytes: free}
+	store := func(id byte, state string) admin.Store {
+		return admin.Store{ID: layout.StoreID{id}, State: admin.StoreUp, Duty: state, CapacityBytes: 100, FreeBytes: free}
 	}
 	return []admin.Node{
 		{ID: layout.NodeID{1}, Stores: []admin.Store{store(1, "in"), store(2, "in")}},
@@ -46,7 +46,7 @@ func TestWhoTakesTheSlotsOfDrives(t *testing.T) {
 }
 
 // The evaluation of a drive state change takes missing chunks into account, as the evaluation of a node stop does.
-func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
+func TestEvaluateDriveChangeCountsMissingChunks(t *testing.T) {
 	const all, size = 1<<6 - 1, 1 << 20
 	leave := func(g *layout.Group, slot int) { // the last store had it before
 		g.Moves = make([]layout.Move, len(g.Slots))
@@ -61,14 +61,14 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 		}
 	}
 	for _, tc := range []struct {
-		name    string
-		durable uint32 // chunks of the one part, in slot i of store i
-		store   byte   // of seven, with a slot each but for the last
-		duty    metadata.DutyState
-		change  func([]admin.Node, *stopRecords, *layout.Group)
-		margin  int
-		bytes   int64
-		problem string
+		name      string
+		durable   uint32 // chunks of the one part, in slot i of store i
+		store     byte   // of seven, with a slot each but for the last
+		state     metadata.DutyState
+		change    func([]admin.Node, *stopRecords, *layout.Group)
+		tolerance int
+		bytes     int64
+		problem   string
 	}{
 		{"all there", all, 1, metadata.DutyOut, nil, 1, size / 4, ""},
 		{"one waits", all &^ 1, 1, metadata.DutyOut, nil, 0, size / 4, "1 parts would have no redundancy"},
@@ -120,9 +120,9 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 			if tc.change != nil {
 				tc.change(nodes, &records, &topology.Groups[0])
 			}
-			plan, _, err := JudgeStore(t.Context(), records.tallies, topology, nodes, admin.StoreDecision{Store: layout.StoreID{1, tc.store}}, tc.duty)
-			if err != nil || plan.Margin != tc.margin || plan.Bytes != tc.bytes || (plan.Problem == "") != (tc.problem == "") || !strings.Contains(plan.Problem, tc.problem) {
-				t.Errorf("%+v, %v, want margin %d, %d bytes and problem %q", plan, err, tc.margin, tc.bytes, tc.problem)
+			plan, _, err := JudgeStore(t.Context(), records.tallies, topology, nodes, admin.StoreDecision{Store: layout.StoreID{1, tc.store}}, tc.state)
+			if err != nil || plan.Margin != tc.tolerance || plan.Bytes != tc.bytes || (plan.Problem == "") != (tc.problem == "") || !strings.Contains(plan.Problem, tc.problem) {
+				t.Errorf("%+v, %v, want margin %d, %d bytes and problem %q", plan, err, tc.tolerance, tc.bytes, tc.problem)
 			}
 		})
 	}
@@ -132,7 +132,7 @@ func TestJudgeStoreCountsChunksThatWait(t *testing.T) {
 func TestAWholeGroupOfOneParityIsDrained(t *testing.T) {
 	group := layout.Group{Purpose: layout.Purpose{Scheme: layout.Scheme{Data: 2, Parity: 1}}, Slots: []layout.StoreID{{1}, {2}, {3}}}
 	for _, tc := range []struct {
-		duty    metadata.DutyState
+		state   metadata.DutyState
 		second  admin.StoreState
 		refused bool
 	}{
@@ -145,7 +145,7 @@ func TestAWholeGroupOfOneParityIsDrained(t *testing.T) {
 			nodes = append(nodes, admin.Node{ID: layout.NodeID{i + 1}, Stores: []admin.Store{{ID: layout.StoreID{i + 1}, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 20}}})
 		}
 		nodes[1].Stores[0].State = tc.second
-		plan, _, err := JudgeStore(t.Context(), stopRecords{}.tallies, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.duty)
+		plan, _, err := JudgeStore(t.Context(), stopRecords{}.tallies, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.state)
 		if err != nil || (plan.Problem != "") != tc.refused {
 			t.Errorf("%+v: %+v, %v", tc, plan, err)
 		}

@@ -15,7 +15,7 @@ import (
 
 // faultTolerance returns how many more drives the worst group could lose and still be readable, and how many
 // groups are unreadable.
-func margin(left *layout.View) (worst, unreadable int) {
+func faultTolerance(left *layout.View) (worst, unreadable int) {
 	counted := false
 	for _, g := range left.Groups {
 		if g.Ended {
