@@ -134,7 +134,7 @@ func (t *transfer) copyWhole(ctx context.Context) (err error) {
 			e.checksum = sum.Sum(nil)
 			computed = metadata.Checksum{Algorithm: t.facts.Checksum.Algorithm, Sum: e.checksum}
 		}
-		if verified, err = e.judge(t.stub, t.facts); verified || err != nil {
+		if verified, err = e.verify(t.stub, t.facts); verified || err != nil {
 			return err
 		}
 		previous := t.seen
@@ -173,7 +173,7 @@ func (t *transfer) inUpload(ctx context.Context, kind metadata.Checksum, copyAll
 	if err != nil {
 		return err
 	}
-	verified, err := e.judge(t.stub, t.facts)
+	verified, err := e.verify(t.stub, t.facts)
 	if !verified && err == nil {
 		err = t.eachPart(ctx, len(e.pieces), func(ctx context.Context, from source.Bucket, i int) error {
 			if e.pieces[i].Length == 0 {

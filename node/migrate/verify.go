@@ -47,7 +47,7 @@ func etagMD5(stub metadata.Object) []byte {
 
 // verify reports whether the ETag or the checksum confirms the bytes. An ETag that does not match proves nothing,
 // because many ETags only look like an MD5.
-func (e evidence) judge(stub metadata.Object, f source.Facts) (verified bool, err error) {
+func (e evidence) verify(stub metadata.Object, f source.Facts) (verified bool, err error) {
 	switch want := etagMD5(stub); {
 	case stub.Size == 0, want != nil && bytes.Equal(e.md5, want), e.checksum != nil && bytes.Equal(e.checksum, f.Checksum.Sum):
 		return true, nil

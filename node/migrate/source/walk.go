@@ -23,14 +23,14 @@ type KeyVersions struct {
 }
 
 // retryingStore retries a request after an error that may be transient, because a walk cannot be resumed.
-type patientStore struct {
+type retryingStore struct {
 	client *remote.Client
 	delay  time.Duration
 }
 
 // Browse asks twice for the last of several pages, because a store that is restarting may report
 // the end too early.
-func (s patientStore) Browse(ctx context.Context, q remote.Query) (remote.Listing, error) {
+func (s retryingStore) Browse(ctx context.Context, q remote.Query) (remote.Listing, error) {
 	page, err := s.try(ctx, q)
 	if err != nil || page.Truncated || q.Position == (remote.Position{}) {
 		return page, err
@@ -42,7 +42,7 @@ func (s patientStore) Browse(ctx context.Context, q remote.Query) (remote.Listin
 	return page, nil
 }
 
-func (s patientStore) try(ctx context.Context, q remote.Query) (remote.Listing, error) {
+func (s retryingStore) try(ctx context.Context, q remote.Query) (remote.Listing, error) {
 	const tries = 4
 	for try := 1; ; try++ {
 		page, err := s.client.Browse(ctx, q)
@@ -59,7 +59,7 @@ func (s patientStore) try(ctx context.Context, q remote.Query) (remote.Listing, 
 // come in any order. delay is the unit of the time between tries of a request.
 func (b Bucket) Walk(ctx context.Context, delay time.Duration, visit func([]KeyVersions) error) error {
 	var visitErr error
-	err := walk.Bucket(ctx, patientStore{b.client, delay}, walk.Options{Versions: b.Versioned}, func(entries []remote.Entry) error {
+	err := walk.Bucket(ctx, retryingStore{b.client, delay}, walk.Options{Versions: b.Versioned}, func(entries []remote.Entry) error {
 		var keys []KeyVersions
 		for len(entries) > 0 {
 			n := 1
