@@ -101,9 +101,9 @@ func TestRequestsShareOneFetchThatOutlivesItsCaller(t *testing.T) {
 			}
 		})
 	}
-	impatient, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	shortCtx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := f.verifier.Verify(impatient, token, ""); err == nil {
+	if _, err := f.verifier.Verify(shortCtx, token, ""); err == nil {
 		t.Error("a token was accepted before the keys arrived")
 	}
 	close(release)
