@@ -107,8 +107,8 @@ func (p Policy) Ruling(e *Effort, who Subject, need Need, bucket metadata.Bucket
 // match compares the principals and actions of a statement, and for a request on the bucket its resources.
 func (r *Ruling) match(e *Effort, s *Statement, alone bool) (c clause, _ mismatch) {
 	named := r.who.user != "" && (s.ofHolder || slices.Contains(s.Users, r.who.user) || r.isOwner && slices.Contains(s.Users, BucketOwner))
-	everybody := (!alone || !s.Allow) && slices.Contains(s.Users, Everybody)
-	if (named || everybody) == s.NotUsers {
+	allUsers := (!alone || !s.Allow) && slices.Contains(s.Users, Everybody)
+	if (named || allUsers) == s.NotUsers {
 		return c, otherPrincipals
 	}
 	c = clause{Statement: s, grants: s.namesFor(r.need)}

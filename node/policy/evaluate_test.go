@@ -40,7 +40,7 @@ func with(who policy.Subject, key policy.Key, value string) policy.Subject {
 
 func mustAllow(t *testing.T, b metadata.BucketRights, who policy.Subject, need policy.Need, key string, want bool) {
 	t.Helper()
-	if err := newJudge().Check(who, need, b, key); (err == nil) != want || err != nil && !errors.Is(err, object.ErrDenied) {
+	if err := newAuthorizer().Check(who, need, b, key); (err == nil) != want || err != nil && !errors.Is(err, object.ErrDenied) {
 		t.Errorf("%q on %q under %q: %v, want allowed = %v", who.User, key, b.Policy, err, want)
 	}
 }
@@ -211,7 +211,7 @@ func TestValuesAreFetchedOnceAndOnlyIfNeeded(t *testing.T) {
 		t.Errorf("asked %d times for one key and the tags", v.asked)
 	}
 	v.err = errors.New("registry unavailable")
-	if err := newJudge().Check(policy.Subject{Values: v}, getObject, b, "key"); !errors.Is(err, v.err) {
+	if err := newAuthorizer().Check(policy.Subject{Values: v}, getObject, b, "key"); !errors.Is(err, v.err) {
 		t.Errorf("an error of Values: %v", err)
 	}
 }
@@ -223,7 +223,7 @@ func TestEffort(t *testing.T) {
 	mustAllow(t, bucketWith(policy.Encode(checked(t, dates))), who, getObject, "key", false)
 
 	costly := rule("Deny", "*", "s3:GetObject", "b/*") + when("StringLike", "aws:UserAgent", `"*`+strings.Repeat("2", 1000)+`${*}"`)
-	if err := judged(policy.Encode(checked(t, allowed(""), costly)), who, policy.GetObject, "key"); !errors.Is(err, policy.ErrTooCostly) {
+	if err := authorize(policy.Encode(checked(t, allowed(""), costly)), who, policy.GetObject, "key"); !errors.Is(err, policy.ErrTooCostly) {
 		t.Errorf("a costly Deny: %v", err)
 	}
 }

@@ -178,7 +178,7 @@ func TestOneDecision(t *testing.T) {
 		"Deny of one bucket":                       {named(""), holding(p("Deny", "s3:*", "c c/*")), listAll, true, object.LayerDefault},
 		"Deny of ListAllMyBuckets":                 {named(""), holding(p("Deny", "s3:ListAllMyBuckets", "*")), listAll, false, object.LayerIdentity},
 	} {
-		j := newJudge()
+		j := newAuthorizer()
 		err := j.Check(c.who, c.need, c.b, "key")
 		if by := j.DecidedBy(err != nil); (err == nil) != c.want || err != nil && !errors.Is(err, object.ErrDenied) || by != c.by {
 			t.Errorf("%s: %v by %s, want allowed = %v by %s", name, err, by, c.want, c.by)
@@ -257,7 +257,7 @@ func TestVisibleBuckets(t *testing.T) {
 }
 
 func TestOrdinaryCheckDoesNotAllocate(t *testing.T) {
-	j, b := newJudge(), bucketWith(nil)
+	j, b := newAuthorizer(), bucketWith(nil)
 	if n := testing.AllocsPerRun(100, func() {
 		if err := j.Check(owner, getObject, b, "key"); err != nil {
 			t.Fatal(err)
@@ -295,10 +295,10 @@ func FuzzParseIdentity(f *testing.F) {
 		holder, stranger := inSession(holding(p), nil, claims), inSession(alice, p, claims)
 		holder.Sees(policy.NewEffort(), "b", false)
 		for _, do := range []policy.Action{policy.GetObject, policy.ListObjects, policy.DeleteObject} {
-			if err := judged(nil, holder, do, key); err != nil && !errors.Is(err, object.ErrDenied) && !errors.Is(err, object.ErrTooCostly) {
+			if err := authorize(nil, holder, do, key); err != nil && !errors.Is(err, object.ErrDenied) && !errors.Is(err, object.ErrTooCostly) {
 				t.Fatalf("%q: %v", document, err)
 			}
-			if judged(nil, stranger, do, key) == nil {
+			if authorize(nil, stranger, do, key) == nil {
 				t.Fatalf("%q grants access as a session policy", document)
 			}
 		}

@@ -58,12 +58,12 @@ func bucketWith(stored []byte) metadata.BucketRights {
 	return metadata.BucketRights{Bucket: metadata.Bucket{Name: "b", Owner: "usr-owner"}, Policy: stored}
 }
 
-func newJudge() *object.Judge {
+func newAuthorizer() *object.Judge {
 	return object.New(object.Config{Settings: settings{}, Registry: empty{}}).NewJudge(context.Background())
 }
 
-func judged(stored []byte, who object.Subject, do object.Action, key string) error {
-	return newJudge().May(who, do, bucketWith(stored), key)
+func authorize(stored []byte, who object.Subject, do object.Action, key string) error {
+	return newAuthorizer().May(who, do, bucketWith(stored), key)
 }
 
 func TestPolicies(t *testing.T) {
@@ -129,7 +129,7 @@ func TestPolicies(t *testing.T) {
 			continue
 		}
 		for _, stored := range [][]byte{policy.Encode(document), inOldFormat(document)} {
-			if err := judged(stored, tc.who, tc.do, "key"); (err == nil) != tc.may || err != nil && !errors.Is(err, object.ErrDenied) {
+			if err := authorize(stored, tc.who, tc.do, "key"); (err == nil) != tc.may || err != nil && !errors.Is(err, object.ErrDenied) {
 				t.Errorf("%s, format %d: %v", tc.name, stored[0], err)
 			}
 		}
@@ -208,7 +208,7 @@ func FuzzPolicy(f *testing.F) {
 		for _, who := range []object.Subject{{}, {User: "usr-1", Referer: key, HasReferer: true, Words: saying{object.Prefix: key}}} {
 			for _, do := range []object.Action{object.GetObject, object.ListObjects} {
 				for _, stored := range forms {
-					if err := judged(stored, who, do, key); err != nil && !errors.Is(err, object.ErrDenied) && !errors.Is(err, object.ErrTooCostly) {
+					if err := authorize(stored, who, do, key); err != nil && !errors.Is(err, object.ErrDenied) && !errors.Is(err, object.ErrTooCostly) {
 						t.Fatalf("%q: %v", stored, err)
 					}
 				}

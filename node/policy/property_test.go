@@ -85,7 +85,7 @@ var (
 
 // results says for each of a fixed list of requests whether it is allowed. The last is whether ListBuckets shows the bucket.
 func (s setup) results(t *testing.T, who policy.Subject) (allowed []bool) {
-	b, j := bucketWith(nil), newJudge()
+	b, j := bucketWith(nil), newAuthorizer()
 	if s.bucket != nil {
 		b.Policy = policy.Encode(policyOf(s.bucket...))
 	}
