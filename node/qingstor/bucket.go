@@ -71,7 +71,7 @@ func (c *call) listBuckets(ctx context.Context) error {
 	if location := c.r.Header.Get("Location"); location != "" && location != c.Zone {
 		return c.json(http.StatusOK, list)
 	}
-	buckets, count, err := c.judge.Buckets(ctx, c.subject(), metadata.BucketQuery{Named: validBucketName, Offset: offset, Limit: limit})
+	buckets, count, err := c.authorizer.Buckets(ctx, c.subject(), metadata.BucketQuery{Named: validBucketName, Offset: offset, Limit: limit})
 	if err != nil {
 		return err
 	}

@@ -28,9 +28,9 @@ type call struct {
 	caller *object.Credential    // nil: anonymous
 	bucket metadata.BucketRights // zero for service operations and bucket creation
 
-	alone     bool // ignore permissions that are granted to all users
-	judge     *object.Judge
-	operation *dialect.Operation // once a policy condition has asked
+	alone      bool // ignore permissions that are granted to all users
+	authorizer *object.Judge
+	operation  *dialect.Operation // once a policy condition has asked
 }
 
 // Run implements dialect.Call.
@@ -49,7 +49,7 @@ func (c *call) run(ctx context.Context) error {
 		return nil
 	}
 	if ctx = c.share(ctx); !dialect.Reads(c.r) || c.route.op == "process_image" { // which may save its result
-		ctx = dialect.GuardWrites(ctx, c.judge, c.reauthorize)
+		ctx = dialect.GuardWrites(ctx, c.authorizer, c.reauthorize)
 	}
 	defer c.body.Release()
 	if err := dialect.InOrder(ctx, c.authorise, c.validate); err != nil {
@@ -105,7 +105,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 
 // target is the object that the request's address names.
 func (c *call) target() object.Target {
-	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.judge}
+	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.authorizer}
 }
 
 // validate refuses what is wrong for every operation alike.
@@ -123,7 +123,7 @@ func (c *call) Describe(a *dialect.Access) {
 	a.Dialect, a.Bucket, a.Key = "qingstor", c.addr.bucket, c.addr.key
 	a.VersionID, a.Upload, a.Part = string(c.version()), c.query.get("upload_id"), c.query.get("part_number")
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
-	a.SetDecision(c.judge)
+	a.SetDecision(c.authorizer)
 	a.Sets = c.route != nil && c.route.sets()
 }
 

@@ -263,7 +263,7 @@ func TestCopyConditionsHold(t *testing.T) {
 }
 
 // If the source changes between the check of its conditions and the copy, the conditions are checked again.
-func TestCopyIsOfWhatWasJudged(t *testing.T) {
+func TestCopyRechecksAChangedSource(t *testing.T) {
 	s := newHello(t)
 	changes := 0
 	s.beforeCopy.Store(new(func() {

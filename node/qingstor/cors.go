@@ -49,7 +49,7 @@ func showCORS(ctx context.Context, c *call, document []byte) (any, error) {
 	if !ofS3(document) {
 		return showOr(`{"cors_rules":[]}`)(ctx, c, document)
 	}
-	read, err := c.judge.Settings.CORS(document)
+	read, err := c.authorizer.Settings.CORS(document)
 	l := cors{Vary: "enabled"}
 	for _, r := range read.Rules {
 		for _, origin := range r.Origins {
@@ -74,7 +74,7 @@ func (c *call) allowOrigin(ctx context.Context, refused error) error {
 	if err != nil {
 		return err
 	}
-	return c.judge.AllowOrigin(rules, c.r, c.w.Header())
+	return c.authorizer.AllowOrigin(rules, c.r, c.w.Header())
 }
 
 // answerOptions answers a preflight: always 200, with Allow headers only where

@@ -99,7 +99,7 @@ func (c *call) deleteKeys(ctx context.Context, keys []object.Target) (deleteList
 	if err := c.body.Hold(object.DeleteManyMemory(len(keys))); err != nil {
 		return deleteList{}, err
 	}
-	c.judge.ForKeys(len(keys))
+	c.authorizer.ForKeys(len(keys))
 	check := c.deleteRights()
 	deleted, errs := c.Objects.DeleteMany(ctx, len(keys), func(i int) (object.Delete, error) {
 		t := keys[i]

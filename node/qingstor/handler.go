@@ -86,7 +86,7 @@ type Config struct {
 type handler struct {
 	Config
 	bases    front.Domains // BaseDomains
-	pictures *darkroom
+	pictures *pictureLimiter
 }
 
 // NewHandler returns the dialect as an http.Handler. It must not stand behind
@@ -109,7 +109,7 @@ func NewHandler(cfg Config) http.Handler {
 		cfg.OwnNames = func() []string { return nil }
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newDarkroom(cfg.Memory.Timeout())}
+	return &handler{Config: cfg, bases: front.NewDomains(cfg.BaseDomains), pictures: newPictureLimiter(cfg.Memory.Timeout())}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -123,12 +123,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 	r = dialect.PinBuckets(r, h.Now())
 	return &call{
-		handler: h,
-		w:       front.NewAnswer(w, r),
-		r:       r,
-		id:      fmt.Sprintf("%016x", rand.Uint64()),
-		body:    front.NewBody(r, metadata.MaxPartSize),
-		judge:   h.Objects.NewJudge(r.Context()),
+		handler:    h,
+		w:          front.NewAnswer(w, r),
+		r:          r,
+		id:         fmt.Sprintf("%016x", rand.Uint64()),
+		body:       front.NewBody(r, metadata.MaxPartSize),
+		authorizer: h.Objects.NewJudge(r.Context()),
 	}
 }
 

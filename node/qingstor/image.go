@@ -35,25 +35,25 @@ const pictureTime = time.Minute
 // errPicturesBusy reports that others are having pictures processed.
 var errPicturesBusy = errors.New("too many images")
 
-// darkroom bounds the pictures in work and those on their way, and divides them among
+// pictureLimiter bounds the pictures in work and those on their way, and divides them among
 // clients.
-type darkroom struct {
+type pictureLimiter struct {
 	work *shares.Pool // pictures
 	sent *shares.Pool // bytes
 
 	longest time.Duration
 }
 
-func newDarkroom(queueTimeout time.Duration) *darkroom {
-	return &darkroom{work: shares.NewQueue(maxPictures, queueTimeout), sent: shares.NewQueue(maxPicturesSent, queueTimeout), longest: pictureTime}
+func newPictureLimiter(queueTimeout time.Duration) *pictureLimiter {
+	return &pictureLimiter{work: shares.NewQueue(maxPictures, queueTimeout), sent: shares.NewQueue(maxPicturesSent, queueTimeout), longest: pictureTime}
 }
 
 // enter waits for a turn.
-func (d *darkroom) enter(ctx context.Context) (leave func(), err error) {
+func (d *pictureLimiter) enter(ctx context.Context) (leave func(), err error) {
 	return d.acquire(ctx, d.work, 1)
 }
 
-func (d *darkroom) acquire(ctx context.Context, of *shares.Pool, n int64) (release func(), err error) {
+func (d *pictureLimiter) acquire(ctx context.Context, of *shares.Pool, n int64) (release func(), err error) {
 	l := of.Lease(ctx)
 	if err := l.Queue(ctx, n); errors.Is(err, shares.ErrBusy) {
 		return nil, errPicturesBusy
@@ -216,7 +216,7 @@ func (c *call) locateURL(ctx context.Context, text string) (name object.Target, 
 	if !object.IsBucketName(a.bucket) {
 		return name, metadata.ErrBucketNotFound
 	}
-	return object.Target{Bucket: a.bucket, Key: a.key, Judge: c.judge}, checkKey(a.key)
+	return object.Target{Bucket: a.bucket, Key: a.key, Judge: c.authorizer}, checkKey(a.key)
 }
 
 // authoriseSave lets in who may store the result.

@@ -78,10 +78,10 @@ func TestProcessImage(t *testing.T) {
 		t.Errorf("Content-Type %q", got)
 	}
 	r.unsigned = true
-	s.set(t, "acl", grantTo(everybody, "READ"))
+	s.set(t, "acl", grantTo(allUsersGrantee, "READ"))
 	s.refuses(t, r, 403, "permission_denied")
 	if got := sizeOf(t, s.must(t, processing("rotate:a_90").with(func(r *request) { r.unsigned = true }), 200)); got != image.Pt(30, 40) {
-		t.Errorf("for everybody size %v", got)
+		t.Errorf("for an anonymous client: size %v", got)
 	}
 	since := processing("info").with(func(r *request) {
 		r.header = append(r.header, "If-Modified-Since: "+testNow.Format(http.TimeFormat))
@@ -146,7 +146,7 @@ func TestProcessImageSaves(t *testing.T) {
 	s.refuses(t, presigned, 403, "permission_denied")
 	s.refuses(t, request{method: "GET", target: "/mybucket/a/b%20c"}, 404, "object_not_exists")
 
-	s.set(t, "acl", grantTo(everybody, "FULL_CONTROL"))
+	s.set(t, "acl", grantTo(allUsersGrantee, "FULL_CONTROL"))
 	s.must(t, stranger, 200)
 	s.must(t, presigned, 200)
 }
@@ -190,7 +190,7 @@ func TestProcessImageStamps(t *testing.T) {
 // Pictures are processed a few at a time. Others wait.
 func TestPicturesWait(t *testing.T) {
 	s := pictureServer(t)
-	d := newDarkroom(time.Hour)
+	d := newPictureLimiter(time.Hour)
 	s.handler.pictures = d
 	others := shares.With(t.Context(), shares.Client{User: "usr-other"}, nil)
 	inWork := d.work.Lease(others)
@@ -243,11 +243,11 @@ func TestPicturesTakeAMinute(t *testing.T) {
 	}
 }
 
-const picturePatience = 10 * time.Second
+const pictureQueueTimeout = 10 * time.Second
 
 func TestAnyNumberOfPicturesIsProcessed(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		d := newDarkroom(picturePatience)
+		d := newPictureLimiter(pictureQueueTimeout)
 		var pictures sync.WaitGroup
 		for range 200 {
 			pictures.Go(func() {
@@ -264,16 +264,16 @@ func TestAnyNumberOfPicturesIsProcessed(t *testing.T) {
 	})
 }
 
-func TestPicturePatience(t *testing.T) {
+func TestPictureQueueTimeout(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		d := newDarkroom(picturePatience)
+		d := newPictureLimiter(pictureQueueTimeout)
 		for range maxPictures {
 			if _, err := d.enter(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
 		began := time.Now()
-		if _, err := d.enter(t.Context()); !errors.Is(err, errPicturesBusy) || time.Since(began) != picturePatience {
+		if _, err := d.enter(t.Context()); !errors.Is(err, errPicturesBusy) || time.Since(began) != pictureQueueTimeout {
 			t.Errorf("enter = %v after %s", err, time.Since(began))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -287,7 +287,7 @@ func TestPicturePatience(t *testing.T) {
 // A client that does not take its pictures, and asks for ever more, costs others no turn.
 func TestPicturesAreShared(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		d := newDarkroom(picturePatience)
+		d := newPictureLimiter(pictureQueueTimeout)
 		client := func(host byte) context.Context {
 			return shares.With(t.Context(), shares.Client{Address: netip.AddrFrom4([4]byte{192, 0, 2, host})}, nil)
 		}
@@ -295,7 +295,7 @@ func TestPicturesAreShared(t *testing.T) {
 			go func() { _, _ = d.enter(client(1)) }()
 			go func() { _, _ = d.acquire(client(1), d.sent, int64(pictureLimits.Result)) }()
 		}
-		time.Sleep(picturePatience / 2)
+		time.Sleep(pictureQueueTimeout / 2)
 		served := make(chan error, 1)
 		go func() {
 			_, err := d.enter(client(2))

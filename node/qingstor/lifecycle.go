@@ -85,7 +85,7 @@ func checkLifecycle(c *call, text []byte) (any, error) {
 	}
 	var before []object.LifecycleRule
 	if len(document) > 0 {
-		if before, err = c.judge.Settings.Lifecycle(document); err != nil {
+		if before, err = c.authorizer.Settings.Lifecycle(document); err != nil {
 			return nil, err
 		}
 	}
@@ -179,7 +179,7 @@ func (c *call) readLifecycle(document []byte) (lifecycle, error) {
 	if !ofS3(document) {
 		return readStored[lifecycle](document)
 	}
-	rules, err := c.judge.Settings.Lifecycle(document)
+	rules, err := c.authorizer.Settings.Lifecycle(document)
 	if err != nil {
 		return lifecycle{}, err
 	}

@@ -211,7 +211,7 @@ func TestPostRefuses(t *testing.T) {
 		t.Errorf("objects: %v", s.stored(testBucket))
 	}
 	s.must(t, formRequest("key", "k").with(func(r *request) { r.unsigned = false }), 201) // signed by its headers
-	s.set(t, "acl", grantTo(everybody, "WRITE"))
+	s.set(t, "acl", grantTo(allUsersGrantee, "WRITE"))
 	s.must(t, formRequest("key", "by anybody"), 201)
 }
 

@@ -65,7 +65,7 @@ func (c *call) putReplication(ctx context.Context) error {
 			Markers: r.DeleteMarker, Existing: r.SyncMarker, Shown: replicate.Shown{Form: replicate.FormQingStor, Zone: r.Destination.Zone},
 		})
 	}
-	by := replicate.Caller{Subject: c.subject(), Judge: c.judge, Bucket: c.bucket}
+	by := replicate.Caller{Subject: c.subject(), Judge: c.authorizer, Bucket: c.bucket}
 	return dialect.Empty(c.w, http.StatusOK, c.Replication.Put(ctx, by, config))
 }
 

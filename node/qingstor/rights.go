@@ -34,14 +34,14 @@ func (c *call) need() policy.Need {
 
 // reauthorize repeats the checks of the request with the present key, policies and bucket.
 func (c *call) reauthorize(ctx context.Context) error {
-	return c.judge.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
+	return c.authorizer.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
 }
 
 // check implements dialect.Checker.
 func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
 	who := c.subject()
 	who.Values = values
-	return c.judge.Check(who, need, b, key)
+	return c.authorizer.Check(who, need, b, key)
 }
 
 // subject is the caller, as permissions see it.
@@ -76,7 +76,7 @@ func (c *call) deleteRights() func(object.Target) error {
 			who, op := c.subject(), c.newOperation()
 			op.Set(policy.KeyVersionID, string(t.VersionID))
 			who.Values, last = op, nil
-			if rights, err = c.judge.RightsFor(who, object.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
+			if rights, err = c.authorizer.RightsFor(who, object.DeleteObject.Need().ForVersion(t.VersionID), c.bucket); err != nil {
 				return err
 			}
 			last = &t.VersionID
@@ -105,7 +105,7 @@ func (c *call) authoriseCopyOf(ctx context.Context, source metadata.Object) erro
 		}
 		who := c.subject()
 		who.Values, op.Tags = op, source.Tags // they may publish its new metadata
-		return c.judge.CheckTags(who, c.bucket, c.addr.key)
+		return c.authorizer.CheckTags(who, c.bucket, c.addr.key)
 	}
 	if op.Tags = source.Tags; len(op.Tags) > 0 {
 		if err := c.authoriseSource(ctx, name, policy.S3GetObjectTagging); err != nil {

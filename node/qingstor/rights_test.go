@@ -25,8 +25,8 @@ func grantTo(who, permission string) string {
 }
 
 const (
-	aStranger = `{"type":"user","id":"usr-other"}`
-	everybody = `{"type":"group","name":"QS_ALL_USERS"}`
+	aStranger       = `{"type":"user","id":"usr-other"}`
+	allUsersGrantee = `{"type":"group","name":"QS_ALL_USERS"}`
 )
 
 // What each action takes, as docs/reference/qingstor.md tells it.
@@ -70,12 +70,12 @@ func TestRightsOfEveryRoute(t *testing.T) {
 		{"a reader", "acl", grantTo(aStranger, "READ"), stranger, true, func(r route) bool { return r.is(reads) }},
 		{"a writer", "acl", grantTo(aStranger, "WRITE"), stranger, false, func(r route) bool { return r.is(writes) }},
 		{"somebody with full control", "acl", grantTo(aStranger, "FULL_CONTROL"), stranger, true, func(r route) bool { return r.is(reads) || r.is(writes) }},
-		{"a stranger where everybody may write", "acl", grantTo(everybody, "WRITE"), stranger, false, func(r route) bool { return r.is(writes) }},
+		{"a stranger where everybody may write", "acl", grantTo(allUsersGrantee, "WRITE"), stranger, false, func(r route) bool { return r.is(writes) }},
 		{"a stranger where a user called * may do all", "acl", grantTo(`{"type":"user","id":"*"}`, "FULL_CONTROL"), stranger, true, func(route) bool { return false }},
-		{"nobody where everybody may read", "acl", grantTo(everybody, "READ"), nobody, true, func(r route) bool {
+		{"nobody where everybody may read", "acl", grantTo(allUsersGrantee, "READ"), nobody, true, func(r route) bool {
 			return r.is(reads) && !r.is(neverAnonymous) && r.action != object.ListObjects
 		}},
-		{"nobody where everybody may do all", "acl", grantTo(everybody, "FULL_CONTROL"), nobody, true, func(r route) bool {
+		{"nobody where everybody may do all", "acl", grantTo(allUsersGrantee, "FULL_CONTROL"), nobody, true, func(r route) bool {
 			return !r.is(neverAnonymous) && r.action != object.ListObjects
 		}},
 		{"a stranger whom a policy lets in", "policy", statement("allow"), stranger, true, func(r route) bool { return !r.is(beyondPolicies) }},
@@ -114,7 +114,7 @@ func TestACL(t *testing.T) {
 	if want := `{"owner":{"id":"usr-root","name":"usr-root"},"acl":[{"grantee":{"type":"user","id":"usr-root","name":"usr-root"},"permission":"FULL_CONTROL"}]}`; strings.TrimSpace(got) != want {
 		t.Errorf("by default %s, want %s", got, want)
 	}
-	s.must(t, request{method: "PUT", target: "/mybucket?acl", body: `{"acl":[{"grantee":` + aStranger + `,"permission":"READ"},{"grantee":` + everybody + `,"permission":"WRITE"}],"x":null}`}, 200)
+	s.must(t, request{method: "PUT", target: "/mybucket?acl", body: `{"acl":[{"grantee":` + aStranger + `,"permission":"READ"},{"grantee":` + allUsersGrantee + `,"permission":"WRITE"}],"x":null}`}, 200)
 	got = s.must(t, request{method: "GET", target: "/mybucket?acl"}, 200).body
 	if want := `{"owner":{"id":"usr-root","name":"usr-root"},"acl":[{"grantee":{"type":"user","id":"usr-other","name":"usr-other"},"permission":"READ"},{"grantee":{"type":"group","name":"QS_ALL_USERS"},"permission":"WRITE"}]}`; strings.TrimSpace(got) != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -129,7 +129,7 @@ func TestACL(t *testing.T) {
 	for _, bad := range []string{
 		grantTo(`{"type":"user"}`, "READ"), grantTo(`{"type":"user","name":"x"}`, "READ"), grantTo(`{"type":"group","name":"ALL"}`, "READ"),
 		grantTo(`{"type":"role","id":"x"}`, "READ"), grantTo(aStranger, "read"), grantTo(aStranger, ""), `{"acl":{}}`, `[]`,
-		`{"acl":[` + strings.Repeat(`{"grantee":`+everybody+`,"permission":"READ"},`, 100) + `{"grantee":` + everybody + `,"permission":"READ"}]}`,
+		`{"acl":[` + strings.Repeat(`{"grantee":`+allUsersGrantee+`,"permission":"READ"},`, 100) + `{"grantee":` + allUsersGrantee + `,"permission":"READ"}]}`,
 	} {
 		s.refuses(t, request{method: "PUT", target: "/mybucket?acl", body: bad}, 400, "invalid_request")
 	}
@@ -141,7 +141,7 @@ func TestACL(t *testing.T) {
 func TestNobodyChoosesHeaders(t *testing.T) {
 	s := newServer(t)
 	s.must(t, request{method: "PUT", target: "/mybucket/object", body: "payload"}, 201)
-	s.set(t, "acl", grantTo(everybody, "READ"))
+	s.set(t, "acl", grantTo(allUsersGrantee, "READ"))
 	s.must(t, request{method: "GET", target: "/mybucket/object", unsigned: true}, 200)
 	s.refuses(t, request{method: "GET", target: "/mybucket/object?response-expires=now", unsigned: true}, 403, "permission_denied")
 	// Credentials are checked even where none are needed.
@@ -191,7 +191,7 @@ func TestOnlyOwnRightsChooseHeaders(t *testing.T) {
 	}
 }
 
-func TestDeleteMultipleJudgesEachKey(t *testing.T) {
+func TestDeleteMultipleAuthorizesEachKey(t *testing.T) {
 	s := newServer(t)
 	for _, key := range []string{"tmp/a", "kept"} {
 		s.must(t, request{method: "PUT", target: "/mybucket/" + key, body: "x"}, 201)

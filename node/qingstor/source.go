@@ -120,7 +120,7 @@ func findSource[T any](ctx context.Context, c *call, header string, open func(co
 		if err := c.authoriseSource(ctx, name); err != nil {
 			return found, err
 		}
-		name.Judge = c.judge
+		name.Judge = c.authorizer
 		return open(ctx, name)
 	})
 	if errors.Is(err, object.ErrDeleteMarker) {

@@ -66,19 +66,19 @@ func (c crop) rect(whole image.Point) (image.Rectangle, error) {
 
 // place is where a part of a size is within the whole.
 func (g gravity) place(part, whole image.Point) image.Point {
-	room := whole.Sub(part)
-	at := room.Div(2)
+	slack := whole.Sub(part)
+	at := slack.Div(2)
 	switch g {
 	case gravityWest, gravityNorthWest, gravitySouthWest:
 		at.X = 0
 	case gravityEast, gravityNorthEast, gravitySouthEast:
-		at.X = room.X
+		at.X = slack.X
 	}
 	switch g {
 	case gravityNorth, gravityNorthWest, gravityNorthEast:
 		at.Y = 0
 	case gravitySouth, gravitySouthWest, gravitySouthEast:
-		at.Y = room.Y
+		at.Y = slack.Y
 	}
 	return at
 }

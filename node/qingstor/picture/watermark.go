@@ -50,8 +50,8 @@ func (l lettering) apply(ctx context.Context, m image.Image) (image.Image, error
 	if err != nil {
 		return nil, err
 	}
-	room := b.Size().Sub(size)
-	at := b.Max.Sub(size).Sub(image.Pt(min(size.Y, room.X), min(size.Y, room.Y)))
+	slack := b.Size().Sub(size)
+	at := b.Max.Sub(size).Sub(image.Pt(min(size.Y, slack.X), min(size.Y, slack.Y)))
 	ink := l.color
 	ink.A = alphaOf(l.opacity)
 	draw.DrawMask(onto, image.Rectangle{at, at.Add(size)}, image.NewUniform(ink), image.Point{}, scaled, image.Point{}, draw.Over)
