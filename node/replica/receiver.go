@@ -158,11 +158,11 @@ func (x *exchange) describe(ctx context.Context) error {
 	if x.MayRead == nil || id == "" {
 		return errUnknownRequest
 	}
-	judge, err := x.MayRead()
+	authorizer, err := x.MayRead()
 	if err != nil {
 		return err
 	}
-	o, parts, err := x.Objects.StatParts(ctx, object.Target{Bucket: x.Bucket, Key: x.key, VersionID: id, Judge: judge})
+	o, parts, err := x.Objects.StatParts(ctx, object.Target{Bucket: x.Bucket, Key: x.key, VersionID: id, Judge: authorizer})
 	if errors.Is(err, object.ErrDeleteMarker) {
 		o, err = x.Registry.ObjectVersion(ctx, x.Bucket, x.key, id)
 	}
