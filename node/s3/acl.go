@@ -90,7 +90,7 @@ func (c *call) bucketACL(ctx context.Context) (object.ACL, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.judge.ACL(document)
+	return c.authorizer.ACL(document)
 }
 
 // answerACL shows QingStor grants, and public-read if it is stored and takes effect.

@@ -55,7 +55,7 @@ func (c *call) listBuckets(ctx context.Context) error {
 	}
 	list := bucketList{Owner: userOf(c.caller.Owner), Buckets: []bucketItem{}, Prefix: c.query["prefix"]}
 	named := func(name string) bool { return strings.HasPrefix(name, list.Prefix) && name > after }
-	buckets, count, err := c.judge.Buckets(ctx, c.subject(), metadata.BucketQuery{Named: named, Limit: most})
+	buckets, count, err := c.authorizer.Buckets(ctx, c.subject(), metadata.BucketQuery{Named: named, Limit: most})
 	if err != nil {
 		return err
 	}

@@ -29,12 +29,12 @@ type call struct {
 
 	console *consoleCaller // nil unless the console makes the request
 
-	addr   address
-	query  query
-	route  *route
-	caller *object.Credential    // nil: anonymous
-	bucket metadata.BucketRights // zero for service operations and bucket creation
-	judge  *object.Judge
+	addr       address
+	query      query
+	route      *route
+	caller     *object.Credential    // nil: anonymous
+	bucket     metadata.BucketRights // zero for service operations and bucket creation
+	authorizer *object.Judge
 
 	signing   signing            // how the caller signed
 	operation *dialect.Operation // once a policy condition has asked
@@ -66,7 +66,7 @@ func (c *call) run(ctx context.Context) error {
 		return c.route.serve(c, ctx)
 	}
 	if ctx = c.share(ctx); !dialect.Reads(c.r) {
-		ctx = dialect.GuardWrites(ctx, c.judge, c.reauthorize)
+		ctx = dialect.GuardWrites(ctx, c.authorizer, c.reauthorize)
 	}
 	defer c.body.Release()
 	if err := dialect.InOrder(ctx, c.verifyDocument, c.checkHost, c.authorise, c.validate, c.checkUnusedChecksums, c.afterDocument); err != nil {
@@ -172,7 +172,7 @@ func (c *call) findBucket(ctx context.Context) (err error) {
 
 // target is the object that the request's address names.
 func (c *call) target() object.Target {
-	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.judge}
+	return object.Target{Bucket: c.bucket.Name, Key: c.addr.key, VersionID: c.version(), Judge: c.authorizer}
 }
 
 // validate refuses what is wrong for every operation alike.
@@ -199,7 +199,7 @@ func (c *call) Describe(a *dialect.Access) {
 	a.Dialect, a.Bucket, a.Key = "s3", c.addr.bucket, c.addr.key
 	a.VersionID, a.Upload, a.Part = string(c.version()), c.query["uploadId"], c.query["partNumber"]
 	a.SetClient(c.r, c.caller, c.TrustedProxies)
-	a.SetDecision(c.judge)
+	a.SetDecision(c.authorizer)
 	a.Console = c.console != nil
 	a.Sets = c.route != nil && c.route.sets()
 	if c.streams { // it normally ends when the client leaves, and its length is no latency

@@ -107,11 +107,11 @@ func TestChecksumsOfUploads(t *testing.T) {
 				}
 				want, kind = checksum.Encode(tc.sum.Composite(parts))+"-2", "COMPOSITE"
 			}
-			wish := []string{"X-Amz-Checksum-Algorithm: " + tc.sum.String()}
+			checksumHeader := []string{"X-Amz-Checksum-Algorithm: " + tc.sum.String()}
 			if tc.kind != "" {
-				wish = append(wish, "X-Amz-Checksum-Type: "+tc.kind)
+				checksumHeader = append(checksumHeader, "X-Amz-Checksum-Type: "+tc.kind)
 			}
-			created := s.must(request{method: "POST", target: "/bucket/object?uploads", header: wish}, 200)
+			created := s.must(request{method: "POST", target: "/bucket/object?uploads", header: checksumHeader}, 200)
 			if got := created.header; got.Get("X-Amz-Checksum-Algorithm") != tc.sum.String() || got.Get("X-Amz-Checksum-Type") != kind {
 				t.Errorf("the upload is to have %v", got)
 			}
@@ -206,8 +206,8 @@ func TestPartsMayHaveChecksumsAlone(t *testing.T) {
 	if a := s.must(complete, 200); strings.Contains(a.body, "Checksum") {
 		t.Error(a.body)
 	}
-	for _, wish := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: XXHASH32"} {
-		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-" + wish}}, 400, "InvalidRequest")
+	for _, checksumHeader := range []string{"Algorithm: XXHASH", "Type: COMPOSITE", "Algorithm: XXHASH32"} {
+		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-" + checksumHeader}}, 400, "InvalidRequest")
 	}
 	for algorithm, kind := range map[string]string{"SHA1": "FULL_OBJECT", "XXHASH3": "FULL_OBJECT", "CRC64NVME": "COMPOSITE", "CRC32": "HALF"} {
 		s.refuses(request{method: "POST", target: "/bucket/object?uploads", header: []string{"X-Amz-Checksum-Algorithm: " + algorithm, "X-Amz-Checksum-Type: " + kind}}, 400, "InvalidRequest")

@@ -236,7 +236,7 @@ func findSource[T any](ctx context.Context, c *call, open func(context.Context, 
 	if bucket.Versioning != metadata.Unversioned && strings.HasSuffix(c.r.Header.Get(copySource), "?versionId=") {
 		return found, bucket, errEmptyVersion
 	}
-	name.Judge = c.judge
+	name.Judge = c.authorizer
 	found, err = open(ctx, name)
 	return found, bucket, err
 }

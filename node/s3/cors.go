@@ -49,7 +49,7 @@ func (c *call) getCORS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	read, err := c.judge.Settings.CORS(document)
+	read, err := c.authorizer.Settings.CORS(document)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (m meant) deletion(t object.Target) object.Delete {
 	if m == (meant{}) {
 		return object.Delete{Target: t}
 	}
-	return object.Delete{Target: t, If: m.judge}
+	return object.Delete{Target: t, If: m.check}
 }
 
 // deleteObjects deletes objects one by one, each with its own outcome. A key without an
@@ -111,7 +111,7 @@ func (c *call) deleteObjects(ctx context.Context) error {
 // deleteAll deletes a few objects at a time. It authorizes each key separately, because a policy can apply to
 // individual keys.
 func (c *call) deleteAll(ctx context.Context, objects []deleteItem) ([]metadata.Deleted, []error) {
-	c.judge.ForKeys(len(objects))
+	c.authorizer.ForKeys(len(objects))
 	check, checkBypass := c.deleteRights(policy.Needs(object.DeleteObject, policy.S3DeleteObject)), c.deleteRights(object.BypassNeed)
 	bypass, _ := readFlag(c.r.Header, bypassHeader)
 	deleted, outcomes := c.Objects.DeleteMany(ctx, len(objects), func(i int) (object.Delete, error) {

@@ -71,7 +71,7 @@ func FuzzPostForm(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body, policy string) {
 		frugal.Check(t, len(body)+len(policy), 1<<20, func() {
 			if p, err := readFormPolicy(policy); err == nil {
-				_ = p.judge(map[string]string{"a": "b"})
+				_ = p.check(map[string]string{"a": "b"})
 			}
 			form, err := front.ReadForm("multipart/form-data; boundary=XX", strings.NewReader(body), nil)
 			if err != nil {

@@ -196,5 +196,5 @@ func (c *call) readOverrides() (http.Header, error) {
 	}
 	who := c.subject()
 	who.Alone = true
-	return overrides, c.judge.Check(who, c.need(), c.bucket, c.addr.key)
+	return overrides, c.authorizer.Check(who, c.need(), c.bucket, c.addr.key)
 }

@@ -142,14 +142,14 @@ func newRequestID() string { return fmt.Sprintf("%016X", rand.Uint64()) }
 func (h *handler) newCall(w http.ResponseWriter, r *http.Request) *call {
 	r = dialect.PinBuckets(r, h.Now())
 	return &call{
-		handler: h,
-		w:       front.NewAnswer(w, r),
-		r:       r,
-		sent:    r,
-		console: consoleCallerOf(r),
-		id:      newRequestID(),
-		body:    &body{Body: front.NewBody(r, math.MaxInt64)},
-		judge:   h.Objects.NewJudge(r.Context()),
+		handler:    h,
+		w:          front.NewAnswer(w, r),
+		r:          r,
+		sent:       r,
+		console:    consoleCallerOf(r),
+		id:         newRequestID(),
+		body:       &body{Body: front.NewBody(r, math.MaxInt64)},
+		authorizer: h.Objects.NewJudge(r.Context()),
 	}
 }
 

@@ -191,7 +191,7 @@ func (c *call) getLifecycle(ctx context.Context) error {
 		err = readKept(document, &d)
 	} else {
 		var rules []object.LifecycleRule
-		rules, err = c.judge.Settings.Lifecycle(document)
+		rules, err = c.authorizer.Settings.Lifecycle(document)
 		for _, r := range rules {
 			d.Rules = append(d.Rules, lifecycleRuleOf(r))
 		}
@@ -264,7 +264,7 @@ func (c *call) putLifecycle(ctx context.Context) error {
 	}
 	var before []object.LifecycleRule
 	if len(document) > 0 {
-		if before, err = c.judge.Settings.Lifecycle(document); err != nil {
+		if before, err = c.authorizer.Settings.Lifecycle(document); err != nil {
 			return err
 		}
 	}

@@ -113,7 +113,7 @@ func (c *call) readDetails(ctx context.Context, read func() ([]metadata.ListedVe
 		if err != nil {
 			return nil, err
 		}
-		page := detailPage{call: c, judge: c.Objects.NewJudge(ctx), current: map[policy.Need]object.Rights{}}
+		page := detailPage{call: c, authorizer: c.Objects.NewJudge(ctx), current: map[policy.Need]object.Rights{}}
 		if err := page.collect(versions); err != nil {
 			return nil, err
 		}
@@ -129,9 +129,9 @@ func (c *call) readDetails(ctx context.Context, read func() ([]metadata.ListedVe
 
 // detailPage collects the details that a caller may read.
 type detailPage struct {
-	call    *call
-	judge   *object.Judge
-	current map[policy.Need]object.Rights // for requests without a version ID, which all keys share
+	call       *call
+	authorizer *object.Judge
+	current    map[policy.Need]object.Rights // for requests without a version ID, which all keys share
 
 	details []objectDetails   // of the entries before the first of the stubs
 	size    int               // of their encoding
@@ -140,7 +140,7 @@ type detailPage struct {
 
 // collect goes through versions until it reaches a limit of the page.
 func (p *detailPage) collect(versions []metadata.ListedVersion) error {
-	p.judge.ForKeys(len(versions))
+	p.authorizer.ForKeys(len(versions))
 	var encoded xmlBuffer
 	for i := 0; i < len(versions) && p.size < maxPageDetails && len(p.stubs) < maxPageStubs; i++ {
 		switch d, err := p.detailsOf(&versions[i]); {
@@ -207,7 +207,7 @@ func (p *detailPage) checkAs(need policy.Need, o *metadata.Object) (err error) {
 		who, op := p.call.subject(), p.call.newOperation()
 		op.Set(policy.KeyVersionID, string(need.Version))
 		who.Values = op
-		if rights, err = p.judge.RightsFor(who, need, p.call.bucket); err != nil {
+		if rights, err = p.authorizer.RightsFor(who, need, p.call.bucket); err != nil {
 			return err
 		}
 		if need.Version == "" {

@@ -57,8 +57,8 @@ func allowOrigins(origins []string, r *http.Request, out http.Header) {
 		return
 	}
 	out.Set("Vary", "Origin")
-	judge := object.Judge{Effort: *object.NewEffort()}
-	_ = judge.ApplyCORS(defaultCORS(origins), r, out) // an origin that is too costly to compare is not allowed
+	authorizer := object.Judge{Effort: *object.NewEffort()}
+	_ = authorizer.ApplyCORS(defaultCORS(origins), r, out) // an origin that is too costly to compare is not allowed
 }
 
 // preflight reports whether a browser is asking for permission to send a request. It
@@ -82,7 +82,7 @@ func (c *call) allowOrigin(ctx context.Context, refused error) error {
 	// Also without an Origin: a browser must not reuse that response for a script.
 	c.w.Header().Set("Vary", "Origin")
 	if len(rules) == 0 {
-		return c.judge.ApplyCORS(defaultCORS(c.CORSOrigins), c.r, c.w.Header())
+		return c.authorizer.ApplyCORS(defaultCORS(c.CORSOrigins), c.r, c.w.Header())
 	}
-	return c.judge.AllowOrigin(rules, c.r, c.w.Header())
+	return c.authorizer.AllowOrigin(rules, c.r, c.w.Header())
 }

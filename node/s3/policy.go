@@ -60,7 +60,7 @@ func (c *call) getPolicyStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p, err := c.judge.Settings.Policy(document)
+	p, err := c.authorizer.Settings.Policy(document)
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (c *call) authenticateForm(ctx context.Context, f *front.Form) error {
 	if c.Now().After(p.expiration) {
 		return c.doubtClock(&signature.Error{Code: signature.AccessDenied, Message: "Invalid according to Policy: Policy expired.", Clock: true})
 	}
-	if err := p.judge(f.Fields); err != nil {
+	if err := p.check(f.Fields); err != nil {
 		return err
 	}
 	f.File = p.bound(f.File)

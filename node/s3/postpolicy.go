@@ -106,7 +106,7 @@ func (p *formPolicy) add(condition json.RawMessage) error {
 var uncovered = []string{"policy", "x-amz-signature", "awsaccesskeyid", "signature"}
 
 // check compares the fields of a form with the policy, which must cover every field.
-func (p formPolicy) judge(fields map[string]string) error {
+func (p formPolicy) check(fields map[string]string) error {
 	covered := map[string]bool{}
 	for _, c := range p.conditions {
 		covered[c.field] = true

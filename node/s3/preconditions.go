@@ -88,7 +88,7 @@ func meantBy(h http.Header) meant {
 }
 
 // check returns nil if o matches the ETag, size and modification time that the client gave.
-func (m meant) judge(o metadata.Object) error {
+func (m meant) check(o metadata.Object) error {
 	if m.etag != "" && m.etag != "*" && object.Unquote(m.etag) != o.ETag {
 		return conditionFailed(ifMatch)
 	}

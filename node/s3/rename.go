@@ -35,7 +35,7 @@ func (c *call) renameObject(ctx context.Context) error {
 	}
 	from, to := object.ReadConditions(h, renameSource+"-"), object.ReadConditions(h, "")
 	r := object.Rename{
-		Source: object.Target{Bucket: c.bucket.Name, Key: key, Judge: c.judge}, Key: c.addr.key,
+		Source: object.Target{Bucket: c.bucket.Name, Key: key, Judge: c.authorizer}, Key: c.addr.key,
 		GuardDestination: len(to.Match)+len(to.NoneMatch) > 0 || to.ModifiedSince+to.UnmodifiedSince != "",
 		Token:            h.Get("X-Amz-Client-Token"), Parameters: fmt.Sprintf("%q %q %q", key, from, to),
 	}

@@ -89,7 +89,7 @@ func (c *call) putReplication(ctx context.Context) error {
 		}
 		config.Rules = append(config.Rules, rule)
 	}
-	by := replicate.Caller{Subject: c.subject(), Judge: c.judge, Bucket: c.bucket}
+	by := replicate.Caller{Subject: c.subject(), Judge: c.authorizer, Bucket: c.bucket}
 	return dialect.Empty(c.w, http.StatusOK, c.Replication.Put(ctx, by, config))
 }
 

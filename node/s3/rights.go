@@ -35,7 +35,7 @@ func (c *call) authorise(ctx context.Context) error {
 
 // reauthorize repeats the checks of the request with the present key, policies and bucket.
 func (c *call) reauthorize(ctx context.Context) error {
-	return c.judge.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
+	return c.authorizer.Reauthorize(ctx, c.Keys, c.caller, &c.bucket)
 }
 
 // afterDocument covers a check whose conditions read the body, and which thus began before the body arrived.
@@ -50,13 +50,13 @@ func (c *call) afterDocument(ctx context.Context) error {
 func (c *call) check(values policy.Values, need policy.Need, b metadata.BucketRights, key string) error {
 	who := c.subject()
 	who.Values = values
-	return c.judge.Check(who, need, b, key)
+	return c.authorizer.Check(who, need, b, key)
 }
 
 // mayKnowMissing reports whether an authorized caller may learn that its object does not exist.
 // Callers with an Identity can often list only a prefix, or nothing, and their clients need the 404.
 func (c *call) mayKnowMissing() bool {
-	return c.hasIdentity() && c.judge.AllowedDirectly() || c.mayListKey()
+	return c.hasIdentity() && c.authorizer.AllowedDirectly() || c.mayListKey()
 }
 
 // mayListKey reports whether the caller could look for the request's key in a listing.
@@ -141,7 +141,7 @@ func (c *call) authoriseKeptTags(ctx context.Context, source metadata.Object) er
 	if source.Bucket == c.bucket.Name && source.Key == c.addr.key && version == "" { // the tags may publish its new metadata
 		who, write := c.subject(), c.newOperation()
 		who.Values, write.Tags = write, source.Tags
-		return c.judge.CheckTags(who, c.bucket, c.addr.key)
+		return c.authorizer.CheckTags(who, c.bucket, c.addr.key)
 	}
 	readTags := policy.S3GetObjectTagging
 	if version != "" {
@@ -177,7 +177,7 @@ func (c *call) deleteRights(need policy.Need) func(deleteItem) error {
 			op.Set(policy.KeyVersionID, string(item.VersionID))
 			op.Set(policy.KeyIfMatch, object.Unquote(item.ETag))
 			who.Values, last = op, nil
-			if rights, err = c.judge.RightsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
+			if rights, err = c.authorizer.RightsFor(who, need.ForVersion(item.VersionID), c.bucket); err != nil {
 				return err
 			}
 			last = &item
