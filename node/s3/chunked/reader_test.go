@@ -259,7 +259,7 @@ func FuzzReader(f *testing.F) {
 		again := encode(form(k.content), got, 1<<20, k.line(), "\r\n")
 		r = NewReader(bytes.NewReader(again), form(k.content), int64(len(got)), k.trailer)
 		if back, err := io.ReadAll(r); err != nil || !bytes.Equal(back, got) || r.Trailer() != k.value {
-			t.Errorf("%q encoded anew is %q, %v", got, back, err)
+			t.Errorf("%q encoded again is %q, %v", got, back, err)
 		}
 	})
 }
