@@ -46,7 +46,7 @@ type Tap struct {
 type watch struct {
 	Watch
 	ends time.Time
-	room int // free space in the buffer, in bytes
+	free int // free space in the buffer, in bytes
 	seen Seen
 }
 
@@ -67,7 +67,7 @@ func (t *Tap) Take(w Watch) (seen Seen, err error) {
 	case t.watches == nil:
 		t.watches = map[string]*watch{}
 	}
-	t.watches[w.ID] = &watch{Watch: w, ends: time.Now().Add(Lease), room: min(maxKept, maxKeptAll/max(1, w.Nodes)), seen: Seen{Sums: Sums{}}}
+	t.watches[w.ID] = &watch{Watch: w, ends: time.Now().Add(Lease), free: min(maxKept, maxKeptAll/max(1, w.Nodes)), seen: Seen{Sums: Sums{}}}
 	t.watched.Store(true)
 	return seen, nil
 }
@@ -79,11 +79,11 @@ func (t *Tap) Add(r *Request) {
 		case w.By == ByDrive || !w.Filter.Match(r):
 		case w.By != "":
 			w.seen.Sums.of(w.By.nameOf(r), maxNames).add(r)
-		case w.room <= 0:
+		case w.free <= 0:
 			w.seen.Lost++
 		default:
 			kept, bytes := r.clipped()
-			w.seen.Requests, w.room = append(w.seen.Requests, kept), w.room-bytes
+			w.seen.Requests, w.free = append(w.seen.Requests, kept), w.free-bytes
 		}
 	})
 }
