@@ -136,8 +136,8 @@ func (s *officialSDK) acl(b func() *service.Bucket) {
 	out, err := b().GetACL()
 	s.ok(err)
 	owner := out.Owner
-	everybody := &service.ACLType{Grantee: &service.GranteeType{Type: service.String("group"), Name: service.String("QS_ALL_USERS")}, Permission: service.String("READ")}
-	_, err = b().PutACL(&service.PutBucketACLInput{ACL: []*service.ACLType{everybody}})
+	allUsers := &service.ACLType{Grantee: &service.GranteeType{Type: service.String("group"), Name: service.String("QS_ALL_USERS")}, Permission: service.String("READ")}
+	_, err = b().PutACL(&service.PutBucketACLInput{ACL: []*service.ACLType{allUsers}})
 	s.ok(err)
 	out, err = b().GetACL()
 	s.ok(err)

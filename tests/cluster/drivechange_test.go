@@ -132,12 +132,12 @@ func emptyDir(c *testcluster.Cluster, dir string) string {
 	return dir
 }
 
-func replaceWith(c *testcluster.Cluster, old layout.StoreID, dir, duty string) admin.ReplacedDrive {
+func replaceWith(c *testcluster.Cluster, old layout.StoreID, dir, state string) admin.ReplacedDrive {
 	c.T.Helper()
 	r, err := admin.ReplaceDrive.Call(c.T.Context(), c.Admin(1), admin.DriveReplacement{Store: old, Path: dir})
 	c.Must(err)
-	if !r.Done || r.Duty != duty {
-		c.T.Errorf("the replacement is %+v, want the old drive %s", r, duty)
+	if !r.Done || r.Duty != state {
+		c.T.Errorf("the replacement is %+v, want the old drive %s", r, state)
 	}
 	return r
 }

@@ -229,11 +229,11 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)
 	c.Must(err)
-	decide := func(duty string) {
+	decide := func(state string) {
 		t.Helper()
-		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: drive.Version, Reason: "test", NoRoom: true})
+		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: state, Version: drive.Version, Reason: "test", NoRoom: true})
 		c.Must(err)
-		awaitGivenUp(c, 2, duty == "dead")
+		awaitGivenUp(c, 2, state == "dead")
 	}
 
 	changeRepair(c, 1, metadata.RepairPause)

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestAnEmptyNodeTakesLittleRoom looks at what a node takes from its drive before it
+// TestAnEmptyNodeTakesLittleSpace looks at what a node takes from its drive before it
 // has anything to keep. What is held in reserve grows with what is stored.
-func TestAnEmptyNodeTakesLittleRoom(t *testing.T) {
+func TestAnEmptyNodeTakesLittleSpace(t *testing.T) {
 	const nodes = 3
 	c := startNodes(t, nodes, smallScheme)
 	const most = 32 << 20

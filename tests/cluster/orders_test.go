@@ -80,11 +80,11 @@ type order struct {
 	mu    sync.Mutex
 	named map[int]string // nodes that start under another name
 
-	away    map[int]bool // nodes whose drive is not mounted
-	victim  int          // the only one that may come back as a new one: more would be a disaster
-	patient bool         // out_grace is longer than the test
-	lost    bool         // the victim's drive, for good
-	objects map[string][]byte
+	away      map[int]bool // nodes whose drive is not mounted
+	victim    int          // the only one that may come back as a new one: more would be a disaster
+	longGrace bool         // out_grace is longer than the test
+	lost      bool         // the victim's drive, for good
+	objects   map[string][]byte
 }
 
 // founders found the cluster together; the other nodes are added.
@@ -97,7 +97,7 @@ func newOrder(t *testing.T, seed uint64) *order {
 	}
 	o.victim = 1 + o.rnd.IntN(orderNodes)
 	grace := 10 * time.Minute
-	if o.patient = o.rnd.IntN(2) == 0; !o.patient {
+	if o.longGrace = o.rnd.IntN(2) == 0; !o.longGrace {
 		grace = 2 * time.Second // a node without its drive joins as a new one
 	}
 	o.say("out_grace %s, node%d may lose its drive", grace, o.victim)
@@ -171,7 +171,7 @@ func (o *order) strike(lossy bool) {
 		o.lost = true
 		o.must(os.RemoveAll(o.c.Dir(i)))
 		o.start(i)
-	case what == 3 && !o.away[i] && (i == o.victim || o.patient) && (lossy || o.wasMember(i)):
+	case what == 3 && !o.away[i] && (i == o.victim || o.longGrace) && (lossy || o.wasMember(i)):
 		o.unmount(i)
 		o.start(i)
 	case what == 4 && o.away[i]:

@@ -18,17 +18,17 @@ import (
 )
 
 // appoint sets the state of a node's drive and waits until no slot is moving.
-func appoint(c *testcluster.Cluster, i int, duty string) {
+func appoint(c *testcluster.Cluster, i int, state string) {
 	c.T.Helper()
 	s := nodeNamed(c, 1, i).Stores[0]
-	_, err := c.Admin(1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: duty, Reason: "test", NoRoom: true})
+	_, err := c.Admin(1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: state, Reason: "test", NoRoom: true})
 	c.Must(err)
-	c.Await(fmt.Sprintf("node %d is %s", i, duty), func() error {
+	c.Await(fmt.Sprintf("node %d is %s", i, state), func() error {
 		s, moving := nodeNamed(c, 1, i).Stores[0], 0
 		for j := 1; j <= c.Nodes; j++ {
 			moving += nodeNamed(c, 1, j).Stores[0].Arriving
 		}
-		if moving > 0 || (s.Slots == 0) != (duty == "draining") {
+		if moving > 0 || (s.Slots == 0) != (state == "draining") {
 			return fmt.Errorf("%d slots are moving, it holds %d", moving, s.Slots)
 		}
 		return nil

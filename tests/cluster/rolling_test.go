@@ -110,7 +110,7 @@ func (r *rolling) settle(through int) (objects []string) {
 }
 
 // checkRedundancy checks that every part of the objects survives the loss of one more drive.
-func (r *rolling) checkMargins(through int, objects []string) {
+func (r *rolling) checkRedundancy(through int, objects []string) {
 	r.T.Helper()
 	for _, key := range objects {
 		report, err := r.Admin(through).InspectObject(r.T.Context(), bucket, key)
@@ -176,7 +176,7 @@ func TestRollingRestartFailsNobody(t *testing.T) {
 		r.mu.Lock()
 		without := r.objects[meanwhile:]
 		r.mu.Unlock()
-		r.checkMargins(other, append(before, without...))
+		r.checkRedundancy(other, append(before, without...))
 		checked += len(without)
 		r.Must(r.Start(node))
 		r.WaitReady()

@@ -126,7 +126,7 @@ func TestStatesSayWhatIs(t *testing.T) {
 		t.Errorf("with full drives groups are %+v, stores %+v", full.Groups, full.Stores)
 	}
 	for i := 1; i <= s.Nodes; i++ {
-		s.Await("uploads are refused for want of room", func() error {
+		s.Await("uploads are refused for lack of free space", func() error {
 			err := s.put(i, "refused", body)
 			if qsclient.StatusOf(err) != http.StatusInsufficientStorage || !strings.Contains(err.Error(), "insufficient_storage") {
 				return fmt.Errorf("through node %d: %w", i, errors.Join(err, errors.New("want 507")))

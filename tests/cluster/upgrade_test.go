@@ -35,8 +35,8 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 
 	const old = 3
 	c.Must(c.Stop(old))
-	if got := pledge(t, c, old, metadata.Known+1); got != metadata.Known {
-		t.Errorf("node %d has pledged version %d on its disk, want %d", old, got, metadata.Known)
+	if got := setMinVersion(t, c, old, metadata.Known+1); got != metadata.Known {
+		t.Errorf("node %d has the minimum version %d on its disk, want %d", old, got, metadata.Known)
 	}
 	c.Must(c.Start(old))
 	outdated := func() error {
@@ -48,7 +48,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 	}
 	c.Await("a node that is too old in the status", outdated)
 	if s := statusAt(t, c, 1); s.Stores.Over90 > 0 {
-		t.Errorf("a drive whose room is unknown counts as filling: %+v", s.Stores)
+		t.Errorf("a drive whose capacity is unknown counts as filling: %+v", s.Stores)
 	}
 	if err := c.Admin(old).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade this node") {
 		t.Errorf("Ready = %v, want what is needed", err)
@@ -56,7 +56,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 	c.Await("its store serves", func() error { return whole(c, 1, "before") })
 
 	c.Must(c.Stop(old))
-	pledge(t, c, old, metadata.Known)
+	setMinVersion(t, c, old, metadata.Known)
 	c.Must(c.Start(old))
 	c.WaitReady()
 	checkExact(t, c, rnd, old, "before", object)
@@ -68,7 +68,7 @@ func TestTheVersionRisesAndATooOldNodeWaits(t *testing.T) {
 var errWait = errors.New("not yet")
 
 // setMinVersion changes the minimum version of a stopped node, and returns the previous value.
-func pledge(t *testing.T, c *testcluster.Cluster, node int, v metadata.Version) metadata.Version {
+func setMinVersion(t *testing.T, c *testcluster.Cluster, node int, v metadata.Version) metadata.Version {
 	t.Helper()
 	path := filepath.Join(c.Dir(node), "node.json")
 	b, err := os.ReadFile(path)

@@ -22,10 +22,10 @@ import (
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.
-var patience = time.Minute
+var waitTimeout = time.Minute
 
 func TestMain(m *testing.M) {
-	flag.DurationVar(&patience, "patience", patience, "fail a wait after this `duration`")
+	flag.DurationVar(&waitTimeout, "patience", waitTimeout, "fail a wait after this `duration`")
 	m.Run()
 }
 
@@ -165,7 +165,7 @@ func (b *browser) send(method string, params object) int {
 func (b *browser) try(method string, params object, result any) error {
 	b.t.Helper()
 	id := b.send(method, params)
-	b.from.SetReadDeadline(time.Now().Add(max(patience, time.Minute)))
+	b.from.SetReadDeadline(time.Now().Add(max(waitTimeout, time.Minute)))
 	for {
 		text, err := b.answers.ReadBytes(0)
 		b.must(err)
@@ -253,7 +253,7 @@ func js(format string, values ...any) string {
 func (b *browser) until(done func() bool, expected func() string) {
 	b.t.Helper()
 	reached := false
-	err := testwait.Poll(patience, testwait.True(func() bool { reached = done(); return reached || len(b.complaints) > 0 }))
+	err := testwait.Poll(waitTimeout, testwait.True(func() bool { reached = done(); return reached || len(b.complaints) > 0 }))
 	if err != nil || !reached {
 		b.screenshot("failed-" + strings.ReplaceAll(b.t.Name(), "/", "-"))
 		b.t.Fatalf("%s; complaints: %q; the page at %s:\n%s", expected(), b.complaints, b.eval("location.href"), b.text())

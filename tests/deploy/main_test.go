@@ -20,7 +20,7 @@ import (
 const root = "../.."
 
 // waitTimeout limits every wait. It is not a performance requirement.
-const patience = 3 * time.Minute
+const waitTimeout = 3 * time.Minute
 
 var (
 	// version is that of no other run, and so are the names of images and containers.
@@ -108,7 +108,7 @@ func need(t *testing.T, command ...string) {
 // await repeats a command until it succeeds.
 func await(t *testing.T, command ...string) string {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); ; time.Sleep(200 * time.Millisecond) {
 		if out, err := try(command...); err == nil || time.Now().After(end) {
 			must(t, err)
 			return out

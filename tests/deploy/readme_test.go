@@ -85,7 +85,7 @@ func (c clone) serve(script string) {
 	must(c.t, cmd.Start())
 	c.t.Cleanup(func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) // it may have failed already
-		kill := time.AfterFunc(patience, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+		kill := time.AfterFunc(waitTimeout, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
 		_ = cmd.Wait() // "go run" always fails after a signal
 		if !kill.Stop() {
 			c.t.Error("Ctrl-C did not stop the store")

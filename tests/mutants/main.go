@@ -23,7 +23,7 @@ import (
 )
 
 // catchTimeout is how long the tests may take to catch a mutant.
-const patience = 2 * time.Minute
+const catchTimeout = 2 * time.Minute
 
 // A mutant is one change of one file. Old must be there exactly once.
 type mutant struct {
@@ -123,11 +123,11 @@ func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
 		return "", err
 	}
 	*begun = time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), catchTimeout)
 	defer cancel()
-	args := []string{"-test.run", "^(" + m.tests + ")$", "-test.timeout", (patience - 5*time.Second).String(), "-test.failfast"}
+	args := []string{"-test.run", "^(" + m.tests + ")$", "-test.timeout", (catchTimeout - 5*time.Second).String(), "-test.failfast"}
 	if m.in == "" || m.in == catalog { // the other packages have no tests that explore
-		args = append(args, "-for", (patience - 15*time.Second).String())
+		args = append(args, "-for", (catchTimeout - 15*time.Second).String())
 	}
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = m.testPackage()

@@ -28,7 +28,7 @@ func (s *site) answersQuestions(t *testing.T) {
 	for _, row := range rows {
 		command, form := row[2], regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(row[3]), "…", ".*"))
 		asked.Go(func() {
-			err := testwait.Poll(patience, func() error { // some answers take their time to become true
+			err := testwait.Poll(waitTimeout, func() error { // some answers take their time to become true
 				if out := s.run(command); !form.MatchString(strings.Join(strings.Fields(out), " ")) {
 					return fmt.Errorf("%s is to answer %q:\n%s", command, row[3], out)
 				}

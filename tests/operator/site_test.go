@@ -25,7 +25,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-const patience = 2 * time.Minute // limits every wait; not a performance requirement
+const waitTimeout = 2 * time.Minute // limits every wait; not a performance requirement
 
 // site is a cluster of four processes that has every kind of secret, and logs all it can.
 type site struct {
@@ -74,7 +74,7 @@ func startSite(t *testing.T) *site {
 		"PARTSTORE_CLIENT_TLS_CERT=" + cert, "PARTSTORE_CLIENT_TLS_KEY=" + key, "SSL_CERT_FILE=" + cert, "PARTSTORE_BACKUP_DIR=" + t.TempDir(),
 	}
 	s.Cluster = testprocess.Start(t, testprocess.Config{Partd: filepath.Join(s.dir, "partd"), Nodes: 4, Env: s.env})
-	s.HTTP = &http.Client{Transport: &http.Transport{TLSClientConfig: testcert.Trusting(pair)}, Timeout: patience}
+	s.HTTP = &http.Client{Transport: &http.Transport{TLSClientConfig: testcert.Trusting(pair)}, Timeout: waitTimeout}
 	s.secrets["root secret"], s.secrets["cluster secret"] = s.SecretAccessKey, s.ClusterSecret
 	s.secrets["TLS key"] = strings.Split(string(pair.Key), "\n")[1]
 	s.env = append(s.env, "PARTSTORE_ACCESS_KEY_ID="+s.AccessKeyID, "PARTSTORE_SECRET_ACCESS_KEY="+s.SecretAccessKey, "PARTSTORE_CLUSTER_SECRET="+s.ClusterSecret)
@@ -113,7 +113,7 @@ func (s *site) client(node int) *qsclient.Client {
 
 // run runs a command line as the operator on call, and returns all that it printed.
 func (s *site) run(line string, env ...string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	words := strings.Fields(line)
 	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, words[0]), words[1:]...)

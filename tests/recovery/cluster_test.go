@@ -80,7 +80,7 @@ func startCluster(t *testing.T, top topology, settings ...string) *cluster {
 		}
 		return err
 	})
-	first.must("partctl wait --for clean --timeout %s", patience)
+	first.must("partctl wait --for clean --timeout %s", waitTimeout)
 	c.awaitHealthy()
 	return c
 }
@@ -116,7 +116,7 @@ func (c *cluster) must(err error) {
 // await polls until check returns nil.
 func (c *cluster) await(what string, check func() error) {
 	c.t.Helper()
-	if err := testwait.Poll(patience, check); err != nil {
+	if err := testwait.Poll(waitTimeout, check); err != nil {
 		c.t.Fatalf("%s: %v", what, err)
 	}
 }

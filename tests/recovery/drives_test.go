@@ -76,7 +76,7 @@ func (m *machine) restart() { m.c.t.Helper(); m.stop(); m.start() }
 func (c *cluster) settle() {
 	c.t.Helper()
 	c.awaitService()
-	c.members()[0].must("partctl wait --for clean --timeout %s", patience)
+	c.members()[0].must("partctl wait --for clean --timeout %s", waitTimeout)
 	c.awaitHealthy()
 }
 

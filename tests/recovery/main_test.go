@@ -19,7 +19,7 @@ import (
 )
 
 // waitTimeout limits every wait. It is not a performance requirement.
-const patience = time.Minute
+const waitTimeout = time.Minute
 
 // Each test runs in a child process with its own network and mounts. So tests run in
 // parallel, and a copy of a cluster finds the addresses and paths of the original.
@@ -76,7 +76,7 @@ func spawn(t *testing.T, task string, flags ...string) {
 		t.Fatal(err)
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := exec.Command(self, append(flags, "-test.v", "-test.run="+pattern, fmt.Sprint("-test.timeout=", 4*patience))...)
+	cmd := exec.Command(self, append(flags, "-test.v", "-test.run="+pattern, fmt.Sprint("-test.timeout=", 4*waitTimeout))...)
 	cmd.Env = append(os.Environ(), rootEnv+"="+root, taskEnv+"="+task)
 	out, err := cmd.CombinedOutput()
 	t.Logf("\n%s", regexp.MustCompile(`(?m)^ *(=== |--- |PASS$|FAIL$).*\n`).ReplaceAll(out, nil))

@@ -29,14 +29,14 @@ func TestADeadNodeIsReplacedUnderItsName(t *testing.T) {
 				m.lose()
 				m.drives[0].replace()
 				m.join(invitation)
-				if grace > patience {
+				if grace > waitTimeout {
 					m.awaitReport("already has an offline node named node3")
 					c.await("the drive is marked dead", func() error { // the dead node may have been the leader
 						return first.succeeds("partctl", "store", "replace", dead.String(), "--override", "no-margin")
 					})
 				}
 				c.await("the new node is ready", func() error { return m.succeeds("partd", "healthcheck") })
-				if waited := time.Since(lost); grace < patience && waited < grace {
+				if waited := time.Since(lost); grace < waitTimeout && waited < grace {
 					t.Errorf("the node joined after %s, before out_grace", waited)
 				}
 				c.settle()

@@ -83,7 +83,7 @@ func (c *cluster) recover(wait time.Duration) {
 			o.follow(a)
 			acted = time.Now()
 		}
-		if time.Since(acted) > patience {
+		if time.Since(acted) > waitTimeout {
 			c.t.Fatalf("dead end: %v\nno further command is named; these were run: %q", err, o.ran)
 		}
 	}

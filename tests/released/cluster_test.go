@@ -29,7 +29,7 @@ const (
 	bucket = "released"
 
 	// requestTimeout is how long a client waits for an unresponsive node before it tries another.
-	requestPatience = 30 * time.Second
+	requestTimeout = 30 * time.Second
 )
 
 // programs are those of one build.

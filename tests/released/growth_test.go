@@ -93,7 +93,7 @@ func TestAClusterOfTheFirstReleaseGrows(t *testing.T) {
 	cfg := sixNodes(metadata.Version1, today.partd, dir)
 	cfg.Later = 1
 	c := start(t, cfg)
-	u := &upgrade{cluster: c, ledger: was.ledger, old: today, patient: true}
+	u := &upgrade{cluster: c, ledger: was.ledger, old: today, keepRetrying: true}
 	u.under(rnd, func() {
 		u.Must(u.Start(7))
 		u.AwaitReady()

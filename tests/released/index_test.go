@@ -25,7 +25,7 @@ func TestIndexIsBuiltUnderLoadAndLeaderKills(t *testing.T) {
 	old := programsOf(t, releases(t)[5]) // 5c8c48c
 	t.Parallel()
 	u, rnd := startUpgrade(t, old, 3), testrand.New(t)
-	u.patient = true
+	u.keepRetrying = true
 	const objects = 2500 // five steps
 	u.fillEmpty(objects)
 	u.under(rnd, func() {

@@ -33,7 +33,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 				older = append(older, programsOf(t, r))
 			}
 			u := startUpgrade(t, older[0], 6)
-			u.patient = true
+			u.keepRetrying = true
 			u.under(rnd, func() {
 				for range 20 {
 					starts += u.disturb(rnd, older)

@@ -312,7 +312,7 @@ func (c *cluster) metrics() []string {
 	c.T.Helper()
 	found := map[string]bool{}
 	for i := 1; i <= c.Count(); i++ {
-		ctx, cancel := context.WithTimeout(c.T.Context(), requestPatience)
+		ctx, cancel := context.WithTimeout(c.T.Context(), requestTimeout)
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.AdminURL(i)+"/metrics", nil)
 		c.Must(err)
 		resp, err := c.HTTP.Do(req)

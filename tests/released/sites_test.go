@@ -145,7 +145,7 @@ func startRelay(to *cluster) *relay {
 	proxy.Transport = to.HTTP.Transport
 	open := make(chan struct{})
 	r := &relay{release: func() { close(open) }}
-	server := &httptest.Server{Config: &http.Server{ReadHeaderTimeout: requestPatience}}
+	server := &httptest.Server{Config: &http.Server{ReadHeaderTimeout: requestTimeout}}
 	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.Path == "/hook" {
 			r.authorization.Store(req.Header.Get("Authorization") + " " + req.URL.RawQuery)

@@ -28,12 +28,12 @@ import (
 type upgrade struct {
 	*cluster
 	*ledger
-	calm    sync.RWMutex // clients hold it while they do something
-	patient bool         // set when nodes are also killed, so that one retry is not enough
-	done    atomic.Int64 // operations
-	retried atomic.Int64 // of those, at a second node
-	tries   int          // of features
-	slow    atomic.Bool  // clients pause longer
+	calm         sync.RWMutex // clients hold it while they do something
+	keepRetrying bool         // set when nodes are also killed, so that one retry is not enough
+	done         atomic.Int64 // operations
+	retried      atomic.Int64 // of those, at a second node
+	tries        int          // of features
+	slow         atomic.Bool  // clients pause longer
 
 	far     bool // the next node is away until only a snapshot brings it up
 	old     programs
@@ -45,7 +45,7 @@ type upgrade struct {
 func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, node int) error) bool {
 	at := 1 + rnd.IntN(u.Count())
 	once := func(node int) error {
-		ctx, cancel := context.WithTimeout(u.T.Context(), requestPatience)
+		ctx, cancel := context.WithTimeout(u.T.Context(), requestTimeout)
 		defer cancel()
 		if err := op(ctx, node); err != nil {
 			return fmt.Errorf("at node %d: %w", node, err)
@@ -60,7 +60,7 @@ func (u *upgrade) try(rnd *rand.Rand, what string, op func(ctx context.Context, 
 		}
 		last = once(at)
 		errs, at = errors.Join(errs, last), at%u.Count()+1
-		if errors.Is(last, errOther) || tries == 2 && !u.patient {
+		if errors.Is(last, errOther) || tries == 2 && !u.keepRetrying {
 			return nil // no further attempt
 		}
 		return last

@@ -59,7 +59,7 @@ func TestAnOldDirectoryWaitsForWhoKnows(t *testing.T) {
 
 	putBack(c, 2, yesterday)
 	c.Must(errors.Join(c.Start(2), c.Start(3)))
-	c.Await("node 3 hears that node 2 stands aside", func() error {
+	c.Await("node 3 hears that node 2 is quarantined", func() error {
 		s, err := c.Admin(3).Status(t.Context())
 		if err == nil && len(s.Damaged) == 0 {
 			err = fmt.Errorf("node 3 says %+v", s.Reasons)
