@@ -106,8 +106,7 @@ func (t *trial) aimAtCluster() {
 	}
 }
 
-// injectFaults takes the cluster through the plan. Unless the run has a time of its own, it ends
-// with the plan.
+// injectFaults runs the fault plan. Unless the run has its own duration, the run ends with the plan.
 func (t *trial) injectFaults(ctx context.Context, run runner) ([]faults.Mark, error) {
 	if t.planPath == "" {
 		return nil, nil

@@ -35,8 +35,8 @@ const pictureTime = time.Minute
 // errPicturesBusy reports that others are having pictures processed.
 var errPicturesBusy = errors.New("too many images")
 
-// pictureLimiter bounds the pictures in work and those on their way, and divides them among
-// clients.
+// pictureLimiter limits the pictures that are being processed and the bytes of results that are being sent. It
+// shares both limits among clients.
 type pictureLimiter struct {
 	work *shares.Pool // pictures
 	sent *shares.Pool // bytes

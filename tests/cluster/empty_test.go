@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAnEmptyNodeTakesLittleSpace looks at what a node takes from its drive before it
-// has anything to keep. What is held in reserve grows with what is stored.
+// TestAnEmptyNodeTakesLittleSpace checks how much of its drive a node uses before it stores anything. Its reserves
+// grow with the stored data.
 func TestAnEmptyNodeTakesLittleSpace(t *testing.T) {
 	const nodes = 3
 	c := startNodes(t, nodes, smallScheme)

@@ -142,7 +142,7 @@ func (s *strike) killSome(n int) (bool, error) {
 	return true, undo()
 }
 
-// inject does one of the faults that plans have too.
+// inject injects one of the faults of package faults.
 func (s *strike) inject(do faults.Kind, victims ...int) (undo func() error, err error) {
 	return faults.Over(s.c.Cluster.Cluster).Inject(s.ctx, faults.Fault{Do: do}, victims...)
 }
