@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/testrand"
 )
 
-// patience bounds every check; no claim about speed.
-const patience = time.Minute
+// checkTimeout limits every check. It is not a performance requirement.
+const checkTimeout = time.Minute
 
 // script writes a history by hand. Time passes by one with every call and
 // return.
@@ -90,7 +90,7 @@ func (s *script) put(upload string, ps ...Part) {
 
 func (s *script) check(t *testing.T, want bool) {
 	t.Helper()
-	got := Check(s.ops, patience)
+	got := Check(s.ops, checkTimeout)
 	if got.Undecided || got.Linearizable != want {
 		t.Errorf("linearizable: %v (undecided: %v), want %v, of", got.Linearizable, got.Undecided, want)
 		for _, op := range s.ops {
@@ -535,7 +535,7 @@ func TestSaveWritesTheOperationsAndAPicture(t *testing.T) {
 	s.initiate(u)
 	s.do(on(PutPart, u, a1), lost)
 	s.do(on(ListParts, u), missing)
-	v := Check(s.ops, patience)
+	v := Check(s.ops, checkTimeout)
 	if v.Linearizable {
 		t.Fatal("a false 404 is explained")
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Names judges whether hosts, some with a port, have an address.
+// Names checks that each host resolves to an address. A host may include a port.
 func Names(ctx context.Context, lookup func(context.Context, string) ([]string, error), hosts []string) admin.Check {
 	failed := failures(hosts, func(host string) error {
 		if alone, _, err := net.SplitHostPort(host); err == nil {
@@ -21,12 +21,12 @@ func Names(ctx context.Context, lookup func(context.Context, string) ([]string, 
 		return err
 	})
 	if failed != "" {
-		return judge("names", false, failed, "correct seeds and advertise, or add the names to DNS or /etc/hosts")
+		return newCheck("names", false, failed, "correct seeds and advertise, or add the names to DNS or /etc/hosts")
 	}
-	return judge("names", true, "all names in seeds and advertise resolve", "")
+	return newCheck("names", true, "all names in seeds and advertise resolve", "")
 }
 
-// Reach judges whether addresses of other nodes take connections.
+// Reach checks that the addresses of other nodes accept connections.
 func Reach(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), addrs []string) admin.Check {
 	failed := failures(addrs, func(addr string) error {
 		conn, err := dial(ctx, "tcp", addr)
@@ -36,12 +36,12 @@ func Reach(ctx context.Context, dial func(ctx context.Context, network, addr str
 		return conn.Close()
 	})
 	if failed != "" {
-		return judge("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check the advertise setting of the unreachable node")
+		return newCheck("ports", false, failed, "open peer_listen (TCP) and gossip_listen (TCP and UDP) between all nodes, and check the advertise setting of the unreachable node")
 	}
-	return judge("ports", true, fmt.Sprintf("all %d checked ports of other nodes are reachable", len(addrs)), "")
+	return newCheck("ports", true, fmt.Sprintf("all %d checked ports of other nodes are reachable", len(addrs)), "")
 }
 
-// Free judges whether a node that is not running could listen on addresses.
+// Free checks that a node that is not running could listen on the addresses.
 func Free(addrs []string) admin.Check {
 	failed := failures(addrs, func(addr string) error {
 		ln, err := net.Listen("tcp", addr)
@@ -51,9 +51,9 @@ func Free(addrs []string) admin.Check {
 		return ln.Close()
 	})
 	if failed != "" {
-		return judge("ports", false, failed, "choose other listen addresses, or stop the process that uses them; if partd is already running, use partctl doctor instead")
+		return newCheck("ports", false, failed, "choose other listen addresses, or stop the process that uses them; if partd is already running, use partctl doctor instead")
 	}
-	return judge("ports", true, strings.Join(addrs, " ")+" are free", "")
+	return newCheck("ports", true, strings.Join(addrs, " ")+" are free", "")
 }
 
 // failures tries all at the same time, and says which failed and why; "" if none did.

@@ -41,11 +41,9 @@ const (
 	fetchStall       = time.Minute // without a byte
 )
 
-// Fetcher downloads for clients. A client chooses the URL and our network
-// position is not his, so it asks only servers that the operator named, and
-// never an address that is not public, whatever a name or a redirect leads to:
-// the address is judged when the connection is made to it, and no proxy stands
-// between.
+// Fetcher downloads URLs on behalf of clients. A client chooses the URL, but must not gain the node's access to
+// the network. So a Fetcher contacts only the servers that the operator listed, and only at public addresses,
+// wherever a name or a redirect leads. It checks the address when it connects, and uses no proxy.
 type Fetcher struct {
 	hosts  []string // host, or host:port for other than the usual port
 	public func(netip.Addr) bool
@@ -90,7 +88,7 @@ func New(cfg Config) *Fetcher {
 	for _, host := range cfg.Hosts {
 		f.hosts = append(f.hosts, strings.ToLower(host))
 	}
-	dialer := &net.Dialer{Timeout: fetchDialTimeout, Control: f.judgeAddress}
+	dialer := &net.Dialer{Timeout: fetchDialTimeout, Control: f.checkAddress}
 	f.client = &http.Client{
 		Transport: &http.Transport{
 			TLSClientConfig: &tls.Config{RootCAs: authorities.Public()},
@@ -102,7 +100,7 @@ func New(cfg Config) *Fetcher {
 				return errors.New("too many redirects")
 			}
 			r.Header.Del("Referer")
-			return f.judgeURL(r.URL)
+			return f.checkURL(r.URL)
 		},
 	}
 	if cfg.Transport != nil {
@@ -111,8 +109,8 @@ func New(cfg Config) *Fetcher {
 	return f
 }
 
-// judgeURL refuses a host that is not named.
-func (f *Fetcher) judgeURL(u *url.URL) error {
+// checkURL refuses a host that the operator has not listed.
+func (f *Fetcher) checkURL(u *url.URL) error {
 	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
 	usual := port == "" || port == map[string]string{"http": "80", "https": "443"}[u.Scheme]
 	if usual && slices.Contains(f.hosts, host) || port != "" && slices.Contains(f.hosts, net.JoinHostPort(host, port)) {
@@ -121,8 +119,8 @@ func (f *Fetcher) judgeURL(u *url.URL) error {
 	return fmt.Errorf("%w: host %s", errNotAllowed, u.Host)
 }
 
-// judgeAddress is asked about each address before a connection is made to it.
-func (f *Fetcher) judgeAddress(_, address string, _ syscall.RawConn) error {
+// checkAddress is called for each address before the dialer connects to it.
+func (f *Fetcher) checkAddress(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return err
@@ -190,7 +188,7 @@ type Download struct {
 
 // Open asks a source. The answer says how long it is, or it is none.
 func (f *Fetcher) Open(ctx context.Context, source *url.URL) (*Download, error) {
-	if err := f.judgeURL(source); err != nil {
+	if err := f.checkURL(source); err != nil {
 		return nil, object.Refuse(object.ErrDenied, "Fetching from this host is not allowed")
 	}
 	done, err := f.begin(ctx, source.String())

@@ -262,8 +262,8 @@ func TestCopyConditionsHold(t *testing.T) {
 		"x-qs-copy-source-if-modified-since: "+dateD), 201)
 }
 
-// A source that changes between being judged and being copied is judged anew.
-func TestCopyIsOfWhatWasJudged(t *testing.T) {
+// If the source changes between the check of its conditions and the copy, the conditions are checked again.
+func TestCopyRechecksAChangedSource(t *testing.T) {
 	s := newHello(t)
 	changes := 0
 	s.beforeCopy.Store(new(func() {

@@ -69,8 +69,8 @@ func (r lifecycleRule) action() (name string, days int) {
 	return "", 0
 }
 
-// checkLifecycle judges a document. Rules that were there before keep their
-// birth, so that a client that sends the same rules every day has them applied.
+// checkLifecycle validates a lifecycle document. Rules that already existed keep their creation time, so that they
+// take effect even if a client sends the same rules every day.
 func checkLifecycle(c *call, text []byte) (any, error) {
 	l, err := readSetting[lifecycle](text)
 	if err != nil {
@@ -85,7 +85,7 @@ func checkLifecycle(c *call, text []byte) (any, error) {
 	}
 	var before []object.LifecycleRule
 	if len(document) > 0 {
-		if before, err = c.judge.Settings.Lifecycle(document); err != nil {
+		if before, err = c.authorizer.Settings.Lifecycle(document); err != nil {
 			return nil, err
 		}
 	}
@@ -179,7 +179,7 @@ func (c *call) readLifecycle(document []byte) (lifecycle, error) {
 	if !ofS3(document) {
 		return readStored[lifecycle](document)
 	}
-	rules, err := c.judge.Settings.Lifecycle(document)
+	rules, err := c.authorizer.Settings.Lifecycle(document)
 	if err != nil {
 		return lifecycle{}, err
 	}

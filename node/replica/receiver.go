@@ -51,8 +51,8 @@ type Request struct {
 	// MayDestroy returns an error unless the caller may delete versions. It is not asked about delete
 	// markers. Optional.
 	MayDestroy func() error
-	// MayRead returns the judge that has allowed the caller to read the version of the request. Without
-	// it, nothing is described.
+	// MayRead returns the object.Judge that authorized the caller to read the requested version. Without that
+	// permission, nothing is described.
 	MayRead func() (*object.Judge, error)
 	// MayReuse returns an error unless the caller may replicate another key too, and with remove delete
 	// it. Without it, nothing is renamed in place.
@@ -158,11 +158,11 @@ func (x *exchange) describe(ctx context.Context) error {
 	if x.MayRead == nil || id == "" {
 		return errUnknownRequest
 	}
-	judge, err := x.MayRead()
+	authorizer, err := x.MayRead()
 	if err != nil {
 		return err
 	}
-	o, parts, err := x.Objects.StatParts(ctx, object.Target{Bucket: x.Bucket, Key: x.key, VersionID: id, Judge: judge})
+	o, parts, err := x.Objects.StatParts(ctx, object.Target{Bucket: x.Bucket, Key: x.key, VersionID: id, Judge: authorizer})
 	if errors.Is(err, object.ErrDeleteMarker) {
 		o, err = x.Registry.ObjectVersion(ctx, x.Bucket, x.key, id)
 	}

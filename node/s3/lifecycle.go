@@ -120,7 +120,7 @@ func (r lifecycleRule) aboutVersions() bool {
 	return r.Noncurrent != nil || len(r.OldMoves) > 0 || r.Markers != nil || e.Marker != nil || e.AllVersions != nil
 }
 
-// read reads what was judged when it was set.
+// read converts the rules of the document, which was validated when it was set.
 func (d lifecycle) read() (rules []object.LifecycleRule) {
 	for _, r := range d.Rules {
 		read := object.LifecycleRule{ID: r.ID, Off: r.Status != "Enabled", Midnights: true, Given: time.Unix(r.Given, 0)}
@@ -191,7 +191,7 @@ func (c *call) getLifecycle(ctx context.Context) error {
 		err = readKept(document, &d)
 	} else {
 		var rules []object.LifecycleRule
-		rules, err = c.judge.Settings.Lifecycle(document)
+		rules, err = c.authorizer.Settings.Lifecycle(document)
 		for _, r := range rules {
 			d.Rules = append(d.Rules, lifecycleRuleOf(r))
 		}
@@ -264,7 +264,7 @@ func (c *call) putLifecycle(ctx context.Context) error {
 	}
 	var before []object.LifecycleRule
 	if len(document) > 0 {
-		if before, err = c.judge.Settings.Lifecycle(document); err != nil {
+		if before, err = c.authorizer.Settings.Lifecycle(document); err != nil {
 			return err
 		}
 	}

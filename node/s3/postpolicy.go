@@ -105,8 +105,8 @@ func (p *formPolicy) add(condition json.RawMessage) error {
 // uncovered are fields that need no condition.
 var uncovered = []string{"policy", "x-amz-signature", "awsaccesskeyid", "signature"}
 
-// judge compares the fields of a form with the policy, which has to cover each.
-func (p formPolicy) judge(fields map[string]string) error {
+// check compares the fields of a form with the policy, which must cover every field.
+func (p formPolicy) check(fields map[string]string) error {
 	covered := map[string]bool{}
 	for _, c := range p.conditions {
 		covered[c.field] = true

@@ -131,13 +131,13 @@ func (s *officialSDK) contains(got, want map[string]any) bool {
 	return true
 }
 
-// acl opens a bucket to everybody and closes it again.
+// acl makes a bucket public and then private again.
 func (s *officialSDK) acl(b func() *service.Bucket) {
 	out, err := b().GetACL()
 	s.ok(err)
 	owner := out.Owner
-	everybody := &service.ACLType{Grantee: &service.GranteeType{Type: service.String("group"), Name: service.String("QS_ALL_USERS")}, Permission: service.String("READ")}
-	_, err = b().PutACL(&service.PutBucketACLInput{ACL: []*service.ACLType{everybody}})
+	allUsers := &service.ACLType{Grantee: &service.GranteeType{Type: service.String("group"), Name: service.String("QS_ALL_USERS")}, Permission: service.String("READ")}
+	_, err = b().PutACL(&service.PutBucketACLInput{ACL: []*service.ACLType{allUsers}})
 	s.ok(err)
 	out, err = b().GetACL()
 	s.ok(err)

@@ -72,9 +72,9 @@ func checkDrives(t *testing.T, c *testcluster.Cluster, objects map[string][]byte
 	}
 }
 
-// A drive that is gone costs its own chunks: the node starts with the other one,
-// does not take the mount point for a new drive, and makes the chunks anew. A
-// drive that is put in its place is filled. Nodes fail as a whole as before.
+// Losing a drive loses only its own chunks. The node starts with its other drive, does not mistake the mount point
+// for a new drive, and rebuilds the chunks. A replacement drive is filled. The cluster still tolerates the failure
+// of whole nodes.
 func TestADriveIsLostAndReplaced(t *testing.T) {
 	c := startDrives(t, testcluster.ShortGrace)
 	objects := map[string][]byte{}
@@ -229,11 +229,11 @@ func TestADriveGivenUpByMistakeIsTakenBack(t *testing.T) {
 	object := uploadWhole(t, c, others(3), "object", 1, 300_000)
 	drive, err := secondStore(c, 2)
 	c.Must(err)
-	decide := func(duty string) {
+	decide := func(state string) {
 		t.Helper()
-		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: duty, Version: drive.Version, Reason: "test", NoRoom: true})
+		_, err := c.Admin(1).DecideStore(t.Context(), admin.StoreDecision{Store: drive.ID, Duty: state, Version: drive.Version, Reason: "test", NoRoom: true})
 		c.Must(err)
-		awaitGivenUp(c, 2, duty == "dead")
+		awaitGivenUp(c, 2, state == "dead")
 	}
 
 	changeRepair(c, 1, metadata.RepairPause)

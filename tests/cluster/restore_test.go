@@ -17,18 +17,18 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// appoint sets the duty of a node's store and waits until no slot is under way.
-func appoint(c *testcluster.Cluster, i int, duty string) {
+// appoint sets the state of a node's drive and waits until no slot is moving.
+func appoint(c *testcluster.Cluster, i int, state string) {
 	c.T.Helper()
 	s := nodeNamed(c, 1, i).Stores[0]
-	_, err := c.Admin(1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: duty, Reason: "test", NoRoom: true})
+	_, err := c.Admin(1).DecideStore(c.T.Context(), admin.StoreDecision{Store: s.ID, Version: s.Version, Duty: state, Reason: "test", NoRoom: true})
 	c.Must(err)
-	c.Await(fmt.Sprintf("node %d is %s", i, duty), func() error {
+	c.Await(fmt.Sprintf("node %d is %s", i, state), func() error {
 		s, moving := nodeNamed(c, 1, i).Stores[0], 0
 		for j := 1; j <= c.Nodes; j++ {
 			moving += nodeNamed(c, 1, j).Stores[0].Arriving
 		}
-		if moving > 0 || (s.Slots == 0) != (duty == "draining") {
+		if moving > 0 || (s.Slots == 0) != (state == "draining") {
 			return fmt.Errorf("%d slots are moving, it holds %d", moving, s.Slots)
 		}
 		return nil
@@ -126,9 +126,9 @@ func TestBackupOlderThanMovesLosesNothing(t *testing.T) {
 	}
 }
 
-// A backup may be older than the chunks of parts that were stored anew since, whose chunks
-// in it are gone: every part is stored anew from those that are there, though no record
-// names them and every store looks for orphans all the time.
+// A backup may be older than the re-encoding of some parts, so the chunks that it references are gone. Every such
+// part is salvaged from the chunks that exist, although no record references them and every drive scans for
+// orphans continuously.
 func TestBackupOlderThanWideningLosesNothing(t *testing.T) {
 	rnd := testrand.New(t)
 	c := start(t, eagerly, func(cfg *node.Config) {

@@ -28,9 +28,8 @@ import (
 const (
 	bucket = "released"
 
-	// requestPatience is how long a client waits for a node that says nothing
-	// before it turns to another.
-	requestPatience = 30 * time.Second
+	// requestTimeout is how long a client waits for an unresponsive node before it tries another.
+	requestTimeout = 30 * time.Second
 )
 
 // programs are those of one build.

@@ -33,7 +33,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 				older = append(older, programsOf(t, r))
 			}
 			u := startUpgrade(t, older[0], 6)
-			u.patient = true
+			u.keepRetrying = true
 			u.under(rnd, func() {
 				for range 20 {
 					starts += u.disturb(rnd, older)
@@ -47,7 +47,7 @@ func TestUpgradesAtAnyMomentLoseNothing(t *testing.T) {
 	t.Logf("in all: %d clusters, %d starts of nodes", lives, starts)
 }
 
-// disturb starts one node or two anew, with one program or another.
+// disturb restarts one or two nodes, with the current release or an older one.
 func (u *upgrade) disturb(rnd *rand.Rand, older []programs) int {
 	u.T.Helper()
 	program := today

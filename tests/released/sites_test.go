@@ -145,7 +145,7 @@ func startRelay(to *cluster) *relay {
 	proxy.Transport = to.HTTP.Transport
 	open := make(chan struct{})
 	r := &relay{release: func() { close(open) }}
-	server := &httptest.Server{Config: &http.Server{ReadHeaderTimeout: requestPatience}}
+	server := &httptest.Server{Config: &http.Server{ReadHeaderTimeout: requestTimeout}}
 	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.Path == "/hook" {
 			r.authorization.Store(req.Header.Get("Authorization") + " " + req.URL.RawQuery)
@@ -315,7 +315,7 @@ func (s *sites) checkLocks() {
 	s.wantS3(http.StatusNoContent, "DELETE", s.Versions["hold"], "")
 }
 
-// fillQuotas leaves room for one more object in a bucket, and for 400 more bytes of a user.
+// fillQuotas sets quotas that allow one more object in a bucket, and 400 more bytes for a user.
 func (s *sites) fillQuotas(p programs) {
 	s.obey(p.partctl, "bucket create limited", "quota set --bucket limited --objects 2",
 		"user create tenant --id usr-tenant", "bucket create rented --owner tenant", "quota set --user tenant --bytes 1000")

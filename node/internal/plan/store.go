@@ -15,7 +15,7 @@ import (
 
 // DecideStore implements admin.Service.
 func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin.StorePlan, error) {
-	state, ok := dutyStates[d.Duty]
+	state, ok := driveStates[d.Duty]
 	if !ok {
 		return admin.StorePlan{}, fmt.Errorf("%w: unknown drive state %q", admin.ErrInvalid, d.Duty)
 	}
@@ -44,13 +44,13 @@ func (p *Planner) DecideStore(ctx context.Context, d admin.StoreDecision) (admin
 	return plan, err
 }
 
-var dutyStates = map[string]metadata.DutyState{
+var driveStates = map[string]metadata.DutyState{
 	"in": metadata.DutyIn, "draining": metadata.DutyDraining, "out": metadata.DutyOut, "dead": metadata.DutyDead,
 }
 
 // planStore says what follows if a store gives up its slots, and others with it.
-func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (admin.StorePlan, error) {
-	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, duty), t, nodes, d, duty)
+func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
+	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, state), t, nodes, d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -71,17 +71,17 @@ type PartRecords interface {
 
 // CounterFor returns how to count parts for a change of a drive's state. Marking a drive dead gives
 // up the chunks that it still has, so that decision does not rely on the index.
-func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, duty metadata.DutyState) PartCounter {
-	if slots := CountSlots(t)[id]; duty == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
+func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, state metadata.DutyState) PartCounter {
+	if slots := CountSlots(t)[id]; state == metadata.DutyDead && slots.Held+slots.Leaving > 0 {
 		return records.ScanPartTallies
 	}
 	return records.PartTallies
 }
 
-// JudgeStore is planStore without the time it takes; fleet is the drives after the decision,
-// for a forecast. Parts that lack a chunk are no reason to keep a store
-// that serves while it drains, nor one that is down, unless they need it.
-func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, duty metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
+// EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
+// change, for a forecast. Parts that lack a chunk do not block the change for a draining drive, which still serves
+// reads. They block it for a drive that is down only if they need that drive.
+func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
 		return plan, nil, err
@@ -92,8 +92,8 @@ func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nod
 	t.Groups = NeededGroups(t, gone...)
 	now, left := ViewWithout(t, nodes, nil), ViewWithout(t, nodes, gone)
 	slots, gives := CountSlots(t)[id], now.Stores[id].Alive
-	plan.Margin, _ = margin(left)
-	drains, thin, least := duty == metadata.DutyDraining, int64(0), 0
+	plan.Margin, _ = faultTolerance(left)
+	drains, thin, least := state == metadata.DutyDraining, int64(0), 0
 	if gives {
 		least = 1
 	}
@@ -143,10 +143,10 @@ func widest(groups []layout.Group) (stores int) {
 	return stores
 }
 
-// planSlots has the stores that are gone, the first of which the plan is about, depart from a fleet, and
-// gives their slots to others as the controller would. It counts the stores that may have some, the
-// slots that none has room for, and those that stay with a store that drains because their group would
-// survive less.
+// planSlots removes the drives in gone from a fleet, and reassigns their slots as the controller would. The plan
+// describes gone[0]. planSlots returns the number of drives that can receive slots, the number of slots for which
+// no drive has space (homeless), and the number of slots that stay on a draining drive because moving them would
+// lower their group's fault tolerance (narrow).
 func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, gone []layout.StoreID, bytes layout.SlotBytes, drains bool) (stores, homeless, narrow int) {
 	f.Takers = slices.DeleteFunc(f.Takers, func(c layout.Candidate) bool { return slices.Contains(gone, c.Store) || f.Offline[c.Store] })
 	takers := map[layout.NodeID]bool{}

@@ -18,8 +18,8 @@ func refilled(c *testcluster.Cluster, i int) error {
 	return err
 }
 
-// A node that comes back from yesterday's copy while the others run is found out
-// before it has a say, and filled anew.
+// A node that starts from a stale copy of its directory while the others run is detected before it can vote, and
+// its registry resyncs.
 func TestAnOldDirectoryIsFilledWhileOthersRun(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 3, smallScheme)
@@ -59,7 +59,7 @@ func TestAnOldDirectoryWaitsForWhoKnows(t *testing.T) {
 
 	putBack(c, 2, yesterday)
 	c.Must(errors.Join(c.Start(2), c.Start(3)))
-	c.Await("node 3 hears that node 2 stands aside", func() error {
+	c.Await("node 3 hears that node 2 is quarantined", func() error {
 		s, err := c.Admin(3).Status(t.Context())
 		if err == nil && len(s.Damaged) == 0 {
 			err = fmt.Errorf("node 3 says %+v", s.Reasons)
