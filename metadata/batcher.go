@@ -114,7 +114,7 @@ func (p *batcher) take() (batch []*waiting) {
 	bytes, n := 0, 0
 	for _, w := range p.queue {
 		size := len(w.Command)
-		if len(batch) == txn.MaxPackCommands || len(batch) > 0 && bytes+size > txn.MaxPackBytes {
+		if len(batch) == txn.MaxBatchCommands || len(batch) > 0 && bytes+size > txn.MaxBatchBytes {
 			break
 		}
 		n++

@@ -93,7 +93,7 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err != nil {
 		return err
 	}
-	results, err := r.proposeBatch(txn.Pack{Time: r.clock(), Commands: [][]byte{p.Command}})
+	results, err := r.proposeBatch(txn.CommandBatch{Time: r.clock(), Commands: [][]byte{p.Command}})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

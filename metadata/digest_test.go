@@ -230,7 +230,7 @@ func TestADigestCutsItsBatch(t *testing.T) {
 
 func logOf(t *testing.T, index uint64, commands ...txn.Command) *raft.Log {
 	t.Helper()
-	var p txn.Pack
+	var p txn.CommandBatch
 	for _, cmd := range commands {
 		b, err := catalog.EncodeCommand(cmd)
 		if err != nil {
@@ -238,5 +238,5 @@ func logOf(t *testing.T, index uint64, commands ...txn.Command) *raft.Log {
 		}
 		p.Commands = append(p.Commands, b.Command)
 	}
-	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: txn.EncodePack(p)}
+	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: txn.EncodeBatch(p)}
 }

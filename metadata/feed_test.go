@@ -25,7 +25,7 @@ func raiseUnasked(t *testing.T, r *Raft, v Version) {
 	t.Helper()
 	members, err := r.Members(t.Context())
 	raise, err2 := catalog.EncodeCommand(&catalog.RaiseVersion{To: v, Members: members.Version})
-	_, err3 := r.proposeBatch(txn.Pack{Commands: [][]byte{raise.Command}})
+	_, err3 := r.proposeBatch(txn.CommandBatch{Commands: [][]byte{raise.Command}})
 	if err := errors.Join(err, err2, err3); err != nil {
 		t.Fatal(err)
 	}

@@ -494,9 +494,9 @@ func inChild(t *testing.T) bool {
 
 // commitMany commits parts of an upload in full batches.
 func commitMany(t *testing.T, n *testNode, ref UploadRef, inc layout.Incarnation, from, count int) error {
-	for i := from; i < from+count; i += txn.MaxPackCommands {
+	for i := from; i < from+count; i += txn.MaxBatchCommands {
 		var commands []catalog.Proposal
-		for j := i; j < min(from+count, i+txn.MaxPackCommands); j++ {
+		for j := i; j < min(from+count, i+txn.MaxBatchCommands); j++ {
 			p := testPart(layout.PartNumber(j%10000), 5<<20, layout.NewAttemptID(inc, 0, uint64(j)))
 			enc, err := catalog.EncodeCommand(commitCommand(ref, p))
 			if err != nil {

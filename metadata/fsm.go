@@ -294,7 +294,7 @@ func checkEntry(l *raft.Log) error {
 	if l.Type != raft.LogCommand {
 		return nil
 	}
-	if err := txn.CheckPack(l.Data); err != nil {
+	if err := txn.CheckBatch(l.Data); err != nil {
 		return fmt.Errorf("log entry %d, term %d: %w", l.Index, l.Term, err)
 	}
 	return nil

@@ -134,7 +134,7 @@ func (r *Raft) advanceTime() <-chan time.Time {
 	if _, ok := r.leads(); !ok {
 		return nil
 	}
-	if _, err := r.proposeBatch(txn.Pack{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
+	if _, err := r.proposeBatch(txn.CommandBatch{Time: r.clock()}); err != nil || !r.fsm.expiring.Load() {
 		return nil // after an error, wait for the next regular tick
 	}
 	return time.After(r.cfg.TickInterval / expiryTicks)

@@ -141,7 +141,7 @@ func (r *Raft) becomeReady() {
 	if ready || r.raft.State() != raft.Leader {
 		return
 	}
-	if _, err := r.proposeBatch(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {
+	if _, err := r.proposeBatch(txn.CommandBatch{}); err != nil || r.raft.CurrentTerm() != term {
 		return
 	}
 	r.lead.mu.Lock()

@@ -54,8 +54,8 @@ func TestTheLeaderTicksAgainWhileExpiredRowsAreLeft(t *testing.T) {
 	n := c.nodes[0]
 	setUpRegistry(t, n)
 	for range 6 { // each command fails, and its result is kept in a row that expires after a day
-		p := txn.Pack{Time: n.clock()}
-		for range txn.MaxPackCommands {
+		p := txn.CommandBatch{Time: n.clock()}
+		for range txn.MaxBatchCommands {
 			b, err := catalog.EncodeCommand(bucketCommand("b"))
 			if err != nil {
 				t.Fatal(err)

@@ -101,7 +101,7 @@ func (r *Raft) flushToLog(commands []*waiting) {
 	if commands = r.refuseWithoutSecondCopy(r.refuseGrowth(r.refuseNewer(commands))); len(commands) == 0 {
 		return
 	}
-	p := txn.Pack{Time: r.clock(), Commands: make([][]byte, len(commands))}
+	p := txn.CommandBatch{Time: r.clock(), Commands: make([][]byte, len(commands))}
 	for i, w := range commands {
 		p.Commands[i] = w.Command
 	}
@@ -120,10 +120,10 @@ func (r *Raft) flushToLog(commands []*waiting) {
 
 // proposeBatch appends p as one log entry and returns the results of its commands. It does not check the cluster
 // version, free space or second copy, so ordinary commands must go through flushToLog.
-func (r *Raft) proposeBatch(p txn.Pack) ([]txn.Result, error) {
+func (r *Raft) proposeBatch(p txn.CommandBatch) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
-		future = r.raft.Apply(txn.EncodePack(p), callTimeout)
+		future = r.raft.Apply(txn.EncodeBatch(p), callTimeout)
 		return future
 	}
 	if err := r.await(r.ctx, apply); err != nil {

@@ -120,7 +120,7 @@ func appendEntry(t *testing.T, cfg Config, cmd txn.Command) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry := raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogCommand, Data: txn.EncodePack(txn.Pack{Commands: [][]byte{encoded.Command}})}
+	entry := raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogCommand, Data: txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{encoded.Command}})}
 	if err := errors.Join(j.Log.StoreLog(&entry), j.Close(), cfg.Raft.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -484,7 +484,7 @@ func TestUnreadableEntryTakesTheNodeOutOfService(t *testing.T) {
 	c.leader()
 	setUpRegistry(t, n)
 	// Append a command in a format that only a newer release would write.
-	n.raft.Apply(txn.EncodePack(txn.Pack{Commands: [][]byte{{200, 1}}}), time.Second)
+	n.raft.Apply(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{{200, 1}}}), time.Second)
 	if err := n.Run(t.Context()); !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), "command version 200") {
 		t.Errorf("Run = %v, want the reason", err)
 	}

@@ -176,10 +176,10 @@ func (f *filler) apply(m *catalog.Machine, batches ...[]byte) (commands int) {
 // early if ctx ends.
 func preparePuts(ctx context.Context, first, end int, groups []layout.Group, batches chan<- []byte) error {
 	defer close(batches)
-	for ; first < end && ctx.Err() == nil; first += txn.MaxPackCommands {
-		p := txn.Pack{Time: fillClock(first)}
+	for ; first < end && ctx.Err() == nil; first += txn.MaxBatchCommands {
+		p := txn.CommandBatch{Time: fillClock(first)}
 		for _, cmd := range commandsOf(func(c *catalog.Catalog) {
-			for i := first; i < min(first+txn.MaxPackCommands, end); i++ {
+			for i := first; i < min(first+txn.MaxBatchCommands, end); i++ {
 				_, _ = c.PutObject(ctx, fillPut(i, p.Time, groups))
 			}
 		}) {
@@ -190,7 +190,7 @@ func preparePuts(ctx context.Context, first, end int, groups []layout.Group, bat
 			p.Commands = append(p.Commands, b.Command)
 		}
 		select {
-		case batches <- txn.EncodePack(p):
+		case batches <- txn.EncodeBatch(p):
 		case <-ctx.Done():
 		}
 	}

@@ -103,7 +103,7 @@ func fillScale(t *testing.T, dir string, parts int) {
 		t.Fatal(err)
 	}
 	apply := func(calls func(*catalog.Catalog)) {
-		for commands := range slices.Chunk(commandsOf(calls), txn.MaxPackCommands) {
+		for commands := range slices.Chunk(commandsOf(calls), txn.MaxBatchCommands) {
 			index++
 			m.Begin()
 			results, err := m.ApplyPack(logOf(t, index, commands...).Data)

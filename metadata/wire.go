@@ -81,7 +81,7 @@ func (q *request) code(c *codec.Coder) {
 	c.Uint(&q.term)
 	switch q.kind {
 	case messagePropose:
-		codec.List(c, &q.commands, txn.MaxPackCommands, codeCommandBytes)
+		codec.List(c, &q.commands, txn.MaxBatchCommands, codeCommandBytes)
 	case messageMembers:
 		q.members.code(c)
 	case messageDigest:
@@ -125,7 +125,7 @@ func (a *response) code(c *codec.Coder) {
 	c.Byte((*uint8)(&a.status))
 	switch a.kind {
 	case messagePropose:
-		codec.List(c, &a.results, txn.MaxPackCommands, (*txn.Result).Encode)
+		codec.List(c, &a.results, txn.MaxBatchCommands, (*txn.Result).Encode)
 	case messageReadIndex:
 		c.Uint(&a.index)
 	case messageTerm:

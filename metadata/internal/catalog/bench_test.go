@@ -76,9 +76,9 @@ func BenchmarkComplete(b *testing.B) {
 				b.StopTimer()
 				ref := s.open(uint64(n+1), "k")
 				complete := objects.CompleteUpload{UploadRef: ref}
-				for from := 0; from < partsPerUpload; from += txn.MaxPackCommands {
+				for from := 0; from < partsPerUpload; from += txn.MaxBatchCommands {
 					var commits []txn.Command
-					for i := from; i < min(partsPerUpload, from+txn.MaxPackCommands); i++ {
+					for i := from; i < min(partsPerUpload, from+txn.MaxBatchCommands); i++ {
 						commits = append(commits, commitOf(ref, scalePart(i, s.attempt(uint64(n*partsPerUpload+i)))))
 					}
 					s.apply(commits...)

@@ -322,7 +322,7 @@ func TestCompleteOfAllPartsFitsAnEntry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}})); n > 512<<10 {
+	if n := len(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{enc.Command}})); n > 512<<10 {
 		t.Errorf("entry of %d bytes", n)
 	}
 }
@@ -347,14 +347,14 @@ func FuzzCommand(f *testing.F) {
 }
 
 func FuzzCommandBatch(f *testing.F) {
-	f.Add(txn.EncodePack(txn.Pack{Time: 5}))
-	f.Add(txn.EncodePack(txn.Pack{Time: 1 << 40, Commands: [][]byte{{1}, {}, make([]byte, 300)}}))
+	f.Add(txn.EncodeBatch(txn.CommandBatch{Time: 5}))
+	f.Add(txn.EncodeBatch(txn.CommandBatch{Time: 1 << 40, Commands: [][]byte{{1}, {}, make([]byte, 300)}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p, err := txn.DecodePack(b)
+		p, err := txn.DecodeBatch(b)
 		if err != nil {
 			return
 		}
-		if again := txn.EncodePack(p); !bytes.Equal(again, b) {
+		if again := txn.EncodeBatch(p); !bytes.Equal(again, b) {
 			t.Fatalf("%x encodes to %x", b, again)
 		}
 	})

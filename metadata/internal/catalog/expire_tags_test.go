@@ -26,7 +26,7 @@ func TestRetaggedObjectDoesNotExpire(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return b.applyBytes(txn.EncodePack(txn.Pack{Time: b.now, Commands: [][]byte{p.Command}}))[0].Err()
+		return b.applyBytes(txn.EncodeBatch(txn.CommandBatch{Time: b.now, Commands: [][]byte{p.Command}}))[0].Err()
 	}
 	if err := expire(1<<40, retag.From); !errors.Is(err, txn.ErrObjectNotFound) {
 		t.Fatalf("with the old tags: %v, want ErrObjectNotFound", err)

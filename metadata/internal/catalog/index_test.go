@@ -184,7 +184,7 @@ func TestDamagedCounterIsSurvivedAndRebuilt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		batches = append(batches, txn.EncodePack(txn.Pack{Commands: [][]byte{enc.Command}}))
+		batches = append(batches, txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{enc.Command}}))
 		b.must(cmd)
 	}
 	if other.applyBytes(batches...); other.hash() != b.hash() {

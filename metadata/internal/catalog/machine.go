@@ -39,7 +39,7 @@ func (m *Machine) TakeChanges() (rows, members bool, displaced []objects.Displac
 // ApplyPack applies the commands of one log entry in order, and returns their results. It first advances registry
 // time, the state machine's clock, and deletes expired rows.
 func (m *Machine) ApplyPack(data []byte) ([]txn.Result, error) {
-	p, err := txn.DecodePack(data)
+	p, err := txn.DecodeBatch(data)
 	if err != nil {
 		return nil, err
 	}

@@ -88,7 +88,7 @@ func newStockedBench(t testing.TB) *bench {
 // apply applies the commands as one log entry.
 func (b *bench) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
-	p := txn.Pack{Time: b.now}
+	p := txn.CommandBatch{Time: b.now}
 	for _, cmd := range commands {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
@@ -96,7 +96,7 @@ func (b *bench) apply(commands ...txn.Command) []txn.Result {
 		}
 		p.Commands = append(p.Commands, enc.Command)
 	}
-	return b.applyBytes(txn.EncodePack(p))
+	return b.applyBytes(txn.EncodeBatch(p))
 }
 
 func (b *bench) applyBytes(batches ...[]byte) (all []txn.Result) {
@@ -428,7 +428,7 @@ func TestCommitPartIsSmall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(txn.EncodePack(txn.Pack{Time: 1 << 45, Commands: [][]byte{enc.Command}})); n > 200 {
+	if n := len(txn.EncodeBatch(txn.CommandBatch{Time: 1 << 45, Commands: [][]byte{enc.Command}})); n > 200 {
 		t.Errorf("a log entry with one CommitPart has %d bytes, want at most 200", n)
 	}
 }

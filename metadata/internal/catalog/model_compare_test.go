@@ -251,7 +251,7 @@ func (m *model) compareReferences(t *testing.T, b *bench) {
 		want[u.ref.ID]++
 	}
 	maps.DeleteFunc(want, func(_ layout.UploadID, n uint64) bool { return n == 1 })
-	err := txn.Scan(b.DB, []byte{txn.RowNames}, func(k, value []byte) error {
+	err := txn.Scan(b.DB, []byte{txn.RowRefCount}, func(k, value []byte) error {
 		var n uint64
 		err := codec.Decode(value, func(c *codec.Coder) { c.Uint(&n) })
 		got[layout.UploadID(k[1:])] = n

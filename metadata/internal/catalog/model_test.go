@@ -759,7 +759,7 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			commands = append(commands, g.command())
 		}
 		commands = feeds.mix(t, one, g, index.mix(one, commands))
-		p, clocks := txn.Pack{Time: g.now}, make([]time.Time, len(commands))
+		p, clocks := txn.CommandBatch{Time: g.now}, make([]time.Time, len(commands))
 		for i, cmd := range commands {
 			if g.versionGenerator != nil && r.IntN(50) > 0 { // commands without a clock come from a node that has not seen the upgrade yet
 				clocks[i] = g.clock()
@@ -772,8 +772,8 @@ func followTheModel(t *testing.T, r *rand.Rand, reached map[string]int) (done in
 			p.Commands = append(p.Commands, enc.Command)
 		}
 		done += len(commands)
-		pending = append(pending, txn.EncodePack(p))
-		for i, got := range one.applyBytes(txn.EncodePack(p)) {
+		pending = append(pending, txn.EncodeBatch(p))
+		for i, got := range one.applyBytes(txn.EncodeBatch(p)) {
 			m.now = clocks[i]
 			if err := feeds.follow(commands[i], got, answers); err != nil {
 				t.Fatalf("step %d, clock %s: %T %+v: %v", step, m.now.Format(time.RFC3339Nano), commands[i], commands[i], err)

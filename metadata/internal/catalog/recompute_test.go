@@ -92,7 +92,7 @@ func TestRecomputeRestoresTheCorrectRows(t *testing.T) {
 		"too many references":   references(1, 9),
 		"one reference":         references(1, 1),
 		"references to nothing": references(200, 2),
-		"no reference count":    loseRow(txn.RowNames),
+		"no reference count":    loseRow(txn.RowRefCount),
 		"no listing":            loseRow(txn.RowListing),
 		"no version ID":         loseRow(txn.RowVersionID),
 		"no queue position":     loseRow(txn.RowRest),

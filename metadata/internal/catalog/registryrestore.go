@@ -32,7 +32,7 @@ func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	}
 	m.Begin()
 	m.Meta.Incarnation += layout.Incarnation(incarnationGap)
-	err = errors.Join(m.DeleteKind(txn.RowWish), m.SetServers(servers), m.SkipLostVersions(), feeds.ControlAll(m.Machine, "", feeds.FeedPause))
+	err = errors.Join(m.DeleteKind(txn.RowDesiredRole), m.SetServers(servers), m.SkipLostVersions(), feeds.ControlAll(m.Machine, "", feeds.FeedPause))
 	if err != nil {
 		return txn.Position{}, errors.Join(err, m.Abandon())
 	}

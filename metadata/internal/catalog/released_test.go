@@ -45,7 +45,7 @@ type pairedBench struct {
 
 func (b *pairedBench) apply(commands ...txn.Command) []txn.Result {
 	b.t.Helper()
-	p := txn.Pack{Time: b.now}
+	p := txn.CommandBatch{Time: b.now}
 	for _, cmd := range commands {
 		enc, err := EncodeCommand(cmd)
 		if err != nil {
@@ -53,8 +53,8 @@ func (b *pairedBench) apply(commands ...txn.Command) []txn.Result {
 		}
 		p.Commands = append(p.Commands, enc.Command)
 	}
-	got := b.applyBytes(txn.EncodePack(p))
-	want, err := b.old.Ask("pack", txn.EncodePack(p))
+	got := b.applyBytes(txn.EncodeBatch(p))
+	want, err := b.old.Ask("pack", txn.EncodeBatch(p))
 	if err != nil {
 		b.t.Fatalf("%s: %v", names(commands), err)
 	}
@@ -62,7 +62,7 @@ func (b *pairedBench) apply(commands ...txn.Command) []txn.Result {
 		var was txn.Result
 		c := &codec.Coder{Buf: want, Decoding: true}
 		if i == 0 {
-			c.Count(0, txn.MaxPackCommands)
+			c.Count(0, txn.MaxBatchCommands)
 		}
 		if was.Encode(c); c.Err != nil {
 			b.t.Fatal(c.Err)

@@ -86,7 +86,7 @@ func (l *listBench) erase(bucket, key string) {
 }
 
 func (l *listBench) queue(cmd txn.Command) {
-	if l.queued = append(l.queued, cmd); len(l.queued) == txn.MaxPackCommands {
+	if l.queued = append(l.queued, cmd); len(l.queued) == txn.MaxBatchCommands {
 		l.flush()
 	}
 }

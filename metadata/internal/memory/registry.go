@@ -93,7 +93,7 @@ func (r *Registry) SetClock(now func() time.Time) {
 // SetTime advances registry time, the monotonic clock that the state machine uses for expiry. That clock starts at
 // zero and advances only through this method.
 func (r *Registry) SetTime(now layout.RegistryTime) error {
-	_, err := r.apply(txn.Pack{Time: now})
+	_, err := r.apply(txn.CommandBatch{Time: now})
 	return err
 }
 
@@ -136,14 +136,14 @@ func (r *Registry) callHook(write bool) error {
 	return hook(write)
 }
 
-func (r *Registry) apply(p txn.Pack) ([]txn.Result, error) {
+func (r *Registry) apply(p txn.CommandBatch) ([]txn.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
 		return nil, txn.ErrUnavailable
 	}
 	r.machine.Begin()
-	results, err := r.machine.ApplyPack(txn.EncodePack(p))
+	results, err := r.machine.ApplyPack(txn.EncodeBatch(p))
 	if err != nil {
 		return nil, errors.Join(err, r.machine.Abandon())
 	}
@@ -208,7 +208,7 @@ func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	results, err := r.apply(txn.Pack{Commands: [][]byte{p.Command}})
+	results, err := r.apply(txn.CommandBatch{Commands: [][]byte{p.Command}})
 	if err != nil {
 		return nil, err
 	}

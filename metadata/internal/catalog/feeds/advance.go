@@ -226,7 +226,7 @@ func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 // Retries returns up to limit of a consumer's Retry rows whose keys are greater than afterKey, in key order. It
 // reads this node's copy of the registry, which may lag.
 func (r *Catalog) Retries(id objects.ConsumerID, afterKey string, limit int) (page []objects.Retry, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		var c ConsumerRow
 		if _, err := txn.GetRow(rows, id.Key(txn.RowConsumer), c.Code); err != nil || c.Retries.Count == 0 || limit <= 0 {
 			return err // skipping the scan avoids iterating over Pebble's tombstones

@@ -129,7 +129,7 @@ func (r *Catalog) BucketConsumers(bucket string) ([]objects.Consumer, error) {
 }
 
 func (r *Catalog) consumers(prefix []byte) (all []objects.Consumer, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		found, err := ReadConsumers(rows, prefix)
 		for i := 0; i < len(found) && err == nil; i++ {
 			_, err = found[i].complete(rows)

@@ -35,7 +35,7 @@ type ConsumerStatus struct {
 // FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. It reads
 // only a few rows for each consumer, regardless of the size of the backlog.
 func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		all, err = FeedStatus(rows)
 		return err
 	})
@@ -90,7 +90,7 @@ type InactiveSetting struct {
 // InactiveSettings returns the notification, replication, mirror and logging settings that are inactive, because
 // their documents do not begin with the byte SubscriptionForm. It reads this node's copy of the registry.
 func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {
 			bucket, name, _ := strings.Cut(string(key[1:]), "\x00")
 			s := objects.Setting(name)

@@ -18,7 +18,7 @@ import (
 // The index is used only to locate the queue entry, which is then read itself. A damaged index can therefore cause
 // extra work, but cannot keep a live part from being healed.
 func (r *Catalog) DiscardedParts(parts []OwnedPart) (discarded []bool, known bool, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		if known, err = objects.IndexComplete(rows); !known || err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) 
 // GarbageCount returns the number of entries in this node's copy of the garbage queue. It reads
 // one row of the index, or every key of the queue while the index is incomplete.
 func (r *Catalog) GarbageCount() (n int64, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		complete, err := objects.IndexComplete(rows)
 		if complete && err == nil {
 			n, err = objects.GarbageCount(rows)

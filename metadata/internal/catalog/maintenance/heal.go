@@ -22,7 +22,7 @@ type OwnedPart struct {
 // number. It continues after prev, or starts at the beginning if prev is nil. The result includes the parts of
 // deleted uploads until their chunks have been freed.
 func (r *Catalog) AllParts(prev *OwnedPart, limit int) (parts []OwnedPart, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		parts, err = AllParts(rows, prev, limit)
 		return err
 	})

@@ -25,7 +25,7 @@ const garbageSample = 4096
 //
 // While the index is incomplete or damaged, PartTallies scans all parts, as ScanPartTallies does.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		counts, err := indexedShapes(rows)
 		if errors.Is(err, objects.ErrIndexDamaged) || errors.Is(err, codec.ErrMalformed) || err == nil && counts == nil {
 			counts, err = scanShapes(ctx, rows)
@@ -41,7 +41,7 @@ func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err 
 // ScanPartTallies is like PartTallies, but does not use the index. It reads every part and the whole garbage
 // queue, and is exact. Use it for decisions that cannot be undone.
 func (r *Catalog) ScanPartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		counts, err := scanShapes(ctx, rows)
 		if err == nil {
 			tallies, err = counts.List()

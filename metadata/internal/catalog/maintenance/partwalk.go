@@ -19,7 +19,7 @@ func (r *Catalog) ReadLayouts(prev *OwnedPart, page []OwnedPart) (n int, err err
 		from = append(objects.PartKey(prev.Upload, prev.Number), 0)
 	}
 	c := &codec.Coder{Decoding: true}
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.ScanRange(rows, from, []byte{txn.RowPart + 1}, func(k, v []byte) error {
 			if n == len(page) {
 				return txn.ErrStop
@@ -67,7 +67,7 @@ func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, prev *OwnedPart
 	if prev != nil {
 		from = append(objects.PendingKey(group, slot, prev.Upload, prev.Number), 0)
 	}
-	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		if indexed, err = objects.IndexComplete(rows); err != nil || !indexed {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // whether an attempt's chunks may be deleted.
 func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 	named = make([]bool, len(refs))
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		for i, ref := range refs {
 			var p objects.Part
 			found, err := txn.GetRow(rows, objects.PartKey(ref.Upload, ref.Number), p.Code)

@@ -182,7 +182,7 @@ func (o Optional) inheritFrom(source Optional) Optional {
 }
 
 // NamesKey returns the key of the row that counts the references to an upload's parts.
-func NamesKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowNames, id[:]) }
+func NamesKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRefCount, id[:]) }
 
 // refCount returns how many object versions reference the part rows of a completed upload. The usual count is 1,
 // which is stored as no row.

@@ -163,7 +163,7 @@ type DeleteOutcome struct {
 // Limits of one DeleteVersions command.
 const (
 	MaxDeletes     = 256
-	maxDeleteBytes = txn.MaxPackBytes // the total size of the keys
+	maxDeleteBytes = txn.MaxBatchBytes // the total size of the keys
 )
 
 // DeleteVersions is the command that deletes several versions in one bucket. Each entry has its own result.

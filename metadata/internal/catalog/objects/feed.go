@@ -262,7 +262,7 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 // this node. It returns ErrConsumerChanged if the feed no longer exists.
 func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, limit int) (entries []FeedEntry, err error) {
 	var at txn.Position
-	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		var feed FeedRow
 		if err := txn.Find(rows, id.FeedRef().Key(txn.RowFeed), feed.Code, txn.ErrConsumerChanged); err != nil || after >= feed.Head || limit <= 0 {
 			return err
@@ -287,7 +287,7 @@ func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, 
 // VersionBefore returns the newest noncurrent version of a key whose change number is less than seq. If seq is the
 // number of a delete marker, that is the version which the marker hides. It reads this node's copy, which may lag.
 func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found bool, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		v, err := VersionBelow(rows, &VersionRow{Object: Object{Bucket: bucket, Key: key, Seq: seq}})
 		if found = v != nil; found {
 			o = v.Object

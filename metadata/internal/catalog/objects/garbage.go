@@ -263,7 +263,7 @@ func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error)
 	if after != nil {
 		from = append(GarbageKey(after.Since, after.Sequence), 0)
 	}
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.ScanRange(rows, from, []byte{txn.RowGarbage + 1}, func(k, v []byte) error {
 			if len(page) >= limit {
 				return txn.ErrStop
@@ -279,7 +279,7 @@ func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error)
 // after. Pass -1 to start at the first part. It returns nothing for an entry for a single part. It reads this
 // node's copy, which may lag.
 func (r *Catalog) GarbageParts(g Garbage, after, limit int) (parts []Part, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) (err error) {
+	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		parts, err = GarbageParts(rows, &g, after, limit)
 		return err
 	})

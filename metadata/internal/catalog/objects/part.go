@@ -305,7 +305,7 @@ func ListParts(rows pebble.Reader, ref UploadRef, after, limit int) (page PartPa
 
 // PartRows is like Parts, but also works for an upload that has ended. It reads this node's copy, which may lag.
 func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		parts, err = AppendParts(nil, rows, id, after+1, nil, false, limit)
 		return err
 	})

@@ -38,7 +38,7 @@ type NoncurrentBucket struct {
 
 // LocalNoncurrentBuckets returns every NoncurrentBucket, sorted by name. It reads this node's rows, which may lag.
 func (r *Catalog) LocalNoncurrentBuckets() (buckets []NoncurrentBucket, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowUsage}, func(key, value []byte) error {
 			var u UsageRow
 			if err := codec.Decode(value, u.Code); err != nil || !u.MostlyNoncurrent() && !u.MostlyMarkers() {

@@ -101,7 +101,7 @@ type SetDuty struct {
 	At      time.Time // wall-clock time for the event that the command records
 }
 
-func (*SetDuty) CommandKind() txn.Kind { return txn.KindSetDuty }
+func (*SetDuty) CommandKind() txn.Kind { return txn.KindSetDriveState }
 func (x *SetDuty) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	x.Duty.Code(c)
@@ -129,7 +129,7 @@ func (x *SetDuty) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-func driveStateKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDuty, id[:]) }
+func driveStateKey(id layout.StoreID) []byte { return txn.RowKey(txn.RowDriveState, id[:]) }
 
 // Departures returns the drives that are draining, out or dead. Their slots must move to other drives.
 func (t Topology) Departures() map[layout.StoreID]layout.Departure {

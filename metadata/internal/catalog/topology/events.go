@@ -174,7 +174,7 @@ func (r *Catalog) RecordEvents(ctx context.Context, request layout.RequestID, ev
 // Events returns up to limit of the most recent events in this node's copy of the registry, oldest first. It also
 // returns the current registry time, from which the caller can compute their age.
 func (r *Catalog) Events(limit int) (events []Event, now layout.RegistryTime, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		events, now, err = LastEvents(rows, limit)
 		return err
 	})

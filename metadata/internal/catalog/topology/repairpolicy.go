@@ -241,7 +241,7 @@ func (r *Catalog) ChangeRepair(ctx context.Context, c RepairChange) error {
 
 // RepairPolicy returns the policy from this node's copy of the registry, which may lag.
 func (r *Catalog) RepairPolicy() (p RepairPolicy, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		_, err := txn.GetRow(rows, RepairKey(), p.Code)
 		return err
 	})

@@ -51,13 +51,13 @@ type WishList struct {
 	Of      map[layout.NodeID]Wish
 }
 
-func WishesKey() []byte                      { return []byte{txn.RowWish} }
-func desiredRoleKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowWish, id[:]) }
+func WishesKey() []byte                      { return []byte{txn.RowDesiredRole} }
+func desiredRoleKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowDesiredRole, id[:]) }
 
 // ReadDesiredRoles reads all desired roles and the membership version.
 func ReadWishes(rows pebble.Reader) (w WishList, err error) {
 	w.Of = map[layout.NodeID]Wish{}
-	err = txn.Scan(rows, []byte{txn.RowWish}, func(k, v []byte) error {
+	err = txn.Scan(rows, []byte{txn.RowDesiredRole}, func(k, v []byte) error {
 		if len(k) == 1 {
 			return codec.Decode(v, func(c *codec.Coder) { c.Uint(&w.Version) })
 		}
@@ -81,11 +81,11 @@ type SetWishes struct {
 	Wishes  []MemberWish
 }
 
-func (*SetWishes) CommandKind() txn.Kind { return txn.KindSetWishes }
+func (*SetWishes) CommandKind() txn.Kind { return txn.KindSetDesiredRoles }
 func (x *SetWishes) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Uint(&x.Version)
-	codec.List(c, &x.Wishes, txn.MaxWishes, (*MemberWish).Code)
+	codec.List(c, &x.Wishes, txn.MaxDesiredRoles, (*MemberWish).Code)
 }
 
 // Apply stores the desired roles. It rejects the command with ErrMembersChanged if x.Version is not the current

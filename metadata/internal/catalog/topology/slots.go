@@ -303,7 +303,7 @@ func CodeMoves(g *layout.Group) func(*codec.Coder) {
 // loadMoves loads the drive states and the moves of the groups. The groups must be loaded first.
 func (m *Machine) loadMoves() error {
 	return errors.Join(
-		txn.Each(m.DB, txn.RowDuty, (*Duty).Code, func(d Duty) { m.Duties[d.Store] = d }),
+		txn.Each(m.DB, txn.RowDriveState, (*Duty).Code, func(d Duty) { m.Duties[d.Store] = d }),
 		txn.Scan(m.DB, []byte{txn.RowMoves}, func(k, v []byte) error {
 			if len(k) != 5 || int64(binary.BigEndian.Uint32(k[1:])) >= int64(len(m.Groups)) {
 				return codec.ErrMalformed

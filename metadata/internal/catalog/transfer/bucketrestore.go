@@ -370,7 +370,7 @@ func (r *Catalog) BucketRestore(ctx context.Context, bucket string) (restore Buc
 
 // RunningRestores returns the running restores in this node's copy of the registry, which may lag.
 func (r *Catalog) RunningRestores() (running []BucketRestore, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowRestore, (*BucketRestore).Code, func(restore BucketRestore) {
 			if restore.State == RestoreRunning {
 				running = append(running, restore)

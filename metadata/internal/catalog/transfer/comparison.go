@@ -106,7 +106,7 @@ func (r *Catalog) RecordComparison(ctx context.Context, b objects.Bucket, c Comp
 // copy of the registry, which may lag.
 func (r *Catalog) Comparisons(bucket string) ([]Comparison, error) {
 	var all Comparisons
-	err := r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err := r.db.ReadLocal(func(rows pebble.Reader) error {
 		_, err := txn.GetRow(rows, comparisonsKey(bucket), all.Code)
 		return err
 	})

@@ -208,7 +208,7 @@ func (r *Catalog) Migration(ctx context.Context, bucket string) (j objects.Migra
 // Migrations returns all migrations, including finished ones. It reads this node's copy of the registry, which may
 // lag.
 func (r *Catalog) Migrations() (all []objects.Migration, err error) {
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Each(rows, txn.RowMigration, (*objects.Migration).Code, func(j objects.Migration) { all = append(all, j) })
 	})
 	return all, err

@@ -75,7 +75,7 @@ func (r *Catalog) MarkDamaged(ctx context.Context, id layout.UploadID) error {
 		return nil
 	}
 	var marks []*MarkDamaged
-	err := r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err := r.db.ReadLocal(func(rows pebble.Reader) error {
 		return objects.EachReference(rows, id, func(row, _ []byte) error {
 			v := objects.VersionRow{Current: row[0] == txn.RowObject}
 			if !v.Current && row[0] != txn.RowVersion {

@@ -21,7 +21,7 @@ import (
 //
 // A batch without commands only advances registry time. A new leader also proposes an empty batch, to learn the
 // commit index of its term.
-type Pack struct {
+type CommandBatch struct {
 	Time     layout.RegistryTime
 	Commands [][]byte
 }
@@ -31,15 +31,15 @@ const (
 	batchHeaderSize = 5
 )
 
-// The leader ends a batch when it reaches either of these limits. A command that is larger than MaxPackBytes gets
+// The leader ends a batch when it reaches either of these limits. A command that is larger than MaxBatchBytes gets
 // a batch of its own.
 const (
-	MaxPackCommands = 256
-	MaxPackBytes    = 128 << 10
+	MaxBatchCommands = 256
+	MaxBatchBytes    = 128 << 10
 )
 
-// EncodePack encodes p as the data of a log entry.
-func EncodePack(p Pack) []byte {
+// EncodeBatch encodes p as the data of a log entry.
+func EncodeBatch(p CommandBatch) []byte {
 	size := batchHeaderSize + 2*binary.MaxVarintLen64
 	for _, cmd := range p.Commands {
 		size += binary.MaxVarintLen32 + len(cmd)
@@ -56,8 +56,8 @@ func EncodePack(p Pack) []byte {
 	return b
 }
 
-// CheckPack verifies the format version and the checksum of an encoded batch, without decoding it.
-func CheckPack(b []byte) error {
+// CheckBatch verifies the format version and the checksum of an encoded batch, without decoding it.
+func CheckBatch(b []byte) error {
 	switch {
 	case len(b) < batchHeaderSize:
 		return fmt.Errorf("%w: pack of %d bytes", codec.ErrMalformed, len(b))
@@ -69,15 +69,15 @@ func CheckPack(b []byte) error {
 	return nil
 }
 
-// DecodePack decodes the data of a log entry. The returned commands share memory with b.
-func DecodePack(b []byte) (Pack, error) {
-	if err := CheckPack(b); err != nil {
-		return Pack{}, err
+// DecodeBatch decodes the data of a log entry. The returned commands share memory with b.
+func DecodeBatch(b []byte) (CommandBatch, error) {
+	if err := CheckBatch(b); err != nil {
+		return CommandBatch{}, err
 	}
 	c := &codec.Coder{Buf: b[batchHeaderSize:], Decoding: true}
-	var p Pack
+	var p CommandBatch
 	c.Uint((*uint64)(&p.Time))
-	n := c.Count(0, MaxPackCommands)
+	n := c.Count(0, MaxBatchCommands)
 	for i := 0; i < n && c.Err == nil; i++ {
 		p.Commands = append(p.Commands, c.Take(c.Count(0, MaxCommandSize)))
 	}

@@ -121,9 +121,9 @@ func Query[T any](ctx context.Context, r *Client, read func(pebble.Reader) (T, e
 	return v, err
 }
 
-// AsTheyAre calls read with a snapshot of the local rows, without contacting the leader, so the rows may lag. It
+// ReadLocal calls read with a snapshot of the local rows, without contacting the leader, so the rows may lag. It
 // fails if this node's copy is out of service.
-func (r *Client) AsTheyAre(read func(pebble.Reader) error) error {
+func (r *Client) ReadLocal(read func(pebble.Reader) error) error {
 	if err := r.Replica.InService(); err != nil {
 		return err
 	}

@@ -37,20 +37,20 @@ const (
 	PinnedCommandVersion  = 4
 	TrustedCommandVersion = 5 // encoded like version 4; sets ClockedCommand.Trusted
 
-	KindCreateBucket   Kind = 1
-	KindDeleteBucket   Kind = 2
-	KindCreateUpload   Kind = 3
-	KindCommitPart     Kind = 4
-	KindCompleteUpload Kind = 5
-	KindAbortUpload    Kind = 6
-	KindPutObject      Kind = 7
-	KindDeleteObject   Kind = 8
-	KindStartNode      Kind = 9
-	KindCreateGroups   Kind = 10
-	KindSetWishes      Kind = 11
-	KindTakeDigest     Kind = 12
-	KindCopyObject     Kind = 13
-	KindAppendObject   Kind = 14
+	KindCreateBucket    Kind = 1
+	KindDeleteBucket    Kind = 2
+	KindCreateUpload    Kind = 3
+	KindCommitPart      Kind = 4
+	KindCompleteUpload  Kind = 5
+	KindAbortUpload     Kind = 6
+	KindPutObject       Kind = 7
+	KindDeleteObject    Kind = 8
+	KindStartNode       Kind = 9
+	KindCreateGroups    Kind = 10
+	KindSetDesiredRoles Kind = 11
+	KindTakeDigest      Kind = 12
+	KindCopyObject      Kind = 13
+	KindAppendObject    Kind = 14
 
 	KindCreateUser    Kind = 32
 	KindDeleteUser    Kind = 33
@@ -67,9 +67,9 @@ const (
 	KindRecordEvents  Kind = 66
 	KindChangeRepair  Kind = 67
 
-	KindSetDuty    Kind = 80
-	KindMoveSlot   Kind = 81
-	KindSettleSlot Kind = 82
+	KindSetDriveState Kind = 80
+	KindMoveSlot      Kind = 81
+	KindSettleSlot    Kind = 82
 
 	KindCompleteLeaving Kind = 83
 
@@ -161,18 +161,18 @@ const (
 // Limits on the values in commands and rows. Encoding and decoding both enforce them, so every node can decode
 // every command, whatever the client APIs allow.
 const (
-	MaxNameSize    = 255  // bytes of a bucket, node or zone name, or user ID
-	MaxKeySize     = 4096 // bytes of an object key
-	MaxHeaders     = 640
-	MaxHeaderBytes = 40 << 10 // the total size of all header names and values of one object
-	OldHeaders     = 128      // this and OldHeaderBytes are the limits below cluster version 8
-	OldHeaderBytes = 16 << 10
-	MaxTags        = 10
-	MaxTagBytes    = 16 << 10
-	MaxDataKeySize = 255 // bytes of an encrypted data key
-	MaxSlots       = 255
-	MaxStores      = 1024
-	MaxGroups      = 4096
-	MaxWishes      = 2         // desired Raft roles that one command may set
-	MaxCommandSize = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
+	MaxNameSize     = 255  // bytes of a bucket, node or zone name, or user ID
+	MaxKeySize      = 4096 // bytes of an object key
+	MaxHeaders      = 640
+	MaxHeaderBytes  = 40 << 10 // the total size of all header names and values of one object
+	OldHeaders      = 128      // this and OldHeaderBytes are the limits below cluster version 8
+	OldHeaderBytes  = 16 << 10
+	MaxTags         = 10
+	MaxTagBytes     = 16 << 10
+	MaxDataKeySize  = 255 // bytes of an encrypted data key
+	MaxSlots        = 255
+	MaxStores       = 1024
+	MaxGroups       = 4096
+	MaxDesiredRoles = 2         // desired Raft roles that one command may set
+	MaxCommandSize  = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
 )

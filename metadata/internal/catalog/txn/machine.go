@@ -19,7 +19,7 @@ const AttemptLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 const (
 	MaxParts         = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
-	expiriesPerBatch = 2*MaxPackCommands + 64 // more expiring rows than one log entry can add
+	expiriesPerBatch = 2*MaxBatchCommands + 64 // more expiring rows than one log entry can add
 )
 
 // Machine is the lowest layer of the state machine. It reads and writes rows, and stores the results of commands.

@@ -214,11 +214,11 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		k.members[m.ID] = true
 		return err
 	},
-	txn.RowNames:   (*rowCheck).refCount,
-	txn.RowObject:  (*rowCheck).currentObject,
-	txn.RowPart:    (*rowCheck).part,
-	txn.RowRest:    (*rowCheck).rest,
-	txn.RowRequest: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(txn.Result).Encode) },
+	txn.RowRefCount: (*rowCheck).refCount,
+	txn.RowObject:   (*rowCheck).currentObject,
+	txn.RowPart:     (*rowCheck).part,
+	txn.RowRest:     (*rowCheck).rest,
+	txn.RowRequest:  func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(txn.Result).Encode) },
 	txn.RowStore: func(k *rowCheck, _, value []byte) error {
 		var s topology.Store
 		err := codec.Decode(value, s.Code)
@@ -227,12 +227,12 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		}
 		return err
 	},
-	txn.RowUpload:  (*rowCheck).openUpload,
-	txn.RowUsage:   (*rowCheck).usage,
-	txn.RowWish:    (*rowCheck).desiredRole,
-	txn.RowExpiry:  (*rowCheck).expiry,
-	txn.RowMoves:   (*rowCheck).moves,
-	txn.RowPurpose: (*rowCheck).purpose,
+	txn.RowUpload:      (*rowCheck).openUpload,
+	txn.RowUsage:       (*rowCheck).usage,
+	txn.RowDesiredRole: (*rowCheck).desiredRole,
+	txn.RowExpiry:      (*rowCheck).expiry,
+	txn.RowMoves:       (*rowCheck).moves,
+	txn.RowPurpose:     (*rowCheck).purpose,
 	txn.RowClass: func(k *rowCheck, key, value []byte) error {
 		var x layout.Class
 		err := codec.Decode(value, func(c *codec.Coder) { topology.CodeClass(&x, c) })
@@ -242,8 +242,8 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		k.schemePaused = k.schemePaused || x.Paused
 		return err
 	},
-	txn.RowDuty:    func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },
-	txn.RowServers: func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft defines this encoding
+	txn.RowDriveState: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },
+	txn.RowServers:    func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft defines this encoding
 
 	txn.RowProvision: (*rowCheck).provisionRecord,
 

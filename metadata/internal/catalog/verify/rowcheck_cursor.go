@@ -36,7 +36,7 @@ type cursor struct {
 // summarize reduces a row to the one number that the checks of later rows need. For a reference count row, that is
 // the count. For a current object or delete marker, it is the result of summaryOf.
 func summarize(kind byte, value []byte) (summary uint64, err error) {
-	if kind == txn.RowNames {
+	if kind == txn.RowRefCount {
 		err = codec.Decode(value, func(c *codec.Coder) { c.Uint(&summary) })
 		return summary, err
 	}

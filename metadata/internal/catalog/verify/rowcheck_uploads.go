@@ -18,7 +18,7 @@ import (
 // versions, or to an entry in the garbage queue, which lists data to be deleted. The relevant rows arrive in this
 // order:
 //
-//   - RowNames: the reference count of an upload that several versions share
+//   - RowRefCount: the reference count of an upload that several versions share
 //   - RowRest: the key of the garbage entry for parts that a completed upload left unused
 //   - RowCount: the number and size of the parts of an open upload
 //   - RowGarbage: a garbage entry
@@ -53,7 +53,7 @@ type uploadCheck struct {
 	open    bool
 	object  *objects.Object // one of the versions that reference the upload
 	objects uint64          // how many versions reference the upload
-	refs    uint64          // the stored reference count; 0 if there is no RowNames
+	refs    uint64          // the stored reference count; 0 if there is no RowRefCount
 	parts   int
 	bytes   int64
 
@@ -206,12 +206,12 @@ func (k *rowCheck) refCount(key, value []byte) error {
 	if len(key) != len(layout.UploadID{}) {
 		return codec.ErrMalformed
 	}
-	refs, err := summarize(txn.RowNames, value)
+	refs, err := summarize(txn.RowRefCount, value)
 	if err == nil && refs < 2 {
 		// If several versions do share the upload, finishUploadCounters adds a correction that overrides this one.
 		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
 	}
-	k.cursors.Remember(txn.RowNames, key, refs)
+	k.cursors.Remember(txn.RowRefCount, key, refs)
 	return err
 }
 
@@ -254,7 +254,7 @@ func (k *rowCheck) endParts() {
 // nil, it advances to the end.
 func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	if k.uploads.refs == nil {
-		k.uploads.refs = k.cursors.Open(txn.RowNames)
+		k.uploads.refs = k.cursors.Open(txn.RowRefCount)
 	}
 	for at := k.uploads.refs; at.valid && (id == nil || bytes.Compare(at.Key, id) <= 0); {
 		refs, found := at.Summary(), bytes.Equal(at.Key, id)

@@ -30,7 +30,7 @@ func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, e
 		return n, false, err
 	}
 	defer r.db.Replica.Release(db)
-	err = r.db.AsTheyAre(func(rows pebble.Reader) error {
+	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		complete, err := maintenance.CountersUsable(rows)
 		if complete && err == nil {
 			err = n.addCounters(rows)
@@ -81,7 +81,7 @@ func (n *RowCounts) addKind(db txn.Database, rows pebble.Reader, kind byte) (est
 	switch kind {
 	case txn.RowGarbage, txn.RowPart, txn.RowObject, txn.RowMarker, txn.RowVersion, txn.RowEntry, txn.RowRetry:
 		return false, nil
-	case txn.RowAttempt, txn.RowDone, txn.RowRequest, txn.RowExpiry, txn.RowNames, txn.RowRest, txn.RowVersionID, txn.RowStub, txn.RowTrace, txn.RowReference, txn.RowPending:
+	case txn.RowAttempt, txn.RowDone, txn.RowRequest, txn.RowExpiry, txn.RowRefCount, txn.RowRest, txn.RowVersionID, txn.RowStub, txn.RowTrace, txn.RowReference, txn.RowPending:
 		limit = countedRows
 	}
 	first, count := []byte{kind}, 0
