@@ -71,10 +71,10 @@ func TestAuditNamesPlantedFaults(t *testing.T) {
 		want       string
 		index      bool
 	}{
-		{"count too low", objects.NamesKey(shared), []byte{2}, fmt.Sprintf("upload %s is referenced by 3 objects, but its reference count is 2", shared), false},
-		{"count of an unshared upload", objects.NamesKey(id), []byte{2}, `reference count is 2; see object "degraded" in bucket "b"`, false},
-		{"count of a discarded upload", objects.NamesKey(testUpload(3)), []byte{2}, "referenced by 0 objects", false},
-		{"count of no upload", objects.NamesKey(testUpload(200)), []byte{2}, "referenced by 0 objects", false},
+		{"count too low", objects.RefCountKey(shared), []byte{2}, fmt.Sprintf("upload %s is referenced by 3 objects, but its reference count is 2", shared), false},
+		{"count of an unshared upload", objects.RefCountKey(id), []byte{2}, `reference count is 2; see object "degraded" in bucket "b"`, false},
+		{"count of a discarded upload", objects.RefCountKey(testUpload(3)), []byte{2}, "referenced by 0 objects", false},
+		{"count of no upload", objects.RefCountKey(testUpload(200)), []byte{2}, "referenced by 0 objects", false},
 		{"undecodable row", txn.BucketKey("ghost"), []byte("?"), `row "bghost": malformed`, false},
 		{"missing j", j, nil, fmt.Sprintf(`j (upload %s, referenced by row "ob\x00degraded") is missing`, id), true},
 		{"extra j", objects.ReferenceKey(id, objects.ObjectKey("b", "ghost")), []byte{1, 1}, `"ob\x00ghost") should not exist`, true},
@@ -158,7 +158,7 @@ func TestLedgerNamesOnlyWhatFits(t *testing.T) {
 // A small backup produces the same report from a reader that cannot seek as from a file.
 func TestSmallStreamNamesBadRows(t *testing.T) {
 	b, _ := newAuditBench(t)
-	b.plant(objects.NamesKey(testUpload(1)), nil)
+	b.plant(objects.RefCountKey(testUpload(1)), nil)
 	report, err := verify.VerifyBackup(bytes.NewBuffer(backupOf(t, b)), func(int) {})
 	if err != nil || len(report.DerivedProblems) != 1 || !strings.Contains(report.DerivedProblems[0], "reference count is 0") {
 		t.Errorf("VerifyBackup = %q, %v", report.DerivedProblems, err)

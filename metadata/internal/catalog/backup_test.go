@@ -203,13 +203,13 @@ func TestVerifyFindsRowsThatContradict(t *testing.T) {
 			return w.Delete(objects.UsageKey("b"), nil)
 		}, "counters say 0 objects of 0"},
 		{"an uncounted copy", func(_ *bench, w *pebble.Batch) error {
-			return w.Delete(objects.NamesKey(testUpload(1)), nil)
+			return w.Delete(objects.RefCountKey(testUpload(1)), nil)
 		}, "is referenced by 3 objects, but its reference count is 0"},
 		{"a copy too many", func(_ *bench, w *pebble.Batch) error {
 			return w.Delete(objects.ObjectKey("b", "copy"), nil)
 		}, "is referenced by 2 objects, but its reference count is 3"},
 		{"a count of one", func(_ *bench, w *pebble.Batch) error {
-			return w.Set(objects.NamesKey(testUpload(10)), []byte{1}, nil)
+			return w.Set(objects.RefCountKey(testUpload(10)), []byte{1}, nil)
 		}, "invalid reference count of 1"},
 		{"a copy that is longer", func(b *bench, w *pebble.Batch) error {
 			o, err := findObject(b.DB, "b", "copy")

@@ -117,7 +117,7 @@ func TestPartsAreFreedWithTheLastReference(t *testing.T) {
 	if !b.garbage()[id] || b.garbage()[testUpload(2)] {
 		t.Fatalf("garbage: %v", b.garbage())
 	}
-	if n, err := txn.GetRow(b.DB, objects.NamesKey(id), nil); n || err != nil {
+	if n, err := txn.GetRow(b.DB, objects.RefCountKey(id), nil); n || err != nil {
 		t.Errorf("a count is left: %v, %v", n, err)
 	}
 }

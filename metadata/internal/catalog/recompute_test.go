@@ -78,7 +78,7 @@ func TestRecomputeRestoresTheCorrectRows(t *testing.T) {
 		return editRow(objects.UsageKey("b"), (*objects.UsageRow).Code, change)
 	}
 	references := func(upload uint64, count byte) func(*bench) {
-		return func(b *bench) { b.plant(objects.NamesKey(testUpload(upload)), []byte{count}) }
+		return func(b *bench) { b.plant(objects.RefCountKey(testUpload(upload)), []byte{count}) }
 	}
 	for name, fault := range map[string]func(*bench){
 		"objects":               usage(func(u *objects.UsageRow) { u.Objects++ }),

@@ -67,7 +67,7 @@ func TestRecountCorrectsCountsAndTheGarbageQueue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBench(t)
 			before := b.queuedUploads()
-			b.plant(objects.NamesKey(testUpload(90)), tc.count)
+			b.plant(objects.RefCountKey(testUpload(90)), tc.count)
 			b.deleteKeys(keys[:tc.deleted])
 			if !b.audit().Unsafe || b.recountAll() != 1 {
 				t.Fatalf("the fault was not found: %+v", b.audit())
@@ -115,7 +115,7 @@ func TestRecountFreesNothingInDoubt(t *testing.T) {
 	})
 	t.Run("a lost index row", func(t *testing.T) {
 		b := newSharedBench(t)
-		b.plant(objects.NamesKey(id), nil)
+		b.plant(objects.RefCountKey(id), nil)
 		b.plant(objects.ReferenceKey(id, objects.ObjectKey("b", "x")), nil)
 		wrong, err := verify.FindMiscounts(t.Context(), b.DB)
 		if err != nil || len(wrong) != 1 || wrong[0] != (verify.CorrectCount{Upload: id, Objects: 3}) {

@@ -69,7 +69,7 @@ func syntheticRows(t testing.TB, n int, versioned bool, visit func(key, value []
 		},
 	}
 	if versioned {
-		rows[txn.RowRefCount] = func(o *objects.Object, _ int) { put(objects.NamesKey(o.ID), func(c *codec.Coder) { c.Count(2, 2) }) }
+		rows[txn.RowRefCount] = func(o *objects.Object, _ int) { put(objects.RefCountKey(o.ID), func(c *codec.Coder) { c.Count(2, 2) }) }
 		rows[txn.RowVersion] = func(o *objects.Object, i int) {
 			put(objects.VersionKey("b", o.Key, 1), (&objects.VersionRow{Object: *object(i, 1)}).Code)
 		}

@@ -181,14 +181,14 @@ func (o Optional) inheritFrom(source Optional) Optional {
 	return o
 }
 
-// NamesKey returns the key of the row that counts the references to an upload's parts.
-func NamesKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRefCount, id[:]) }
+// RefCountKey returns the key of the row that counts the references to an upload's parts.
+func RefCountKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRefCount, id[:]) }
 
 // refCount returns how many object versions reference the part rows of a completed upload. The usual count is 1,
 // which is stored as no row.
 func (m *Machine) refCount(id layout.UploadID) (n uint64, err error) {
 	n = 1
-	_, err = m.Get(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) })
+	_, err = m.Get(RefCountKey(id), func(c *codec.Coder) { c.Uint(&n) })
 	return n, err
 }
 
@@ -196,7 +196,7 @@ func (m *Machine) refCount(id layout.UploadID) (n uint64, err error) {
 func (m *Machine) AddName(id layout.UploadID) error {
 	n, err := m.refCount(id)
 	n++
-	return errors.Join(err, m.Put(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) }))
+	return errors.Join(err, m.Put(RefCountKey(id), func(c *codec.Coder) { c.Uint(&n) }))
 }
 
 // dropReference decrements the reference count of an upload when one of its objects is deleted. Dropping the last
@@ -210,9 +210,9 @@ func (m *Machine) dropReference(id layout.UploadID) error {
 	case 0:
 		return m.DiscardUpload(id)
 	case 1:
-		return m.Delete(NamesKey(id))
+		return m.Delete(RefCountKey(id))
 	}
-	return m.Put(NamesKey(id), func(c *codec.Coder) { c.Uint(&n) })
+	return m.Put(RefCountKey(id), func(c *codec.Coder) { c.Uint(&n) })
 }
 
 // CopyObject creates or replaces an object from another one.

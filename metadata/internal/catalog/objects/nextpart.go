@@ -40,7 +40,7 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 		return 0, false, err
 	}
 	// Copies share the object's part rows, so a new part would change every copy too.
-	if shared, err := txn.GetRow(rows, NamesKey(o.ID), func(c *codec.Coder) { c.Uint(new(uint64)) }); shared || err != nil {
+	if shared, err := txn.GetRow(rows, RefCountKey(o.ID), func(c *codec.Coder) { c.Uint(new(uint64)) }); shared || err != nil {
 		return 0, false, err
 	}
 	// If the upload has unused parts in the garbage queue, the garbage collector would treat a new part as one of

@@ -40,9 +40,9 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
 	if count > 1 {
-		err = m.Put(objects.NamesKey(x.Upload), func(c *codec.Coder) { c.Uint(&count) })
+		err = m.Put(objects.RefCountKey(x.Upload), func(c *codec.Coder) { c.Uint(&count) })
 	} else {
-		err = m.Delete(objects.NamesKey(x.Upload))
+		err = m.Delete(objects.RefCountKey(x.Upload))
 	}
 	if err != nil {
 		return txn.Result{}, err

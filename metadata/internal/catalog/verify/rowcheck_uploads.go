@@ -209,7 +209,7 @@ func (k *rowCheck) refCount(key, value []byte) error {
 	refs, err := summarize(txn.RowRefCount, value)
 	if err == nil && refs < 2 {
 		// If several versions do share the upload, finishUploadCounters adds a correction that overrides this one.
-		k.unsafeDerivedProblem(correction{key: objects.NamesKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
+		k.unsafeDerivedProblem(correction{key: objects.RefCountKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
 	}
 	k.cursors.Remember(txn.RowRefCount, key, refs)
 	return err
@@ -321,7 +321,7 @@ func (k *rowCheck) finishUploadCounters() {
 	for id, u := range k.uploads.tracked {
 		k.checkPartCount(id, u)
 		if u.miscounted() {
-			fix := correction{key: objects.NamesKey(id)}
+			fix := correction{key: objects.RefCountKey(id)}
 			if u.objects > 1 {
 				fix.code = func(c *codec.Coder) { c.Uint(&u.objects) }
 			}
