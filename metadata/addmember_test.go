@@ -28,7 +28,7 @@ func TestAddMemberWaitsForTheCommit(t *testing.T) {
 		adding := make(chan error)
 		go func() { adding <- lead.AddMember(t.Context(), fresh.Node, fresh.Generation) }()
 		w.within(time.Second, "an entry that adds the member", func() bool { return len(lead.servers()) == 4 })
-		if err := lead.addServer(t.Context(), fresh, topology.WishList{}); refusedMembers(err) != statusNotLeader {
+		if err := lead.addServer(t.Context(), fresh, topology.DesiredRoles{}); refusedMembers(err) != statusNotLeader {
 			t.Errorf("add the member again = %v, want that it does not lead", err)
 		}
 		heal()

@@ -57,20 +57,20 @@ func (c MembersChange) takesOver() layout.NodeID {
 	return layout.NodeID{}
 }
 
-func (c MembersChange) roles() []topology.MemberWish {
+func (c MembersChange) roles() []topology.MemberRole {
 	switch c.Verb {
 	case MembersPromote:
-		return []topology.MemberWish{{Node: c.Node, Wish: WishVote}}
+		return []topology.MemberRole{{Node: c.Node, Wish: WishVote}}
 	case MembersDemote:
-		return []topology.MemberWish{{Node: c.Node, Wish: WishNoVote}}
+		return []topology.MemberRole{{Node: c.Node, Wish: WishNoVote}}
 	case MembersUnwish:
-		return []topology.MemberWish{{Node: c.Node, Wish: WishNone}}
+		return []topology.MemberRole{{Node: c.Node, Wish: WishNone}}
 	case MembersReplace:
 		if !c.By.IsZero() {
-			return []topology.MemberWish{{Node: c.By, Wish: WishVote}, {Node: c.Node, Wish: WishGone}}
+			return []topology.MemberRole{{Node: c.By, Wish: WishVote}, {Node: c.Node, Wish: WishGone}}
 		}
 	}
-	return []topology.MemberWish{{Node: c.Node, Wish: WishGone}}
+	return []topology.MemberRole{{Node: c.Node, Wish: WishGone}}
 }
 
 // Members is the membership of the registry at one instant.
@@ -122,7 +122,7 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 	if err != nil {
 		return m, err
 	}
-	roles, err := topology.ReadWishes(rows)
+	roles, err := topology.ReadDesiredRoles(rows)
 	if err != nil {
 		return m, err
 	}
@@ -338,11 +338,11 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		return errNotLeader
 	}
 	var repeated bool
-	var roles topology.WishList
+	var roles topology.DesiredRoles
 	err := r.view(func(rows pebble.Reader) (err error) {
 		repeated, err = topology.Decided(rows, q.id)
 		if err == nil {
-			roles, err = topology.ReadWishes(rows)
+			roles, err = topology.ReadDesiredRoles(rows)
 		}
 		return err
 	})
@@ -365,7 +365,7 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 		}
 	}
 	change := q.change()
-	_, err = r.propose(ctx, &topology.SetWishes{Request: q.id, Version: q.version, Wishes: change.roles()})
+	_, err = r.propose(ctx, &topology.SetDesiredRoles{Request: q.id, Version: q.version, Wishes: change.roles()})
 	if err == nil && !repeated {
 		r.log.Info("changing registry membership at an operator's request", "verb", q.verb.String(), "peer", q.node, "by", q.by, "version", q.version)
 	}
@@ -375,9 +375,9 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 // refusal returns err, or ErrMembersChanged if the membership version has changed in the meantime. The concurrent
 // change may be the cause of err.
 func (r *Raft) refusal(err error, version uint64) error {
-	var now topology.WishList
+	var now topology.DesiredRoles
 	readErr := r.view(func(rows pebble.Reader) (err error) {
-		now, err = topology.ReadWishes(rows)
+		now, err = topology.ReadDesiredRoles(rows)
 		return err
 	})
 	if readErr == nil && now.Version != version {
@@ -386,7 +386,7 @@ func (r *Raft) refusal(err error, version uint64) error {
 	return err
 }
 
-func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.WishList) error {
+func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.DesiredRoles) error {
 	if roles.Of[s.Node] == WishGone {
 		return ErrRemoved
 	}

@@ -132,9 +132,9 @@ func (r *Raft) takeStep(change memberChange, s serverState) error {
 // serverStates returns the current state of every server in the configuration. It sends term requests to all other
 // servers concurrently.
 func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
-	var roles topology.WishList
+	var roles topology.DesiredRoles
 	err := r.view(func(rows pebble.Reader) (err error) {
-		roles, err = topology.ReadWishes(rows)
+		roles, err = topology.ReadDesiredRoles(rows)
 		return err
 	})
 	if err != nil {

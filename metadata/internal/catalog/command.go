@@ -44,7 +44,7 @@ var kinds = [256]struct {
 	txn.KindDeleteObject:    {empty: func() txn.Command { return &objects.DeleteObject{} }, since: txn.Version1},
 	txn.KindStartNode:       {empty: func() txn.Command { return &topology.StartNodeCommand{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindCreateGroups:    {empty: func() txn.Command { return &topology.CreateGroups{} }, since: txn.Version1, allowOneCopy: true},
-	txn.KindSetDesiredRoles: {empty: func() txn.Command { return &topology.SetWishes{} }, since: txn.Version1, allowOneCopy: true},
+	txn.KindSetDesiredRoles: {empty: func() txn.Command { return &topology.SetDesiredRoles{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindTakeDigest:      {empty: func() txn.Command { return &TakeDigest{} }, since: txn.Version1, allowOneCopy: true},
 	txn.KindCopyObject:      {empty: func() txn.Command { return &objects.CopyObjectCommand{} }, since: txn.Version1, grows: true},
 	txn.KindAppendObject:    {empty: func() txn.Command { return &objects.AppendObjectCommand{} }, since: txn.Version1, grows: true},

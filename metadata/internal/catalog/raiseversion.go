@@ -25,7 +25,7 @@ func (x *RaiseVersion) Code(c *codec.Coder) {
 
 func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 	var members uint64
-	if _, err := m.Get(topology.WishesKey(), func(c *codec.Coder) { c.Uint(&members) }); err != nil {
+	if _, err := m.Get(topology.MembershipVersionKey(), func(c *codec.Coder) { c.Uint(&members) }); err != nil {
 		return txn.Result{}, err
 	}
 	if members != x.Members {

@@ -30,12 +30,12 @@ func (w Wish) String() string {
 }
 
 // MemberRole is the desired role of one member.
-type MemberWish struct {
+type MemberRole struct {
 	Node layout.NodeID
 	Wish Wish
 }
 
-func (w *MemberWish) Code(c *codec.Coder) {
+func (w *MemberRole) Code(c *codec.Coder) {
 	c.Fixed(w.Node[:])
 	w.Wish.Code(c)
 }
@@ -46,16 +46,16 @@ func (w *Wish) Code(c *codec.Coder) {
 
 // DesiredRoles holds the desired roles of all members. Version is the membership version, which increases with
 // every change of the desired roles or of Raft's configuration.
-type WishList struct {
+type DesiredRoles struct {
 	Version uint64
 	Of      map[layout.NodeID]Wish
 }
 
-func WishesKey() []byte                      { return []byte{txn.RowDesiredRole} }
+func MembershipVersionKey() []byte           { return []byte{txn.RowDesiredRole} }
 func desiredRoleKey(id layout.NodeID) []byte { return txn.RowKey(txn.RowDesiredRole, id[:]) }
 
 // ReadDesiredRoles reads all desired roles and the membership version.
-func ReadWishes(rows pebble.Reader) (w WishList, err error) {
+func ReadDesiredRoles(rows pebble.Reader) (w DesiredRoles, err error) {
 	w.Of = map[layout.NodeID]Wish{}
 	err = txn.Scan(rows, []byte{txn.RowDesiredRole}, func(k, v []byte) error {
 		if len(k) == 1 {
@@ -75,25 +75,25 @@ func ReadWishes(rows pebble.Reader) (w WishList, err error) {
 }
 
 // SetDesiredRoles is the command that sets the desired roles of members.
-type SetWishes struct {
+type SetDesiredRoles struct {
 	Request layout.RequestID
 	Version uint64
-	Wishes  []MemberWish
+	Wishes  []MemberRole
 }
 
-func (*SetWishes) CommandKind() txn.Kind { return txn.KindSetDesiredRoles }
-func (x *SetWishes) Code(c *codec.Coder) {
+func (*SetDesiredRoles) CommandKind() txn.Kind { return txn.KindSetDesiredRoles }
+func (x *SetDesiredRoles) Code(c *codec.Coder) {
 	c.Fixed(x.Request[:])
 	c.Uint(&x.Version)
-	codec.List(c, &x.Wishes, txn.MaxDesiredRoles, (*MemberWish).Code)
+	codec.List(c, &x.Wishes, txn.MaxDesiredRoles, (*MemberRole).Code)
 }
 
 // Apply stores the desired roles. It rejects the command with ErrMembersChanged if x.Version is not the current
 // membership version.
-func (x *SetWishes) Apply(m *Machine) (txn.Result, error) {
+func (x *SetDesiredRoles) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		var version uint64
-		if _, err := m.Get(WishesKey(), func(c *codec.Coder) { c.Uint(&version) }); err != nil {
+		if _, err := m.Get(MembershipVersionKey(), func(c *codec.Coder) { c.Uint(&version) }); err != nil {
 			return txn.Result{}, err
 		}
 		if version != x.Version {
@@ -143,10 +143,10 @@ func Decided(rows pebble.Reader, id layout.RequestID) (bool, error) {
 func (m *Machine) nextMembersVersion() error {
 	var version uint64
 	code := func(c *codec.Coder) { c.Uint(&version) }
-	if _, err := m.Get(WishesKey(), code); err != nil {
+	if _, err := m.Get(MembershipVersionKey(), code); err != nil {
 		return err
 	}
 	version++
 	m.MembersChanged = true
-	return m.Put(WishesKey(), code)
+	return m.Put(MembershipVersionKey(), code)
 }
