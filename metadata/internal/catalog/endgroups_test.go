@@ -47,7 +47,7 @@ func TestOldGroupsEnd(t *testing.T) {
 	b.want(end(73, func(x *maintenance.EndGroups) { x.Version = 0 }), txn.ErrClassChanged)
 	b.want(end(74, func(x *maintenance.EndGroups) { x.Groups = []layout.GroupID{layout.GroupID(before)} }), txn.ErrInvalid) // this group receives the new parts
 	may := map[layout.GroupID]bool{0: true, layout.GroupID(before): true}
-	if err := maintenance.KeepNamed(b.DB, b.Groups, may); err != nil || len(may) != 1 {
+	if err := maintenance.RemoveUsedGroups(b.DB, b.Groups, may); err != nil || len(may) != 1 {
 		t.Errorf("of group 0, which has a part, and an empty one are left %v, %v", may, err)
 	}
 	b.must(&objects.AbortUpload{Ref: ref})

@@ -145,7 +145,7 @@ func TestHalvesEndWhenTheyAreEmpty(t *testing.T) {
 		t.Errorf("old groups were split: %+v", b.Groups)
 	}
 	empty := map[layout.GroupID]bool{2: true, 3: true, 4: true, 5: true}
-	if err := maintenance.KeepNamed(b.DB, b.Groups, empty); err != nil || !reflect.DeepEqual(empty, map[layout.GroupID]bool{4: true, 5: true}) {
+	if err := maintenance.RemoveUsedGroups(b.DB, b.Groups, empty); err != nil || !reflect.DeepEqual(empty, map[layout.GroupID]bool{4: true, 5: true}) {
 		t.Errorf("empty groups %v, %v; but group 2 has a part, and 3 has garbage", empty, err)
 	}
 	b.must(&maintenance.CloseClass{Request: testRequest(64), Class: layout.StandardClass, Version: 1})

@@ -51,7 +51,7 @@ func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 			class.Version++
 		}
 		empty := maps.Clone(old)
-		if err := r.db.Read(ctx, func(rows pebble.Reader) error { return KeepNamed(rows, t.Groups, empty) }); err != nil {
+		if err := r.db.Read(ctx, func(rows pebble.Reader) error { return RemoveUsedGroups(rows, t.Groups, empty) }); err != nil {
 			return ended, err
 		}
 		for some := range slices.Chunk(slices.Sorted(maps.Keys(empty)), topology.MaxAdded) {
@@ -84,7 +84,7 @@ var errGroupInUse = errors.New("a part still uses a group of the old scheme")
 
 // RemoveUsedGroups removes from the set groups every group that contains a part, including parts that are queued
 // for deletion. all lists every group of the cluster.
-func KeepNamed(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
+func RemoveUsedGroups(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
 	return eachGroup(rows, all, func(id layout.GroupID) error {
 		delete(groups, id)
 		return nil
