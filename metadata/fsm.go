@@ -207,7 +207,7 @@ func (r *Raft) flushRows() {
 func (f *fsm) applyOne(l *raft.Log) ([]txn.Result, error) {
 	switch l.Type {
 	case raft.LogCommand:
-		return f.machine.ApplyPack(l.Data)
+		return f.machine.ApplyBatch(l.Data)
 	case raft.LogConfiguration:
 		return nil, f.machine.SetServers(l.Data)
 	}

@@ -110,7 +110,7 @@ func (r *Raft) flushToLog(commands []*waiting) {
 		err = r.awaitSecondCopy(r.ctx)
 	}
 	for i, w := range commands {
-		if err == nil || errors.Is(err, ErrOneCopy) && w.Mends() {
+		if err == nil || errors.Is(err, ErrOneCopy) && w.AllowsOneCopy() {
 			w.done <- outcome{result: results[i]}
 		} else {
 			w.done <- outcome{err: err}

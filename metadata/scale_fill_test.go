@@ -157,7 +157,7 @@ func (f *filler) openMachine(db *pebble.DB) *catalog.Machine {
 func (f *filler) apply(m *catalog.Machine, batches ...[]byte) (commands int) {
 	m.Begin()
 	for _, batch := range batches {
-		results, err := m.ApplyPack(batch)
+		results, err := m.ApplyBatch(batch)
 		for _, r := range results {
 			err = errors.Join(err, r.Err())
 		}

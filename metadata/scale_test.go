@@ -106,7 +106,7 @@ func fillScale(t *testing.T, dir string, parts int) {
 		for commands := range slices.Chunk(commandsOf(calls), txn.MaxBatchCommands) {
 			index++
 			m.Begin()
-			results, err := m.ApplyPack(logOf(t, index, commands...).Data)
+			results, err := m.ApplyBatch(logOf(t, index, commands...).Data)
 			for _, r := range results {
 				err = errors.Join(err, r.Err())
 			}

@@ -157,10 +157,10 @@ func (r *Raft) refuseWithoutSecondCopy(commands []*waiting) []*waiting {
 		return commands
 	}
 	return slices.DeleteFunc(commands, func(w *waiting) bool {
-		if !w.Mends() {
+		if !w.AllowsOneCopy() {
 			w.done <- outcome{err: ErrOneCopy}
 		}
-		return !w.Mends()
+		return !w.AllowsOneCopy()
 	})
 }
 

@@ -186,9 +186,11 @@ func (p Proposal) onlyRemoves() bool {
 	return false
 }
 
-// Mends reports whether the command may be acknowledged while only one node has stored it. See allowOneCopy in
+// AllowsOneCopy reports whether the command may be acknowledged while only one node has stored it. See allowOneCopy in
 // kinds.
-func (p Proposal) Mends() bool { return len(p.Command) >= 2 && kinds[p.Command[1]].allowOneCopy }
+func (p Proposal) AllowsOneCopy() bool {
+	return len(p.Command) >= 2 && kinds[p.Command[1]].allowOneCopy
+}
 
 // A Proposal is an encoded command that is ready to be proposed.
 type Proposal struct {

@@ -367,7 +367,7 @@ func TestListenersSeeOnlyCommittedChanges(t *testing.T) {
 
 	w.b.Begin()
 	hide := mustEncode(t, &objects.DeleteObject{Request: testRequest(900), Bucket: "other", Key: "k"})
-	_, err := w.b.ApplyPack(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{hide}}))
+	_, err := w.b.ApplyBatch(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{hide}}))
 	w.ok(err)
 	w.ok(w.b.Abandon())
 	w.put("b", "k", 1)

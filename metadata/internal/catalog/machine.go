@@ -36,9 +36,9 @@ func (m *Machine) TakeChanges() (rows, members bool, displaced []objects.Displac
 	return rows, members, displaced
 }
 
-// ApplyPack applies the commands of one log entry in order, and returns their results. It first advances registry
+// ApplyBatch applies the commands of one log entry in order, and returns their results. It first advances registry
 // time, the state machine's clock, and deletes expired rows.
-func (m *Machine) ApplyPack(data []byte) ([]txn.Result, error) {
+func (m *Machine) ApplyBatch(data []byte) ([]txn.Result, error) {
 	p, err := txn.DecodeBatch(data)
 	if err != nil {
 		return nil, err

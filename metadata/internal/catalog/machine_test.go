@@ -104,7 +104,7 @@ func (b *bench) applyBytes(batches ...[]byte) (all []txn.Result) {
 	b.Begin()
 	for _, p := range batches {
 		b.index++
-		results, err := b.ApplyPack(p)
+		results, err := b.ApplyBatch(p)
 		if err != nil {
 			b.t.Fatalf("applying a log entry: %v", err)
 		}

@@ -56,7 +56,7 @@ func TestANewerRegistryNeedsANewerBinary(t *testing.T) {
 	b.must(&RaiseVersion{To: txn.Known})
 	b.Meta.Format = txn.FormatOf(txn.Known)
 	b.Begin()
-	_, err := b.ApplyPack(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{mustEncode(t, &RaiseVersion{To: txn.Known + 1})}}))
+	_, err := b.ApplyBatch(txn.EncodeBatch(txn.CommandBatch{Commands: [][]byte{mustEncode(t, &RaiseVersion{To: txn.Known + 1})}}))
 	if !errors.Is(err, txn.ErrNewer) || errors.Is(err, disk.ErrDamaged) {
 		t.Errorf("an entry that raises the version above the known = %v, want ErrNewer", err)
 	}

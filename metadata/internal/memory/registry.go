@@ -143,7 +143,7 @@ func (r *Registry) apply(p txn.CommandBatch) ([]txn.Result, error) {
 		return nil, txn.ErrUnavailable
 	}
 	r.machine.Begin()
-	results, err := r.machine.ApplyPack(txn.EncodeBatch(p))
+	results, err := r.machine.ApplyBatch(txn.EncodeBatch(p))
 	if err != nil {
 		return nil, errors.Join(err, r.machine.Abandon())
 	}
