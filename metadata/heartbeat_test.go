@@ -125,12 +125,12 @@ func (w *world) outsider(met *virtualNode) (*link.Transport, raft.RPCHeader) {
 	return link.New(w.t.Context(), link.Config{
 		Servers: func() []raft.Server { return nil },
 		Self:    codec.Owner{Cluster: w.id, Server: self}, Layer: virtualStreams{w.net, h}, Logger: newRaftLogger(testLogger()),
-		Meet:      func(codec.Server) error { return nil },
-		Committed: func() uint64 { return 0 },
-		BringsUp:  func(uint64, raft.ServerID) bool { return false },
-		Stuck:     func() bool { return false },
-		Tolerates: func(raft.ServerID, uint64) bool { return false },
-		Heard:     func(raft.ServerID, uint64) {},
-		Stored:    func(raft.ServerID, uint64, uint64) {},
+		Meet:         func(codec.Server) error { return nil },
+		Committed:    func() uint64 { return 0 },
+		ReplicatesTo: func(uint64, raft.ServerID) bool { return false },
+		Stuck:        func() bool { return false },
+		Tolerates:    func(raft.ServerID, uint64) bool { return false },
+		Heard:        func(raft.ServerID, uint64) {},
+		Stored:       func(raft.ServerID, uint64, uint64) {},
 	}), raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader")}
 }

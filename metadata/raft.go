@@ -172,22 +172,22 @@ func (r *Raft) start() error {
 // link returns the configuration of Raft's transport, which consists mostly of callbacks into this node.
 func (r *Raft) link() link.Config {
 	return link.Config{
-		Self:      r.cfg.owner(),
-		Layer:     r.cfg.Raft,
-		Logger:    newRaftLogger(r.cfg.Logger),
-		Meet:      r.verifyWithPeerTimeout,
-		Admitted:  r.admission.open,
-		Servers:   r.latestServers,
-		Committed: r.commitIndex,
-		BringsUp:  r.replicatesTo,
-		Stuck:     r.stuck,
-		Tolerates: r.adaptive.tolerates,
-		Interval:  r.cfg.HeartbeatTimeout / 5,
-		InTerm:    r.journal.Votes.InTerm,
-		Check:     r.checkConflictingEntries,
-		Electable: r.checkCandidate,
-		Heard:     r.adaptive.hear,
-		Sending:   r.resyncs.begin,
+		Self:         r.cfg.owner(),
+		Layer:        r.cfg.Raft,
+		Logger:       newRaftLogger(r.cfg.Logger),
+		Meet:         r.verifyWithPeerTimeout,
+		Admitted:     r.admission.open,
+		Servers:      r.latestServers,
+		Committed:    r.commitIndex,
+		ReplicatesTo: r.replicatesTo,
+		Stuck:        r.stuck,
+		Tolerates:    r.adaptive.tolerates,
+		Interval:     r.cfg.HeartbeatTimeout / 5,
+		InTerm:       r.journal.Votes.InTerm,
+		Check:        r.checkConflictingEntries,
+		Electable:    r.checkCandidate,
+		Heard:        r.adaptive.hear,
+		Sending:      r.resyncs.begin,
 		Stored: func(member raft.ServerID, index, term uint64) {
 			r.lead.secondCopy.note(index, term)
 			r.marks.note(codec.ServerOf(member), min(index, r.commitIndex()), term)

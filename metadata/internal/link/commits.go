@@ -63,7 +63,7 @@ func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) 
 		c.members[id] = k
 	}
 	change(k)
-	if c.closed || k.sending || k.known >= k.wanted || k.wanted > k.end.PrevLogEntry || c.cfg.Stuck() || !c.cfg.BringsUp(k.end.Term, id) {
+	if c.closed || k.sending || k.known >= k.wanted || k.wanted > k.end.PrevLogEntry || c.cfg.Stuck() || !c.cfg.ReplicatesTo(k.end.Term, id) {
 		return
 	}
 	args := k.end

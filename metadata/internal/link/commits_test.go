@@ -34,7 +34,7 @@ func TestAMemberHearsOfACommitOnce(t *testing.T) {
 		f, leads := &follower{}, &atomic.Bool{}
 		leads.Store(true)
 		cfg := testConfig()
-		cfg.BringsUp = func(term uint64, _ raft.ServerID) bool { return leads.Load() && term == 2 }
+		cfg.ReplicatesTo = func(term uint64, _ raft.ServerID) bool { return leads.Load() && term == 2 }
 		tr := newTransport(t.Context(), f, cfg)
 		expect := func(when string, want ...uint64) {
 			t.Helper()

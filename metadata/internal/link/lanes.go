@@ -76,7 +76,7 @@ func (l *lanes) send(id raft.ServerID, target raft.ServerAddress, args *raft.App
 			return result.err
 		case <-late.C:
 		}
-		if !f.sent || online && !l.cfg.Stuck() && l.cfg.BringsUp(args.Term, id) {
+		if !f.sent || online && !l.cfg.Stuck() && l.cfg.ReplicatesTo(args.Term, id) {
 			l.sendCopy(f)
 		} else {
 			late.Stop()

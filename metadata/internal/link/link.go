@@ -44,9 +44,9 @@ type Config struct {
 	// Committed returns this server's commit index.
 	Committed func() uint64
 
-	// BringsUp reports whether this server must replicate to a member: it is the leader in the given term, and the
+	// ReplicatesTo reports whether this server must replicate to a member: it is the leader in the given term, and the
 	// member is in its configuration.
-	BringsUp func(term uint64, member raft.ServerID) bool
+	ReplicatesTo func(term uint64, member raft.ServerID) bool
 
 	// Stuck reports whether this server's disk is stuck, so that it cannot append to its log.
 	Stuck func() bool

@@ -19,19 +19,19 @@ func testConfig() Config {
 	open := make(chan struct{})
 	close(open)
 	return Config{
-		Interval:  100 * time.Millisecond,
-		Logger:    hclog.NewNullLogger(),
-		Meet:      func(codec.Server) error { return nil },
-		Admitted:  open,
-		Servers:   func() []raft.Server { return nil },
-		Committed: func() uint64 { return 0 },
-		BringsUp:  func(uint64, raft.ServerID) bool { return true },
-		Stuck:     func() bool { return false },
-		Tolerates: func(raft.ServerID, uint64) bool { return false },
-		InTerm:    func(uint64, func()) bool { return false },
-		Check:     func([]*raft.Log) error { return nil },
-		Heard:     func(raft.ServerID, uint64) {},
-		Stored:    func(raft.ServerID, uint64, uint64) {},
+		Interval:     100 * time.Millisecond,
+		Logger:       hclog.NewNullLogger(),
+		Meet:         func(codec.Server) error { return nil },
+		Admitted:     open,
+		Servers:      func() []raft.Server { return nil },
+		Committed:    func() uint64 { return 0 },
+		ReplicatesTo: func(uint64, raft.ServerID) bool { return true },
+		Stuck:        func() bool { return false },
+		Tolerates:    func(raft.ServerID, uint64) bool { return false },
+		InTerm:       func(uint64, func()) bool { return false },
+		Check:        func([]*raft.Log) error { return nil },
+		Heard:        func(raft.ServerID, uint64) {},
+		Stored:       func(raft.ServerID, uint64, uint64) {},
 	}
 }
 
@@ -71,7 +71,7 @@ func TestAFailedPipelineDoesNotBlock(t *testing.T) {
 		open := func(node layout.NodeID) *Transport {
 			cfg := testConfig()
 			cfg.Self.Server, cfg.Layer = codec.Server{Node: node, Generation: 1}, pipeLayer{network, node}
-			cfg.BringsUp = func(uint64, raft.ServerID) bool { return false }
+			cfg.ReplicatesTo = func(uint64, raft.ServerID) bool { return false }
 			return New(t.Context(), cfg)
 		}
 		node := layout.NodeID{2}

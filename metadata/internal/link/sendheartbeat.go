@@ -37,7 +37,7 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		if tick.Sleep(t.ctx, pause) != nil {
 			return err
 		}
-		if !t.cfg.BringsUp(args.Term, id) {
+		if !t.cfg.ReplicatesTo(args.Term, id) {
 			return err
 		}
 	}

@@ -221,7 +221,7 @@ const pollInterval = 50 * time.Millisecond
 func (t *Transport) awaitHeartbeat(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
-	for t.cfg.BringsUp(term, id) {
+	for t.cfg.ReplicatesTo(term, id) {
 		select {
 		case <-reached:
 			return true
@@ -268,7 +268,7 @@ func (t *Transport) delayDemotion(id raft.ServerID, args *raft.AppendEntriesRequ
 		case <-t.ctx.Done():
 			return errDemotionPending
 		}
-		if !t.cfg.BringsUp(args.Term, id) {
+		if !t.cfg.ReplicatesTo(args.Term, id) {
 			return errDemotionPending
 		}
 	}

@@ -72,7 +72,7 @@ func TestRetriesEndWithTheLeadership(t *testing.T) {
 		inner := &remoteMember{}
 		inner.offline.Store(true)
 		cfg := testConfig()
-		cfg.BringsUp = func(uint64, raft.ServerID) bool { return leads.Load() }
+		cfg.ReplicatesTo = func(uint64, raft.ServerID) bool { return leads.Load() }
 		tr := newTransport(t.Context(), inner, cfg)
 		for _, args := range []raft.AppendEntriesRequest{{Term: 1, PrevLogEntry: 7}, {Term: 1}} {
 			leads.Store(true)
