@@ -63,7 +63,7 @@ func checkReadIndex(index, had uint64) error {
 	if index >= had {
 		return nil
 	}
-	return journal.OtherHistoryf("the other members have committed entries up to %d, but this node had applied entry %d", index, had)
+	return journal.Divergedf("the other members have committed entries up to %d, but this node had applied entry %d", index, had)
 }
 
 // checkSnapshotRows checks that next, the rows of a snapshot with the given index, may replace now, the current
@@ -79,7 +79,7 @@ func checkSnapshotRows(now, next pebble.Reader, index uint64) error {
 	}
 	key, err := catalog.MissingRow(now, next, at.Time)
 	if key != nil {
-		err = errors.Join(journal.OtherHistoryf("the other members' snapshot of entry %d lacks row %q", at.Index, key), err)
+		err = errors.Join(journal.Divergedf("the other members' snapshot of entry %d lacks row %q", at.Index, key), err)
 	}
 	return err
 }

@@ -126,7 +126,7 @@ func (r *Raft) learnFromMirrors() error {
 			r.log.Warn("cannot open the registry mirror", "dir", dir, "err", err)
 			continue
 		}
-		if err := r.journal.Learn(m.journal); err != nil {
+		if err := r.journal.CatchUpFromMirror(m.journal); err != nil {
 			return errors.Join(fmt.Errorf("registry in %s, mirror in %s: %w", r.cfg.Dir, dir, err), m.close())
 		}
 		if r.mirroring.now != nil || r.beginMirror(m) != nil {

@@ -27,7 +27,7 @@ type MirrorInfo struct {
 // LookAtMirror returns the owner and the log position of the mirror in dir. It modifies nothing.
 func LookAtMirror(dir string) (MirrorInfo, error) {
 	fs := Config{}.withDefaults().fs
-	seen, err := journal.Look(fs, dir)
+	seen, err := journal.ReadSummary(fs, dir)
 	if err != nil {
 		return MirrorInfo{}, fmt.Errorf("mirror in %s: %w", dir, err)
 	}

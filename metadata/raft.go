@@ -198,7 +198,7 @@ func (r *Raft) link() link.Config {
 // checkConflictingEntries takes the registry out of service if a leader sends an entry that differs from the local
 // entry with the same index and term. That means that the metadata has diverged (see diverged.go).
 func (r *Raft) checkConflictingEntries(entries []*raft.Log) error {
-	err := r.journal.Log.CheckTwins(entries)
+	err := r.journal.Log.CheckConflicts(entries)
 	if err != nil {
 		r.fail(err)
 	}

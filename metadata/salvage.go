@@ -104,7 +104,7 @@ func (v *salvage) note(name string, err error) error {
 
 func (v *salvage) search(sources SalvageSources) (err error) {
 	fs, dir := v.cfg.fs, v.cfg.Dir
-	if seen, err := journal.Look(fs, dir); err == nil && seen.Owner != v.cfg.owner() {
+	if seen, err := journal.ReadSummary(fs, dir); err == nil && seen.Owner != v.cfg.owner() {
 		return fmt.Errorf("%w: it belongs to server %s of cluster %s", ErrInvalid, seen.Owner.Server, seen.Owner.Cluster)
 	}
 	if v.log, err = journal.Salvage(fs, dir); err != nil {
@@ -182,7 +182,7 @@ func (v *salvage) addArchive() error {
 }
 
 func (v *salvage) addMirror(dir string) error {
-	if seen, err := journal.Look(v.cfg.fs, dir); err != nil || seen.Owner != v.cfg.owner() {
+	if seen, err := journal.ReadSummary(v.cfg.fs, dir); err != nil || seen.Owner != v.cfg.owner() {
 		return nil
 	}
 	log, err := journal.Salvage(v.cfg.fs, dir)

@@ -12,8 +12,8 @@ import (
 // which side is right. An operator must do that.
 var ErrOtherHistory = errors.New("the copies of the registry have diverged")
 
-// OtherHistoryf returns an error that wraps ErrOtherHistory and describes the evidence.
-func OtherHistoryf(format string, args ...any) error {
+// Divergedf returns an error that wraps ErrOtherHistory and describes the evidence.
+func Divergedf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrOtherHistory, fmt.Sprintf(format, args...))
 }
 
@@ -49,13 +49,13 @@ func (c *Log) checkNotApplied(from uint64) error {
 	if err != nil || applied < from {
 		return err
 	}
-	return OtherHistoryf("the other members lack the entries from %d on, but this node has applied entry %d", from, applied)
+	return Divergedf("the other members lack the entries from %d on, but this node has applied entry %d", from, applied)
 }
 
-// CheckTwins compares the checksums of entries from a leader with those of the local entries that have the same
+// CheckConflicts compares the checksums of entries from a leader with those of the local entries that have the same
 // index and term, and returns ErrOtherHistory if any differ. Raft assumes that such entries are equal, because a
 // term has only one leader. That assumption fails if a voter has forgotten its vote and voted twice.
-func (c *Log) CheckTwins(entries []*raft.Log) error {
+func (c *Log) CheckConflicts(entries []*raft.Log) error {
 	for _, e := range entries {
 		var own raft.Log
 		if !c.has(e.Index) || c.GetLog(e.Index, &own) != nil {
@@ -69,7 +69,7 @@ func (c *Log) CheckTwins(entries []*raft.Log) error {
 			return nil // corrupted in transit; StoreLogs reports that error
 		}
 		if ours, err := unseal(&own); err == nil && ours.sum != theirs.sum {
-			return OtherHistoryf("term %d has two entries %d", e.Term, e.Index)
+			return Divergedf("term %d has two entries %d", e.Term, e.Index)
 		}
 	}
 	return nil

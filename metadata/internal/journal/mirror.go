@@ -155,12 +155,12 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	return end, nil
 }
 
-// Learn copies to j the entries and the term that mirror has and j lacks. The mirror can be ahead if a crash came
+// CatchUpFromMirror copies to j the entries and the term that mirror has and j lacks. The mirror can be ahead if a crash came
 // between the two parallel writes, or if j is a stale copy, for example from a VM snapshot. The logs are compared
 // as in a Raft election: the log with the higher last term is newer, and for equal terms the longer log is newer.
 // Learn returns ErrOlder if the mirror is newer but does not continue the log of j. It must be called before Raft
 // starts.
-func (j *Journal) Learn(mirror *Journal) error {
+func (j *Journal) CatchUpFromMirror(mirror *Journal) error {
 	ours, theirs := j.Log, mirror.Log
 	term, last := ours.term, ours.Last()
 	if last == 0 {
@@ -274,15 +274,15 @@ func (j *Journal) Restore(mirror *Journal) error {
 	return j.Votes.adopt(v)
 }
 
-// Seen summarizes a journal: its owner, its current term, and a lower bound for its last log index.
-type Seen struct {
+// Summary summarizes a journal: its owner, its current term, and a lower bound for its last log index.
+type Summary struct {
 	Owner codec.Owner
 	Term  uint64
 	Last  uint64
 }
 
-// Look returns a summary of the journal in dir. It reads only the vote and witness files.
-func Look(fs vfs.FS, dir string) (s Seen, err error) {
+// ReadSummary returns a summary of the journal in dir. It reads only the vote and witness files.
+func ReadSummary(fs vfs.FS, dir string) (s Summary, err error) {
 	b, err := readSector(fs, dir, VoteName)
 	if err != nil {
 		return s, err
@@ -295,7 +295,7 @@ func Look(fs vfs.FS, dir string) (s Seen, err error) {
 		return s, err
 	}
 	seen, err := decodeWitness(b)
-	return Seen{v.owner, v.term, seen.last}, err
+	return Summary{v.owner, v.term, seen.last}, err
 }
 
 func readSector(fs vfs.FS, dir, name string) ([]byte, error) {

@@ -63,7 +63,7 @@ func (j *Journal) verifySectors() error {
 	defer j.Log.writeMu.unlock()
 	j.Votes.writeMu.lock()
 	defer j.Votes.writeMu.unlock()
-	_, err := Look(j.Log.cfg.FS, j.Log.cfg.Dir)
+	_, err := ReadSummary(j.Log.cfg.FS, j.Log.cfg.Dir)
 	return err
 }
 
