@@ -220,7 +220,7 @@ func (c Config) rows(fs vfs.FS, fail func(error)) snapshot.StateConfig {
 
 // snapshots returns the configuration of the snapshot store.
 func (c Config) snapshots() snapshot.StoreConfig {
-	return snapshot.StoreConfig{FS: c.fs, Dir: filepath.Join(c.Dir, "snapshots"), Log: c.Logger, Patience: link.CallTimeout, Stalled: func() {}}
+	return snapshot.StoreConfig{FS: c.fs, Dir: filepath.Join(c.Dir, "snapshots"), Log: c.Logger, StallTimeout: link.CallTimeout, Stalled: func() {}}
 }
 
 func (c Config) withDefaults() Config {

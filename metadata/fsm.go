@@ -144,7 +144,7 @@ func (f *fsm) applyGuarded(logs []*raft.Log, answers []any) (err error) {
 			panic(p)
 		}
 		if p != nil {
-			f.state.GiveUp()
+			f.state.MarkFailed()
 			err = fmt.Errorf("%w: rows: %w", ErrDiskFault, cause)
 		}
 	}()

@@ -316,7 +316,7 @@ func (r *Raft) mirrorTo(dir string) error {
 	if err != nil {
 		return err
 	}
-	if claim := m.snapshots.Claim(); claim > r.journal.Log.Last() {
+	if claim := m.snapshots.HighestIndex(); claim > r.journal.Log.Last() {
 		r.closeOrAbandon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
@@ -352,7 +352,7 @@ func (r *Raft) refresh(m *mirror) error {
 		return fmt.Errorf("%s: %w", m.dir, err)
 	}
 	log, first := m.journal.Log, r.journal.Log.First()
-	if to := min(m.snapshots.Reaches()+1, first); to > log.First() {
+	if to := min(m.snapshots.Oldest()+1, first); to > log.First() {
 		return log.DeleteRange(log.First(), to-1)
 	}
 	return nil

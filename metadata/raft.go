@@ -138,7 +138,7 @@ func (r *Raft) openCopy() (err error) {
 		return err
 	}
 	files := cfg.journal()
-	files.Covered, files.Fail = r.snapshots.Claim, r.fail
+	files.Covered, files.Fail = r.snapshots.HighestIndex, r.fail
 	if r.journal, err = journal.Open(files); err != nil {
 		return err
 	}
@@ -391,7 +391,7 @@ func (r *Raft) endRaft() error {
 	ended := make(chan error, 1)
 	go func() { ended <- r.raft.Shutdown().Error() }()
 	var timeout <-chan time.Time // nil, so there is no timeout, unless Pebble has failed
-	if r.state.GaveUp() {
+	if r.state.HasFailed() {
 		timeout = time.After(shutdownTimeout)
 	}
 	select {

@@ -29,14 +29,14 @@ func (r *Raft) reconcileCopy() error {
 		}
 		err = r.startFrom(list[0])
 		if err == nil {
-			r.snapshots.KnowTables(list[0].ID, r.state)
+			r.snapshots.ReuseChecksums(list[0].ID, r.state)
 		}
 		if !errors.Is(err, ErrDamaged) {
 			return err
 		}
 		r.snapshots.Dismiss(list[0].ID, err)
 	}
-	rows, claim := r.fsm.machine.Position().Index, r.snapshots.Claim()
+	rows, claim := r.fsm.machine.Position().Index, r.snapshots.HighestIndex()
 	if r.journal.Log.Last() >= claim && r.logFollows(0) == nil {
 		return nil // the registry is new, or the log still has every entry
 	}
@@ -70,7 +70,7 @@ func (r *Raft) logFollows(index uint64) error {
 	if index < removed || last > index && first > index+1 {
 		return disk.Damagef("snapshot", "no snapshot covers the gap between entry %d and the start of the log at %d; %d snapshots were removed", index, first, removed)
 	}
-	if claim := r.snapshots.Claim(); max(last, r.fsm.machine.Position().Index) < claim {
+	if claim := r.snapshots.HighestIndex(); max(last, r.fsm.machine.Position().Index) < claim {
 		return disk.Damagef("snapshot", "it had entry %d, but the log and the rows end earlier", claim)
 	}
 	return nil

@@ -78,7 +78,7 @@ func (s *State) failWith(reason error) {
 // callUnlessFailed returns the reason for the failure and leaves call running. This is needed because opening and
 // closing a database wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
 func (s *State) callUnlessFailed(call func() error) error {
-	if s.GaveUp() {
+	if s.HasFailed() {
 		return cmp.Or(context.Cause(s.alive), errDatabaseFailed)
 	}
 	done := make(chan error, 1)
@@ -98,7 +98,7 @@ func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error
 	opts.Experimental.CompactionScheduler = gate
 	var db *pebble.DB
 	err := s.callUnlessFailed(func() (err error) {
-		if db, err = pebble.Open(path, opts); err == nil && !s.GaveUp() {
+		if db, err = pebble.Open(path, opts); err == nil && !s.HasFailed() {
 			gate.open()
 		}
 		return err

@@ -93,9 +93,9 @@ func (s *Store) Newest() uint64 {
 	return 0
 }
 
-// Reaches returns the log index of the oldest undamaged snapshot, or 0 if there is none. Every undamaged snapshot
+// Oldest returns the log index of the oldest undamaged snapshot, or 0 if there is none. Every undamaged snapshot
 // covers the log up to that index.
-func (s *Store) Reaches() (index uint64) {
+func (s *Store) Oldest() (index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.stored { // s.stored is sorted newest first

@@ -45,7 +45,7 @@ func (s *Sink) Write(p []byte) (int, error) {
 		}
 		s.in = newReceiver(s.store.cfg.FS, s.rows())
 	}
-	s.stallTimer.Reset(s.store.cfg.Patience)
+	s.stallTimer.Reset(s.store.cfg.StallTimeout)
 	n, err := s.in.Write(p)
 	if err == nil && s.in.done() {
 		s.stopStallTimer()

@@ -71,7 +71,7 @@ func (s *testNode) reopenWith(timeout time.Duration, stalled func()) {
 	s.t.Helper()
 	var err error
 	s.snapshots, err = OpenStore(StoreConfig{
-		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), Patience: timeout, Stalled: stalled,
+		FS: s.fs, Dir: "/registry/snapshots", Log: slog.New(slog.DiscardHandler), StallTimeout: timeout, Stalled: stalled,
 	})
 	if err != nil {
 		s.t.Fatal(err)
@@ -439,14 +439,14 @@ func TestTablesKeepTheirChecksums(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newTestNode(t, fs)
-	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
+	b.snapshots.ReuseChecksums(b.snapshots.stored[0].id(), b.state)
 	if !maps.Equal(b.state.current.sums, first) {
 		t.Errorf("after a restart: sums %v, want %v", b.state.current.sums, first)
 	}
 	a.state = b.state // the old State is already closed, and must not be closed again in the cleanup
 	b.state.current.number++
 	b.state.current.sums = nil
-	b.snapshots.KnowTables(b.snapshots.stored[0].id(), b.state)
+	b.snapshots.ReuseChecksums(b.snapshots.stored[0].id(), b.state)
 	if b.state.current.sums != nil {
 		t.Error("tables of other rows got the sums")
 	}

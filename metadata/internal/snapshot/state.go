@@ -154,7 +154,7 @@ func (s *State) open(number uint64) (*Database, error) {
 	// size, but allow at least four.
 	opts.MemTableStopWritesThreshold = min(opts.MemTableStopWritesThreshold, max(4, int(2*opts.Cache.MaxSize()/int64(opts.MemTableSize))))
 	defer func() {
-		if !s.GaveUp() { // after a failure, an abandoned pebble.Open may still be using the cache
+		if !s.HasFailed() { // after a failure, an abandoned pebble.Open may still be using the cache
 			opts.Cache.Unref() // the database holds its own reference
 		}
 	}()
@@ -191,12 +191,12 @@ func openError(err error) error {
 // use it. Other goroutines must use Acquire.
 func (s *State) DB() *pebble.DB { return s.current.DB }
 
-// GiveUp marks the database as failed, for example after it has panicked. A failed database is never closed,
+// MarkFailed marks the database as failed, for example after it has panicked. A failed database is never closed,
 // because it may still hold its internal locks.
-func (s *State) GiveUp() { s.failWith(errDatabaseFailed) }
+func (s *State) MarkFailed() { s.failWith(errDatabaseFailed) }
 
-// GaveUp reports whether the database has failed.
-func (s *State) GaveUp() bool { return s.dead.Load() }
+// HasFailed reports whether the database has failed.
+func (s *State) HasFailed() bool { return s.dead.Load() }
 
 // Acquire returns the current database, which the caller must pass to Release. It returns false once the State is
 // closed.
@@ -229,7 +229,7 @@ func (s *State) Flush() {
 		return
 	}
 	defer s.Release(d)
-	if !s.GaveUp() {
+	if !s.HasFailed() {
 		_, _ = d.DB.AsyncFlush()
 	}
 }
@@ -327,7 +327,7 @@ const closeFlushTimeout = 3 * time.Second
 // memtables first, so that the next start does not have to replay the Raft log.
 func (s *State) Close() error {
 	err := s.closeCurrent()
-	if s.GaveUp() {
+	if s.HasFailed() {
 		return s.locks.release() // the failure has already been reported
 	}
 	return err
@@ -341,7 +341,7 @@ func (s *State) closeCurrent() error {
 		d.idle.Wait()
 	}
 	s.mu.Unlock()
-	if d == nil || s.GaveUp() {
+	if d == nil || s.HasFailed() {
 		return nil
 	}
 	if flushed, err := d.DB.AsyncFlush(); err == nil {

@@ -54,11 +54,11 @@ type StoreConfig struct {
 	Dir string
 	Log *slog.Logger
 
-	// Patience is how long the Store waits for more data while it receives a snapshot from another node. After
+	// StallTimeout is how long the Store waits for more data while it receives a snapshot from another node. After
 	// that time, it calls Stalled, which should abort the transfer. A stalled transfer blocks Raft's main loop, so
 	// this node cannot vote until the transfer ends.
-	Patience time.Duration
-	Stalled  func()
+	StallTimeout time.Duration
+	Stalled      func()
 }
 
 // storedSnapshot describes the directory of one snapshot. Its index, number and manifest do not change once the
@@ -181,7 +181,7 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	if err != nil {
 		return nil, err // do not return a nil *Sink in a non-nil interface
 	}
-	sink.stallTimer = time.AfterFunc(s.cfg.Patience, s.cfg.Stalled)
+	sink.stallTimer = time.AfterFunc(s.cfg.StallTimeout, s.cfg.Stalled)
 	return sink, nil
 }
 
@@ -383,10 +383,10 @@ func (s *Store) Dismiss(id string, err error) {
 	}
 }
 
-// KnowTables passes the table checksums of the snapshot id to the newly opened database of rows, if the snapshot
+// ReuseChecksums passes the table checksums of the snapshot id to the newly opened database of rows, if the snapshot
 // was taken from that same database. The next checkpoint then does not have to read those tables again. The
 // snapshot must exist.
-func (s *Store) KnowTables(id string, rows *State) {
+func (s *Store) ReuseChecksums(id string, rows *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.stored, func(o *storedSnapshot) bool { return o.id() == id })
@@ -395,8 +395,8 @@ func (s *Store) KnowTables(id string, rows *State) {
 	}
 }
 
-// Claim returns the highest log index of any snapshot, including damaged snapshots.
-func (s *Store) Claim() (index uint64) {
+// HighestIndex returns the highest log index of any snapshot, including damaged snapshots.
+func (s *Store) HighestIndex() (index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.stored {
