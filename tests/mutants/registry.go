@@ -33,7 +33,7 @@ var registryMutants = []mutant{
 		tests: "TestAStaleCopyIsNotAdmitted",
 	}, {
 		name: "a new leader skips its fence", file: "metadata/leader.go",
-		old:   "if _, err := r.proposeBatch(txn.Pack{}); err != nil || r.raft.CurrentTerm() != term {",
+		old:   "if _, err := r.proposeBatch(txn.CommandBatch{}); err != nil || r.raft.CurrentTerm() != term {",
 		new:   "if r.raft.CurrentTerm() != term {",
 		tests: "TestALeaderBeforeItsFenceAnswersNothing",
 	}, {
@@ -180,7 +180,7 @@ var registryMutants = []mutant{
 	}, {
 		name: "parts go with the first of their names", file: "metadata/internal/catalog/objects/copy.go",
 		old:   "	case 0:\n		return m.DiscardUpload(id)\n	case 1:",
-		new:   "	case 0, 1:\n		return errors.Join(m.DiscardUpload(id), m.Delete(NamesKey(id)))\n	case ^uint64(0):",
+		new:   "	case 0, 1:\n		return errors.Join(m.DiscardUpload(id), m.Delete(RefCountKey(id)))\n	case ^uint64(0):",
 		tests: "TestPartsAreFreedWithTheLastReference|TestStateMachineFollowsTheModel",
 		in:    catalog,
 	}, {
