@@ -133,7 +133,7 @@ type RunWriter interface {
 type RunReader interface {
 	Reader
 	// NextRun reads the next blocks into buf, verifies them, and appends them to dst as subslices of buf. Each
-	// block needs layout.BlockRoom bytes of buf.
+	// block needs layout.BlockBufferSize bytes of buf.
 	//
 	// NextRun returns at least one block, or the error that Next would return. It returns further blocks only if
 	// they are readily available, so a short result does not mean that the range has ended.

@@ -206,7 +206,7 @@ func (r *diskReader) Next(buf []byte) (int, error) {
 // NextRun implements RunReader. It returns only blocks that are adjacent on the drive, and stops before a damaged
 // block, which the next call reports.
 func (r *diskReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
-	n := min(int64(len(buf)/layout.BlockRoom), r.end-r.next, r.chunk.adjacentFrames(r.next))
+	n := min(int64(len(buf)/layout.BlockBufferSize), r.end-r.next, r.chunk.adjacentFrames(r.next))
 	if n > 1 && !r.closed && r.ctx.Err() == nil {
 		if run := r.readTogether(buf, n, dst); len(run) > len(dst) {
 			return run, nil

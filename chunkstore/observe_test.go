@@ -44,7 +44,7 @@ func TestObserveReportsDriveLatency(t *testing.T) {
 	must(w.Commit())
 	r, err := d.Open(t.Context(), layout.ChunkID{}, 0, 1)
 	must(err)
-	_, err = r.Next(make([]byte, layout.BlockRoom))
+	_, err = r.Next(make([]byte, layout.BlockBufferSize))
 	must(err)
 	must(r.Close())
 	must(d.Close())

@@ -144,7 +144,7 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	left := plan.ViewWithout(topology, r.nodes, []layout.StoreID{{2}, {3}})
 	problems := func(count plan.PartCounter) int {
 		var v admin.StopVerdict
-		r.must(plan.JudgeParts(ctx, left, count, &v))
+		r.must(plan.EvaluateParts(ctx, left, count, &v))
 		return len(v.Problems)
 	}
 	got := map[string]int{

@@ -83,7 +83,7 @@ func (n *Node) needsSlowDrives(view *layout.View) bool {
 
 // rescuable reports whether uploads are refused only because the healthy drives share no group.
 func rescuable(t metadata.Topology, view *layout.View) bool {
-	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil || errors.Is(err, layout.ErrNoRoom) {
+	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil || errors.Is(err, layout.ErrDrivesFull) {
 		return false
 	}
 	healthy := 0

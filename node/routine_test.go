@@ -180,7 +180,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	view, drive := plan.ViewWithout(topology, r.nodes, nil), layout.StoreID{1}
 	change := func(duty metadata.DutyState) func() error {
 		return func() error {
-			_, _, err := plan.JudgeStore(ctx, plan.CounterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
+			_, _, err := plan.EvaluateDriveChange(ctx, plan.CounterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
 			return err
 		}
 	}
@@ -197,7 +197,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 			_, err := countSlotBytes(ctx, r.PartTallies, topology)
 			return err
 		},
-		"check before a stop":      func() error { return plan.JudgeParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
+		"check before a stop":      func() error { return plan.EvaluateParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
 		"check before a drain":     change(metadata.DutyDraining),
 		"check before marking out": change(metadata.DutyOut),
 		"check before a scheme change": func() error {

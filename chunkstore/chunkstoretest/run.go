@@ -114,7 +114,7 @@ func ReadRuns(ctx context.Context, s chunkstore.Store, id layout.ChunkID, first,
 		return nil, errors.ErrUnsupported
 	}
 	var content []byte
-	buf := make([]byte, atOnce*layout.BlockRoom)
+	buf := make([]byte, atOnce*layout.BlockBufferSize)
 	for {
 		blocks, err := runs.NextRun(buf, nil)
 		switch {

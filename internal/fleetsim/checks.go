@@ -99,7 +99,7 @@ func (c *cluster) necessary() float64 {
 		loads += max(has[d]-c.had[d], 0)
 	}
 	for _, before := range c.groups {
-		for g := range layout.Successors(c.topology().Groups, before.ID) {
+		for g := range layout.CurrentGroups(c.topology().Groups, before.ID) {
 			if before.Ended {
 				break
 			}

@@ -71,7 +71,7 @@ func TestMovementIsMinimal(t *testing.T) {
 			if slot < 0 {
 				continue
 			}
-			to, ok := f.Plan(groups).Successor(GroupID(i), uint8(slot))
+			to, ok := f.Plan(groups).NextHolder(GroupID(i), uint8(slot))
 			if !ok {
 				t.Fatalf("no drive takes slot %d of group %d", slot, i)
 			}
@@ -126,14 +126,14 @@ func TestANodeTakesTwoSlotsOnlyIfItMust(t *testing.T) {
 	second := Candidate{Store: NewStoreID(), Node: f.Takers[0].Node, Zone: "a", CapacityBytes: 1 << 40}
 	f.Takers, f.Places[second.Store] = append(f.Takers, second), second
 	of := func(c Candidate) uint8 { return uint8(slices.Index(groups[0].Slots, c.Store)) }
-	if to, ok := f.Plan(groups).Successor(0, of(f.Takers[1])); !ok || to != second.Store {
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != second.Store {
 		t.Errorf("a slot goes to %s, %t; there is one store without one", to, ok)
 	}
-	if to, ok := f.Plan(groups).Successor(0, of(f.Takers[0])); !ok || to != second.Store {
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[0])); !ok || to != second.Store {
 		t.Errorf("the other store of the node does not take its slot: %s, %t", to, ok)
 	}
 	free := f.add(6, 1, 1<<40)
-	if to, ok := f.Plan(groups).Successor(0, of(f.Takers[1])); !ok || to != free.Store {
+	if to, ok := f.Plan(groups).NextHolder(0, of(f.Takers[1])); !ok || to != free.Store {
 		t.Errorf("a slot goes to %s, %t; there is a free node", to, ok)
 	}
 }
@@ -163,7 +163,7 @@ func TestStoresOfANodeShareItsSlots(t *testing.T) {
 			f.Takers = slices.DeleteFunc(f.Takers, func(c Candidate) bool { return c == lost })
 			for i := range groups {
 				if slot := slices.Index(groups[i].Slots, lost.Store); slot >= 0 {
-					if to, ok := f.Plan(groups).Successor(GroupID(i), uint8(slot)); ok {
+					if to, ok := f.Plan(groups).NextHolder(GroupID(i), uint8(slot)); ok {
 						groups[i].Slots = slices.Clone(groups[i].Slots)
 						groups[i].Slots[slot] = to
 					}
@@ -209,14 +209,14 @@ func TestASlotAvoidsTheFormerNodeOfAMovingSlot(t *testing.T) {
 	f.Takers = []Candidate{second, f.Takers[7]}
 	g.Moves = make([]Move, 6)
 	g.Moves[0] = Move{Former: former.Store, Epoch: 2}
-	if to, ok := f.Plan([]Group{g}).Successor(0, 1); !ok || to != f.Takers[1].Store {
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != f.Takers[1].Store {
 		t.Errorf("slot 1 goes to %s, %t; the other node is free", to, ok)
 	}
-	if to, ok := f.Plan([]Group{g}).Successor(0, 0); !ok || to != second.Store {
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 0); !ok || to != second.Store {
 		t.Errorf("slot 0 goes to %s, %t; its own chunks are there", to, ok)
 	}
 	f.Takers = f.Takers[:1]
-	if to, ok := f.Plan([]Group{g}).Successor(0, 1); !ok || to != second.Store {
+	if to, ok := f.Plan([]Group{g}).NextHolder(0, 1); !ok || to != second.Store {
 		t.Errorf("slot 1 goes to %s, %t; there is one node only", to, ok)
 	}
 }

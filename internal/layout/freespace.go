@@ -99,9 +99,9 @@ func (p *Plan) countAvailable() {
 	}
 }
 
-// Room returns the total space, in bytes, that the takers have available for further slots. Fleet.Bytes must be
+// AvailableBytes returns the total space, in bytes, that the takers have available for further slots. Fleet.Bytes must be
 // set.
-func (p *Plan) Room() (bytes int64) {
+func (p *Plan) AvailableBytes() (bytes int64) {
 	for _, available := range p.available {
 		bytes += max(available, 0)
 	}

@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// ErrNoMargin means that no placement group has enough writable drives to store a part with redundancy.
-var ErrNoMargin = errors.New("too few writable drives")
+// ErrTooFewDrives means that no placement group has enough writable drives to store a part with redundancy.
+var ErrTooFewDrives = errors.New("too few writable drives")
 
-// ErrNoRoom wraps ErrNoMargin. It means that the part could be placed if the full drives had free space.
-var ErrNoRoom = fmt.Errorf("%w: drives are full", ErrNoMargin)
+// ErrDrivesFull wraps ErrTooFewDrives. It means that the part could be placed if the full drives had free space.
+var ErrDrivesFull = fmt.Errorf("%w: drives are full", ErrTooFewDrives)
 
 // SmallPartSize is the size, in bytes, of the largest part that may be stored as full copies (scheme 1+m) instead
 // of being erasure-coded. Such a part is a single block, so it costs one write on each of m+1 drives. The
@@ -40,16 +40,16 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 // before parity shards. It never uses a group that has fewer writable slots than its scheme has data shards. In a
 // group with BySize, a smaller part gets fewer data shards.
 //
-// The error wraps ErrNoMargin. It also wraps ErrNoRoom if a lack of free space is the only obstacle.
+// The error wraps ErrTooFewDrives. It also wraps ErrDrivesFull if a lack of free space is the only obstacle.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	seed := mix(binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:]))
 	group, slots := chooseGroup(v, seed, v.Writable)
 	scheme, ok := schemeFor(group.Scheme, len(slots), v.copies(size))
 	if !ok {
-		lacks := ErrNoMargin
+		lacks := ErrTooFewDrives
 		ifNotFull, slotsIfNotFull := chooseGroup(v, seed, v.writableOrFull)
 		if _, ok := schemeFor(ifNotFull.Scheme, len(slotsIfNotFull), v.copies(size)); ok {
-			lacks = ErrNoRoom
+			lacks = ErrDrivesFull
 		}
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
 			lacks, len(slots), ifNotFull.Scheme.Total(), ifNotFull.Scheme, ifNotFull.Scheme.FewestStores())

@@ -41,7 +41,7 @@ func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
 		scheme Scheme
 		down   int
 		size   int64
-		want   Scheme // zero if Place must return ErrNoMargin
+		want   Scheme // zero if Place must return ErrTooFewDrives
 	}{
 		{"all up", Scheme{4, 2}, 0, large, Scheme{4, 2}},
 		{"size unknown", Scheme{4, 2}, 0, -1, Scheme{4, 2}},
@@ -66,8 +66,8 @@ func TestPlaceNarrowsTheSchemeToWhatIsUp(t *testing.T) {
 			}
 			p, err := Place(v, NewAttemptID(1, 2, 3), tc.size)
 			if tc.want == (Scheme{}) {
-				if !errors.Is(err, ErrNoMargin) {
-					t.Fatalf("Place = %v, %v; want ErrNoMargin", p.Scheme, err)
+				if !errors.Is(err, ErrTooFewDrives) {
+					t.Fatalf("Place = %v, %v; want ErrTooFewDrives", p.Scheme, err)
 				}
 				return
 			}
@@ -86,11 +86,11 @@ func TestFullIsNotDown(t *testing.T) {
 	}{
 		{0, 0, nil},
 		{2, 0, nil},
-		{3, 0, ErrNoRoom},
-		{6, 0, ErrNoRoom},
-		{2, 1, ErrNoRoom}, // either the offline node or more free space would be enough
-		{1, 3, ErrNoMargin},
-		{0, 3, ErrNoMargin},
+		{3, 0, ErrDrivesFull},
+		{6, 0, ErrDrivesFull},
+		{2, 1, ErrDrivesFull}, // either the offline node or more free space would be enough
+		{1, 3, ErrTooFewDrives},
+		{0, 3, ErrTooFewDrives},
 	}
 	for _, tc := range tests {
 		v := testView(t, Scheme{4, 2}, 6, 1)
@@ -102,7 +102,7 @@ func TestFullIsNotDown(t *testing.T) {
 		}
 		for _, size := range []int64{1, 5 << 20, -1} {
 			_, err := Place(v, NewAttemptID(1, 2, 3), size)
-			if !errors.Is(err, tc.want) || errors.Is(err, ErrNoRoom) != errors.Is(tc.want, ErrNoRoom) {
+			if !errors.Is(err, tc.want) || errors.Is(err, ErrDrivesFull) != errors.Is(tc.want, ErrDrivesFull) {
 				t.Errorf("%d full, %d down, %d bytes: %v, want %v", tc.full, tc.down, size, err, tc.want)
 			}
 		}
@@ -121,7 +121,7 @@ func TestPlaceKeepsItsPromises(t *testing.T) {
 		attempt := NewAttemptID(Incarnation(rnd.Uint32()), RegistryTime(rnd.Uint64N(1<<40)), rnd.Uint64())
 		p, err := Place(v, attempt, rnd.Int64N(1<<20)-1)
 		if err != nil {
-			if !errors.Is(err, ErrNoMargin) {
+			if !errors.Is(err, ErrTooFewDrives) {
 				t.Fatal(err)
 			}
 			continue

@@ -152,7 +152,7 @@ func (p *Plan) hold(i int32, more int) {
 	}
 }
 
-// Successor chooses the drive that should take over a slot. It considers the takers that hold no slot of the
+// NextHolder chooses the drive that should take over a slot. It considers the takers that hold no slot of the
 // group and have enough free space, and prefers, in this order:
 //
 //   - a node with the fewest other slots of the group;
@@ -161,7 +161,7 @@ func (p *Plan) hold(i int32, more int) {
 //   - the drive with the fewest slots for its capacity.
 //
 // ok is false if no drive qualifies.
-func (p *Plan) Successor(group GroupID, slot uint8) (to StoreID, ok bool) {
+func (p *Plan) NextHolder(group GroupID, slot uint8) (to StoreID, ok bool) {
 	i, ok := p.nextHolderOf(group, slot)
 	if !ok {
 		return StoreID{}, false
@@ -173,7 +173,7 @@ func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
-// bestTaker is like Successor, but calls accept on each taker instead of checking its free space.
+// bestTaker is like NextHolder, but calls accept on each taker instead of checking its free space.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
 	if p.byLoad.order == nil {
 		p.byLoad = newRanking(len(p.takers), p.load)

@@ -66,7 +66,7 @@ func (f *Fleet) slowBalance(groups []Group) (Change, bool) {
 	return Change{}, false
 }
 
-// costs returns the values that Plan.Successor minimizes, the most significant first. ok is false if the drive is
+// costs returns the values that Plan.NextHolder minimizes, the most significant first. ok is false if the drive is
 // not eligible for the slot.
 func (f *Fleet) costs(held map[StoreID]int, g Group, slot int, to Candidate) (costs []float64, ok bool) {
 	nodes, zones := f.neighbours(g, slot)
@@ -91,7 +91,7 @@ func (f *Fleet) checkNextHolder(t *testing.T, p *Plan, group, slot int) Change {
 			least = costs
 		}
 	}
-	to, ok := p.Successor(g.ID, uint8(slot))
+	to, ok := p.NextHolder(g.ID, uint8(slot))
 	if ok != (least != nil) {
 		t.Fatalf("slot %d of group %d has a next holder: %t; want %t", slot, group, ok, least != nil)
 	}

@@ -99,7 +99,7 @@ func (c Census) BySpare(v *View) map[int]int64 {
 	counts := map[int]int64{}
 	for f, parts := range c {
 		worst, left := math.MaxInt, parts
-		for g, splits := range Successors(v.Groups, f.group) {
+		for g, splits := range CurrentGroups(v.Groups, f.group) {
 			spare := max(bits.OnesCount32(f.slots&reached[g.ID])-int(f.data), -1)
 			if share := parts >> splits; share > 0 {
 				counts[spare] += share

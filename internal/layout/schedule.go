@@ -123,7 +123,7 @@ func (p *Plan) departing() (steps []Step) {
 	return steps
 }
 
-// Replacement chooses a new drive for a slot as Successor does, but only among the drives on which the group
+// Replacement chooses a new drive for a slot as NextHolder does, but only among the drives on which the group
 // keeps its fault tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with
 // enough space, because healing onto fewer machines is better than not healing.
 func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {

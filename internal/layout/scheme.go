@@ -10,9 +10,9 @@ import (
 // checksummed on disk and on the wire, and the size of a full shard.
 const BlockSize = 64 << 10
 
-// BlockRoom is the buffer space, in bytes, that each block needs when several blocks are read at once. It covers
+// BlockBufferSize is the buffer space, in bytes, that each block needs when several blocks are read at once. It covers
 // the block and the framing between blocks on disk or on the wire.
-const BlockRoom = BlockSize + 64
+const BlockBufferSize = BlockSize + 64
 
 // MaxShards is the limit for Data+Parity of a scheme, because the bit mask Layout.Durable has 32 bits.
 const MaxShards = 32

@@ -38,7 +38,7 @@ func TestSharedSpaceIsForecastOnce(t *testing.T) {
 			"remaining":     float64(forecast.Remaining().Payload) / disk / tc.holds,
 			"after freeing": float64(f.UsableAfter(groups, nil).Payload) / disk / tc.holds,
 			"free":          float64(f.FreeBytes()) / disk / tc.disks,
-			"for moves":     float64(f.Plan(groups).Room()) / disk / tc.disks,
+			"for moves":     float64(f.Plan(groups).AvailableBytes()) / disk / tc.disks,
 		} {
 			if share < 0.94 || share > 1 { // the reserves take up to 5%
 				t.Errorf("%q: %s is %.2f times what the disks hold", tc.spaces, what, share)

@@ -61,7 +61,7 @@ func TestSingleCopyStaysOnOneNodeInProportion(t *testing.T) {
 		}
 	}
 	for _, g := range p.Groups {
-		if to, ok := p.Successor(g.ID, 0); !ok || to == joined.Store || g.Survives != LevelNone {
+		if to, ok := p.NextHolder(g.ID, 0); !ok || to == joined.Store || g.Survives != LevelNone {
 			t.Fatalf("group %d survives %s, and its next holder is %s", g.ID, g.Survives, to)
 		}
 	}

@@ -37,10 +37,10 @@ func Resolve(groups []Group, l Layout) GroupID {
 // is not known yet.
 func (v *View) GroupOf(l Layout) (Group, bool) { return v.Group(Resolve(v.Groups, l)) }
 
-// Successors yields the groups that now hold the parts recorded under id: the group itself or, if it was split,
+// CurrentGroups yields the groups that now hold the parts recorded under id: the group itself or, if it was split,
 // all the groups that its splits lead to. Each group comes with the number of splits between id and that group, so
 // it has about n>>splits of the n parts. Groups that have ended or are not in groups are left out.
-func Successors(groups []Group, id GroupID) iter.Seq2[Group, int] {
+func CurrentGroups(groups []Group, id GroupID) iter.Seq2[Group, int] {
 	return func(yield func(Group, int) bool) { yieldCurrentGroups(groups, id, 0, yield) }
 }
 

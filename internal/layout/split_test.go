@@ -58,7 +58,7 @@ func TestSplitsShareThePartsEvenly(t *testing.T) {
 			if recorded.Old {
 				continue
 			}
-			for g, n := range Successors(v.Groups, recorded.ID) {
+			for g, n := range CurrentGroups(v.Groups, recorded.ID) {
 				groups++
 				if share := float64(counts[g.ID]) * (4 << splits) / parts; n != splits-age || math.Abs(share-1) > 0.12 {
 					t.Errorf("placed after %d splits: group %d is %d splits away and has %.2f of its share", age, g.ID, n, share)

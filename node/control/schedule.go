@@ -61,7 +61,7 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 		}
 		p := f.Plan(t.Groups)
 		s.Schedule, s.bytes = p.Schedule(c.cfg.Rebalance), f.Bytes
-		s.available = p.Room()
+		s.available = p.AvailableBytes()
 	}
 	s.keepUntil = c.cfg.Now().Add(min(cacheFactor*c.since(began), maxCountAge))
 	c.planned = s

@@ -22,7 +22,7 @@ func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	pool := &e.buffers[blocks]
 	b, ok := pool.Get().(*buffer)
 	if !ok {
-		b = &buffer{data: make([]byte, blocks*layout.BlockRoom), shards: make([][]byte, 0, blocks), pool: pool}
+		b = &buffer{data: make([]byte, blocks*layout.BlockBufferSize), shards: make([][]byte, 0, blocks), pool: pool}
 	}
 	b.refs, b.using = 1, using
 	return b

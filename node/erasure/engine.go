@@ -61,7 +61,7 @@ type ShardReader interface {
 type RunReader interface {
 	ShardReader
 	// NextRun reads the next shards into buf, and appends them to dst as subslices of buf. Each shard needs
-	// layout.BlockRoom bytes of buf. NextRun returns at least one shard or an error. It returns further shards
+	// layout.BlockBufferSize bytes of buf. NextRun returns at least one shard or an error. It returns further shards
 	// only if they are readily available.
 	NextRun(buf []byte, dst [][]byte) ([][]byte, error)
 }

@@ -167,7 +167,7 @@ func (r *memoryRunReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	r.m.runs[r.index]++
 	r.m.mu.Unlock()
 	had := len(dst)
-	for ; r.err == nil && len(buf) > 0; buf = buf[layout.BlockRoom:] {
+	for ; r.err == nil && len(buf) > 0; buf = buf[layout.BlockBufferSize:] {
 		var n int
 		if n, r.err = r.Next(buf); r.err == nil {
 			dst = append(dst, buf[:n])

@@ -275,19 +275,19 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 // If too few drives remain, place therefore has them tested again before it refuses the write.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
 	place, err := layout.Place(s.cfg.Holders.View(), id, size)
-	if errors.Is(err, layout.ErrNoMargin) {
+	if errors.Is(err, layout.ErrTooFewDrives) {
 		s.cfg.Recheck(ctx)
 		place, err = layout.Place(s.cfg.Holders.View(), id, size)
 	}
 	return place, err
 }
 
-// explainFull returns layout.ErrNoRoom instead of err if a write failed because drives filled up during it, and no
+// explainFull returns layout.ErrDrivesFull instead of err if a write failed because drives filled up during it, and no
 // other drives have enough free space. Otherwise it returns err, which may be nil.
 func (s *Service) explainFull(ctx context.Context, size int64, err error) error {
 	if errors.Is(err, erasure.ErrWriteQuorum) && errors.Is(err, chunkstore.ErrFull) {
 		s.cfg.Recheck(ctx)
-		if _, full := layout.Place(s.cfg.Holders.View(), layout.AttemptID{}, size); errors.Is(full, layout.ErrNoRoom) {
+		if _, full := layout.Place(s.cfg.Holders.View(), layout.AttemptID{}, size); errors.Is(full, layout.ErrDrivesFull) {
 			return full
 		}
 	}

@@ -59,6 +59,6 @@ var passedOn = []error{
 	metadata.ErrVersioned, metadata.ErrRetentionPast, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub,
 	metadata.ErrReplicaBucket,
-	layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
+	layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum, erasure.ErrTooFewShards, shares.ErrBusy,
 	context.DeadlineExceeded, context.Canceled,
 }

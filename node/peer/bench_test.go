@@ -119,7 +119,7 @@ func BenchmarkRead(b *testing.B) {
 				b.Fatal(err)
 			}
 			buffers := sync.Pool{New: func() any {
-				buf := make([]byte, max(1, bench.run)*layout.BlockRoom)
+				buf := make([]byte, max(1, bench.run)*layout.BlockBufferSize)
 				return &buf
 			}}
 			benchmark(b, size, bench.callers, func() error {

@@ -93,7 +93,7 @@ func TestReadErrorsKeepTheirMeaning(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			buf := make([]byte, 4*layout.BlockRoom)
+			buf := make([]byte, 4*layout.BlockBufferSize)
 			for seen := 0; seen < good; {
 				if good%2 > 0 {
 					run, err := r.(chunkstore.RunReader).NextRun(buf, nil)

@@ -90,12 +90,12 @@ func (r *records) payload(buf []byte, size int) error {
 }
 
 // run reads blocks into buf, verifies them, and appends their payloads to dst. It waits for one block, and
-// continues while more have begun to arrive and fit in buf. buf needs layout.BlockRoom bytes for each block. left
+// continues while more have begun to arrive and fit in buf. buf needs layout.BlockBufferSize bytes for each block. left
 // is the maximum number of blocks remaining in the stream, or -1 if that is unknown.
 func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
 	const size = chunkstore.MaxFrameSize + headSize // a frame and the head of the next record
-	const _ = uint(layout.BlockRoom - size - endSize)
-	if fit := int64(len(buf) / layout.BlockRoom); left < 0 || left > fit {
+	const _ = uint(layout.BlockBufferSize - size - endSize)
+	if fit := int64(len(buf) / layout.BlockBufferSize); left < 0 || left > fit {
 		buf = buf[:fit*size] // do not read part of a block that would not fit
 	} else {
 		buf = buf[:left*size+endSize]

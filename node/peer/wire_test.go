@@ -51,7 +51,7 @@ func readStream(b []byte, frames bool) (payload []byte, blocks int64, size int, 
 func readRuns(b []byte, left int64, atOnce int) (payload []byte, size int, err error) {
 	r := bytes.NewReader(b)
 	in := records{r: r, seal: fuzzSeal}
-	buf := make([]byte, atOnce*layout.BlockRoom)
+	buf := make([]byte, atOnce*layout.BlockBufferSize)
 	for err == nil {
 		var run [][]byte
 		run, err = in.run(buf, left, nil)

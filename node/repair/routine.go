@@ -70,7 +70,7 @@ func (r *routine) mayFreeSlots(view *layout.View) bool {
 	now, grace := r.cfg.Now(), layout.RegistryTime(r.cfg.Grace.Milliseconds())
 	held := r.heldSlots(view)
 	for id := range r.held {
-		for g := range layout.Successors(view.Groups, id.group) {
+		for g := range layout.CurrentGroups(view.Groups, id.group) {
 			switch {
 			case r.holds(g, id.slot):
 			case g.Unsettled(id.slot):
@@ -169,7 +169,7 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	for _, recorded := range view.Groups {
 		from := len(slots)
-		for g := range layout.Successors(view.Groups, recorded.ID) {
+		for g := range layout.CurrentGroups(view.Groups, recorded.ID) {
 			for slot, holder := range g.Slots {
 				if id := (slotID{recorded.ID, uint8(slot)}); holder == h.cfg.Self && !slices.Contains(slots[from:], id) {
 					slots = append(slots, id)

@@ -55,12 +55,12 @@ func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int
 // readRun is the maximum number of blocks that are read at a time.
 const readRun = 4
 
-var runs = sync.Pool{New: func() any { return new([readRun * layout.BlockRoom]byte) }}
+var runs = sync.Pool{New: func() any { return new([readRun * layout.BlockBufferSize]byte) }}
 
 // readWhole passes each block of a chunk to take, and finally checks that the chunk had want bytes. The reader
 // verifies the checksums.
 func readWhole(r chunkstore.Reader, id layout.ChunkID, want int64, take func(block []byte) error) error {
-	buf := runs.Get().(*[readRun * layout.BlockRoom]byte)
+	buf := runs.Get().(*[readRun * layout.BlockBufferSize]byte)
 	defer runs.Put(buf)
 	var run [readRun][]byte
 	var size int64

@@ -159,7 +159,7 @@ var errorTable = []errorRow{
 	{signature.NotImplemented, 501, "", "A header or operation you provided implies functionality that is not implemented"},
 	// A retry does not free any space, so this is not SlowDown.
 	{metadata.ErrFull, 507, insufficientStorage, "The disks that hold the metadata are full. Free space on them; reads and deletes still work."},
-	{layout.ErrNoRoom, 507, insufficientStorage, "The drives are full. Delete objects or add drives; reads and deletes still work."},
+	{layout.ErrDrivesFull, 507, insufficientStorage, "The drives are full. Delete objects or add drives; reads and deletes still work."},
 	// Nothing is known or nothing can be done now; the client may try again.
 	{object.ErrMayExist, 503, unavailable, "The resource was not found, but a node with diverged metadata may have it. Ask the operator to run partctl health."},
 	{fetch.ErrUpstream, 503, unavailable, "The object is not in the bucket, and its mirror source returned an error or did not send a Content-Length"},
@@ -175,7 +175,7 @@ var errorTable = []errorRow{
 	{metadata.ErrObjectChanged, 503, unavailable, "The source kept changing during the copy. Please try again."},
 	{metadata.ErrSlotsMoved, 503, unavailable, "The data was assigned to other drives during the upload. Please try again."},
 	{metadata.ErrAttemptFenced, 503, unavailable, "The upload took too long or this node restarted"},
-	{layout.ErrNoMargin, 503, unavailable, "Too few drives are online to store the data safely"},
+	{layout.ErrTooFewDrives, 503, unavailable, "Too few drives are online to store the data safely"},
 	{erasure.ErrWriteQuorum, 503, unavailable, "The data could not be written to enough drives. Please try again."},
 	{erasure.ErrTooFewShards, 503, unavailable, "Too few drives are available to read the data"},
 	{shares.ErrBusy, 503, slowDown, "Please reduce your request rate."},

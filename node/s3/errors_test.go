@@ -44,7 +44,7 @@ func TestEveryCodeHasARow(t *testing.T) {
 
 // The manual and the health findings promise 507 for full drives and a full registry.
 func TestFullStorageIs507(t *testing.T) {
-	for _, err := range []error{layout.ErrNoRoom, metadata.ErrFull} {
+	for _, err := range []error{layout.ErrDrivesFull, metadata.ErrFull} {
 		if row := rowOf(err); row.status != 507 || row.code != "InsufficientStorage" {
 			t.Errorf("%v: %d %s", err, row.status, string(row.code))
 		}

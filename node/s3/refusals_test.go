@@ -100,6 +100,6 @@ var unprovoked = []error{
 	metadata.ErrBucketReplaced, // see held_test.go
 	metadata.ErrNotYet, metadata.ErrFeedFull, metadata.ErrQuotaExceeded, metadata.ErrBucketRestoring, metadata.ErrRegistryHold,
 	metadata.ErrBucketIndexing, metadata.ErrStub, metadata.ErrReplicaBucket,
-	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrNoRoom, layout.ErrNoMargin, erasure.ErrWriteQuorum,
+	metadata.ErrSlotsMoved, metadata.ErrAttemptFenced, layout.ErrDrivesFull, layout.ErrTooFewDrives, erasure.ErrWriteQuorum,
 	erasure.ErrTooFewShards, shares.ErrBusy, context.DeadlineExceeded, context.Canceled,
 }

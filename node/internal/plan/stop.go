@@ -45,7 +45,7 @@ func (p *Planner) checkStop(ctx context.Context, topology metadata.Topology, sto
 	if leavesOneCopy(members.Members, stop) && !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Mirror != "" }) {
 		v.Problems = append(v.Problems, "writes would be refused because only one copy of the registry would be online")
 	}
-	err = JudgeParts(ctx, left, p.Registry.PartTallies, &v)
+	err = EvaluateParts(ctx, left, p.Registry.PartTallies, &v)
 	v.Problems = append(v.Problems, unhealed(left, nodes)...)
 	if len(v.Problems) > 0 && len(others) > 0 {
 		v.Problems = append(v.Problems, "nodes in maintenance count as stopped until it ends: "+strings.Join(others, ", "))
@@ -110,7 +110,7 @@ func without(view *layout.View, stop []layout.NodeID) *layout.View {
 }
 
 // EvaluateParts updates a verdict with the parts that have less redundancy than their groups.
-func JudgeParts(ctx context.Context, left *layout.View, count PartCounter, v *admin.StopVerdict) error {
+func EvaluateParts(ctx context.Context, left *layout.View, count PartCounter, v *admin.StopVerdict) error {
 	tallies, err := count(ctx)
 	if err != nil {
 		return err

@@ -112,7 +112,7 @@ func TestEvaluateStopCountsMissingChunks(t *testing.T) {
 			left := without(view, stop)
 			v := evaluateStop(left, members, stop)
 			v.Problems = v.Problems[:0] // drop the problems of groups, which TestEvaluateStop covers
-			if err := JudgeParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.tolerance || len(v.Problems) != tc.problems {
+			if err := EvaluateParts(t.Context(), left, records.tallies, &v); err != nil || v.Margin != tc.tolerance || len(v.Problems) != tc.problems {
 				t.Errorf("%+v, %v, want margin %d and %d problems", v, err, tc.tolerance, tc.problems)
 			}
 		})

@@ -50,7 +50,7 @@ var driveStates = map[string]metadata.DutyState{
 
 // planStore says what follows if a store gives up its slots, and others with it.
 func (p *Planner) planStore(ctx context.Context, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (admin.StorePlan, error) {
-	plan, fleet, err := JudgeStore(ctx, CounterFor(p.Registry, t, d.Store, state), t, nodes, d, state)
+	plan, fleet, err := EvaluateDriveChange(ctx, CounterFor(p.Registry, t, d.Store, state), t, nodes, d, state)
 	if err != nil {
 		return plan, err
 	}
@@ -81,7 +81,7 @@ func CounterFor(records PartRecords, t metadata.Topology, id layout.StoreID, sta
 // EvaluateDriveChange is like planStore, but does not estimate the duration. fleet describes the drives after the
 // change, for a forecast. Parts that lack a chunk do not block the change for a draining drive, which still serves
 // reads. They block it for a drive that is down only if they need that drive.
-func JudgeStore(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
+func EvaluateDriveChange(ctx context.Context, count PartCounter, t metadata.Topology, nodes []admin.Node, d admin.StoreDecision, state metadata.DutyState) (plan admin.StorePlan, fleet *layout.Fleet, err error) {
 	tallies, err := count(ctx)
 	if err != nil {
 		return plan, nil, err
@@ -164,9 +164,9 @@ func planSlots(plan *admin.StorePlan, groups []layout.Group, f *layout.Fleet, go
 		}
 	}
 	p := f.Plan(groups)
-	plan.Targets, plan.Room = len(takers), p.Room()
+	plan.Targets, plan.Room = len(takers), p.AvailableBytes()
 	for _, w := range p.ScheduleDepartures().Waiting {
-		switch _, fits := p.Successor(w.Group, w.Slot); {
+		switch _, fits := p.NextHolder(w.Group, w.Slot); {
 		case !slices.Contains(gone, w.From):
 		case fits:
 			narrow++

@@ -120,7 +120,7 @@ func TestEvaluateDriveChangeCountsMissingChunks(t *testing.T) {
 			if tc.change != nil {
 				tc.change(nodes, &records, &topology.Groups[0])
 			}
-			plan, _, err := JudgeStore(t.Context(), records.tallies, topology, nodes, admin.StoreDecision{Store: layout.StoreID{1, tc.store}}, tc.state)
+			plan, _, err := EvaluateDriveChange(t.Context(), records.tallies, topology, nodes, admin.StoreDecision{Store: layout.StoreID{1, tc.store}}, tc.state)
 			if err != nil || plan.Margin != tc.tolerance || plan.Bytes != tc.bytes || (plan.Problem == "") != (tc.problem == "") || !strings.Contains(plan.Problem, tc.problem) {
 				t.Errorf("%+v, %v, want margin %d, %d bytes and problem %q", plan, err, tc.tolerance, tc.bytes, tc.problem)
 			}
@@ -145,7 +145,7 @@ func TestAWholeGroupOfOneParityIsDrained(t *testing.T) {
 			nodes = append(nodes, admin.Node{ID: layout.NodeID{i + 1}, Stores: []admin.Store{{ID: layout.StoreID{i + 1}, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 20}}})
 		}
 		nodes[1].Stores[0].State = tc.second
-		plan, _, err := JudgeStore(t.Context(), stopRecords{}.tallies, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.state)
+		plan, _, err := EvaluateDriveChange(t.Context(), stopRecords{}.tallies, metadata.Topology{Groups: []layout.Group{group}}, nodes, admin.StoreDecision{Store: layout.StoreID{1}}, tc.state)
 		if err != nil || (plan.Problem != "") != tc.refused {
 			t.Errorf("%+v: %+v, %v", tc, plan, err)
 		}
