@@ -42,3 +42,27 @@ func WhileLeading(ctx context.Context, interval time.Duration, leads func() bool
 		watcher.Wait()
 	}
 }
+
+// Every calls do at the end of each interval, until ctx ends or do fails. It returns the error of do.
+func Every(ctx context.Context, interval time.Duration, do func() error) (err error) {
+	for err == nil && Sleep(ctx, Left(interval)) == nil {
+		err = do()
+	}
+	return err
+}
+
+// EveryWhileLeading calls pass at the end of each interval in which the node leads, until ctx ends.
+// It calls reset, unless that is nil, whenever the node stops leading. It always returns nil, so that
+// a worker can return its result.
+func EveryWhileLeading(ctx context.Context, leads func() bool, interval time.Duration, reset func(), pass func(context.Context)) error {
+	_ = Sleep(ctx, Left(interval)) // the node is still starting; WhileLeading checks ctx
+	WhileLeading(ctx, interval, leads, func(ctx context.Context) {
+		for err := ctx.Err(); err == nil && leads(); err = Sleep(ctx, Left(interval)) {
+			pass(ctx)
+		}
+		if reset != nil {
+			reset()
+		}
+	})
+	return nil
+}
