@@ -1,76 +1,100 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/partstore/partstore/internal/version"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/console"
+	"github.com/partstore/partstore/node/dialect"
 	"github.com/partstore/partstore/node/fetch"
 	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/servers"
 	"github.com/partstore/partstore/node/migrate/source"
-	"github.com/partstore/partstore/node/notify"
-	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/oidc"
 	"github.com/partstore/partstore/node/qingstor"
 	"github.com/partstore/partstore/node/replicate"
 	"github.com/partstore/partstore/node/s3"
 	"github.com/partstore/partstore/node/sts"
+	"github.com/partstore/partstore/node/traffic"
 )
 
 // serveClients lets clients in; before, they are answered 503. Both dialects speak over
 // the same objects.
-func (n *Node) serveClients() {
-	n.serving = time.Now()
-	objects := object.New(object.Config{
-		Registry: n.forClients(), Settings: documents{}, Sealing: n.ring, Engine: n.engine, Holders: &n.holders, Attempts: &n.attempts,
-		Avoid: n.avoid.Add, GiveUp: n.giveUpDrive, Recheck: n.awaitPlacement, AvoidReads: n.avoidReads, Suspect: n.suspect, Split: n.split,
-		Limits: object.Limits{Buckets: n.cfg.MaxBuckets, OpenUploads: n.cfg.MaxOpenUploads}, Hosts: n.cfg.hosts(), Now: n.cfg.Now, Logger: n.log,
-		DefaultEncryption: n.cfg.DefaultEncryption,
-	})
-	n.migrator = n.newMigrator(objects)
-	n.bucketLog.Attach(n.registry, objects)
-	fetcher := fetch.New(fetch.Config{Hosts: n.cfg.FetchHosts, Public: n.cfg.FetchPublic, Lifetime: n.requests.ctx, QueueTimeout: n.cfg.QueueTimeout})
-	replication := &replicate.Settings{Registry: n.registry, Targets: n.targets}
-	clockUsable := func() error { return n.clock.usable(n.cfg.Now()) }
-	n.qingstor.speak(qingstor.NewHandler(qingstor.Config{
-		Notifications: n.notifications, Fetcher: fetcher, TrustedProxies: n.proxies,
-		Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam,
+func (c *core) serveClients() {
+	objects := c.objects
+	c.bucketLog.Attach(c.registry, objects)
+	fetcher := fetch.New(fetch.Config{Hosts: c.cfg.FetchHosts, Public: c.cfg.FetchPublic, Lifetime: c.servers.Lifetime(), QueueTimeout: c.cfg.QueueTimeout})
+	replication := &replicate.Settings{Registry: c.registry, Targets: c.targets}
+	clockUsable := func() error { return c.clock.Usable(c.cfg.Now()) }
+	qingStorAPI := qingstor.NewHandler(qingstor.Config{
+		Notifications: c.notifications, Fetcher: fetcher, TrustedProxies: c.proxies,
+		Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam,
 		Replication:   replication,
-		CustomDomains: n.cfg.CustomDomains, OwnNames: n.ownNames,
-		BaseDomains: n.cfg.BaseDomains, Zone: n.cfg.QingStorZone, Region: n.cfg.S3Region, Now: n.cfg.Now,
-		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
-	}))
-	sessions, stsAPI := n.newSTS()
+		CustomDomains: c.cfg.CustomDomains, OwnNames: c.ownNames,
+		BaseDomains: c.cfg.BaseDomains, Zone: c.cfg.QingStorZone, Region: c.cfg.S3Region, Now: c.cfg.Now,
+		ClockUsable: clockUsable, Logger: c.log, Observer: c.observe,
+	})
+	sessions, stsAPI := c.newSTS()
 	s3Config := s3.Config{
-		Notifications:  n.notifications,
-		TrustedProxies: n.proxies, Registry: n.forClients(), Objects: objects, Memory: n.memory, Keys: n.iam, Sessions: sessions,
-		Replication: replication, ReplicationProgress: n.replicationProgress(),
-		BaseDomains: n.cfg.BaseDomains, CORSOrigins: n.cfg.CORSOrigins, RefuseSignatureV2: n.cfg.S3SignatureV2 == "off", Now: n.cfg.Now,
-		ACLHeaders: n.cfg.S3ACLHeaders, MaxPutSize: int64(n.cfg.S3MaxPutSize),
+		Notifications:  c.notifications,
+		TrustedProxies: c.proxies, Registry: c.forClients(), Objects: objects, Memory: c.memory, Keys: c.iam, Sessions: sessions,
+		Replication: replication, ReplicationProgress: c.replicationProgress(),
+		BaseDomains: c.cfg.BaseDomains, CORSOrigins: c.cfg.CORSOrigins, RefuseSignatureV2: c.cfg.S3SignatureV2 == "off", Now: c.cfg.Now,
+		ACLHeaders: c.cfg.S3ACLHeaders, MaxPutSize: int64(c.cfg.S3MaxPutSize),
 		Fetcher:     fetcher,
-		Region:      n.cfg.S3Region,
-		ClockUsable: clockUsable, Logger: n.log, Observer: n.observe,
+		Region:      c.cfg.S3Region,
+		ClockUsable: clockUsable, Logger: c.log, Observer: c.observe,
 	}
 	s3API := s3.NewHandler(s3Config)
-	n.website.speak(s3.NewWebsiteHandler(s3Config, n.cfg.websiteHosts()))
-	n.s3.speak(source.RefuseLoops(n.formation.cluster().String(), sts.Route(stsAPI, s3API)))
-	n.objects, n.manager.Objects, n.manager.Migrator = objects, objects, n.migrator
-	n.console.speak(n.newConsole(sessions, s3API))
-	n.servesClients.Store(true)
+	c.servers.ServeClients(servers.ClientAPIs{
+		QingStor: qingStorAPI,
+		S3:       source.RefuseLoops(c.dir.Cluster().String(), sts.Route(stsAPI, s3API)),
+		Website:  s3.NewWebsiteHandler(s3Config, c.cfg.websiteHosts()),
+		Console:  c.newConsole(sessions, s3API),
+	})
 }
 
 // newSTS returns the service that issues and checks temporary credentials, and its API.
-func (n *Node) newSTS() (*sts.Service, http.Handler) {
-	service := &sts.Service{Principals: n.iam, Registry: n.registry, Ring: n.ring, Cluster: n.formation.cluster()}
-	service.ConsoleRing = n.consoleRing
-	service.WebIdentity = oidc.NewVerifier(n.registry, n.iam.Now, n.log)
-	return service, s3.WithCORS(n.cfg.CORSOrigins, sts.NewHandler(sts.Config{
-		Service: service, TrustedProxies: n.proxies, Memory: n.memory, Now: n.cfg.Now, Observer: n.observe, Logger: n.log,
+func (c *core) newSTS() (*sts.Service, http.Handler) {
+	service := &sts.Service{Principals: c.iam, Registry: c.registry, Ring: c.ring, Cluster: c.dir.Cluster()}
+	service.ConsoleRing = c.consoleRing
+	service.WebIdentity = oidc.NewVerifier(c.registry, c.iam.Now, c.log)
+	return service, s3.WithCORS(c.cfg.CORSOrigins, sts.NewHandler(sts.Config{
+		Service: service, TrustedProxies: c.proxies, Memory: c.memory, Now: c.cfg.Now, Observer: c.observe, Logger: c.log,
 	}))
+}
+
+// newConsole returns the web console, which calls the given S3 handler in process.
+func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
+	cfg := console.Config{
+		Sessions: sessions, IAM: c.iam, OIDC: oidc.NewVerifier(c.registry, c.iam.Now, c.log),
+		Admin: c.adminAPI, Memory: c.memory, Objects: c.objects, Usage: c.forClients(), WebsiteURL: c.websiteURL,
+		History: c.registry, Targets: c.registry.Targets, Deliveries: c.manager.Deliveries,
+		S3:  http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.servers.ServeAsLoad(s3API, w, r) }),
+		TLS: c.servers.Certificate() != nil, BaseDomains: c.cfg.BaseDomains, TrustedProxies: c.proxies,
+		Region: c.cfg.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
+	}
+	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Validate has checked them
+	cfg.S3Port = c.servers.Ports().S3
+	return console.NewHandler(cfg)
+}
+
+// observe takes a client request that is over.
+func (n *Node) observe(a *dialect.Access) {
+	a.Node = n.cfg.Name
+	n.instruments.Request(a)
+	n.accessLog.Add(a)
+	n.bucketLog.Add((*traffic.Request)(a))
+	if a.Sets && a.Code == "" {
+		n.events.AuditSetting(a)
+	}
 }
 
 // minioPaths serves MinIO's health URLs, also while the node is starting.
@@ -79,39 +103,31 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),
 		Ready:   n.Ready,
 		LacksBucket: func(ctx context.Context, name string) bool {
-			if !n.servesClients.Load() {
+			if !n.servers.ServesClients() {
 				return false
 			}
-			_, err := n.registry.BucketRights(ctx, name)
+			_, err := n.core.Load().registry.BucketRights(ctx, name)
 			return errors.Is(err, metadata.ErrBucketNotFound)
 		},
 		StartingUntil: time.Now().Add(n.cfg.MinIOLiveDelay),
 	}
 }
 
-// openNotifications needs the registry and the targets.
-func (n *Node) openNotifications() {
-	n.notifications = notify.New(notify.Config{
-		Registry: n.registry, Targets: n.targets, Zone: cmp.Or(n.cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * n.cfg.FeedInterval,
-		Region: n.cfg.S3Region,
-	})
-}
-
-func (n *Node) replicationProgress() *replicate.Progress {
-	return &replicate.Progress{Registry: n.registry}
-}
-
-// documents reads the settings of buckets, each as the dialect has it that wrote it.
-type documents struct{}
-
-func readerOf(document []byte) object.Settings {
-	if s3.Wrote(document) {
-		return s3.Settings{}
+// websiteURL returns the address that the site of a bucket would have, or "" if the listener is off.
+func (n *Node) websiteURL(bucket string) string {
+	if n.servers.Ports().Website == 0 {
+		return ""
 	}
-	return qingstor.Settings{}
+	origin, _ := n.cfg.websiteOrigin() // Validate has checked it
+	if origin == "" {
+		scheme, defaultPort, domain := "http", ":80", "localhost"
+		if n.servers.Certificate() != nil {
+			scheme, defaultPort = "https", ":443"
+		}
+		if domains := front.NewDomains(n.cfg.WebsiteDomains); len(domains) > 0 {
+			domain = domains[0]
+		}
+		origin = strings.TrimSuffix(fmt.Sprintf("%s://%s:%d", scheme, domain, n.servers.Ports().Website), defaultPort)
+	}
+	return strings.Replace(origin, "://", "://"+bucket+".", 1) + "/"
 }
-
-func (documents) Policy(d []byte) (object.Policy, error)             { return readerOf(d).Policy(d) }
-func (documents) ACL(d []byte) (object.ACL, error)                   { return readerOf(d).ACL(d) }
-func (documents) CORS(d []byte) (object.CORS, error)                 { return readerOf(d).CORS(d) }
-func (documents) Lifecycle(d []byte) ([]object.LifecycleRule, error) { return readerOf(d).Lifecycle(d) }

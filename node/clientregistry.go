@@ -5,6 +5,7 @@ import (
 
 	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/membership"
 	"github.com/partstore/partstore/node/internal/redundancy"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/repair"
@@ -14,7 +15,7 @@ import (
 // clientRegistry is the registry as the object service and the client APIs use it.
 type clientRegistry struct {
 	*redundancy.Registry
-	node *Node
+	member *membership.Member
 }
 
 // Other packages find these methods by type assertion.
@@ -25,11 +26,11 @@ var _ interface {
 	replica.Registry
 } = clientRegistry{}
 
-func (n *Node) forClients() clientRegistry {
+func (c *core) forClients() clientRegistry {
 	healer := repair.HealerConfig{
-		Records: n.registry, Engine: n.engine, View: n.currentView, Stores: &n.holders, Attempt: n.attempts.Next, Relabel: object.Relabel, Logger: n.log,
+		Records: c.registry, Engine: c.engine, View: c.view.Current, Stores: c.view.Holders, Attempt: c.attempts.Next, Relabel: object.Relabel, Logger: c.log,
 	}
-	return clientRegistry{&redundancy.Registry{Raft: n.registry, Healer: healer, SchemePaused: n.schemePaused}, n}
+	return clientRegistry{&redundancy.Registry{Raft: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}, c.member}
 }
 
 // ChangeSetting implements object.Editor. Other nodes may act on the previous default encryption
@@ -37,7 +38,7 @@ func (n *Node) forClients() clientRegistry {
 // client's next write could be stored as plaintext, or start an upload whose parts are refused.
 func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error {
 	err := r.Raft.ChangeSetting(ctx, bucket, s, document)
-	if err != nil || s != metadata.SettingEncryption || document == nil || r.node.isAlone() {
+	if err != nil || s != metadata.SettingEncryption || document == nil || r.member.IsAlone() {
 		return err
 	}
 	return tick.Sleep(ctx, metadata.RightsAge)

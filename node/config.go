@@ -3,31 +3,22 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"math"
 	"net"
 	"net/netip"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/partstore/partstore/chunkstore"
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/internal/vfs"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/accesslog"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
 	"github.com/partstore/partstore/node/dialect"
-	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/front"
 	"github.com/partstore/partstore/node/provision/manifest"
 	"github.com/partstore/partstore/node/s3"
-	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/support"
 	"github.com/partstore/partstore/node/target"
 )
@@ -429,165 +420,4 @@ func (c Config) WithDefaults() Config {
 		c.Now = time.Now
 	}
 	return c
-}
-
-// MemoryLimit returns how many bytes the machine or container allows this process, or math.MaxInt64
-// if that is unknown. The defaults of PayloadMemory and RegistryCache follow it.
-func MemoryLimit() int64 { return doctor.Memory() }
-
-// defaultPayloadMemory is in MiB, for a process that may use so many bytes.
-func defaultPayloadMemory(memory int64) int {
-	if memory == math.MaxInt64 {
-		return 128
-	}
-	mib := memory >> 20
-	return int(max(16, min(mib/4, 128), min(mib/8, 768), min(mib/32, 8<<10)))
-}
-
-func (c Config) checkProbeTimeout() error {
-	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {
-		return fmt.Errorf("gossip_probe_timeout %s must be between %s and %s", d, cluster.MinProbeTimeout, cluster.MaxProbeTimeout)
-	}
-	return nil
-}
-
-// Validate reports everything wrong with c at once, what its data directory keeps
-// included.
-func (c Config) Validate() error {
-	errDirs := c.checkDirectories() // by the settings alone
-	c, _, err := c.WithDefaults().withSecrets()
-	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
-	need := func(name, v string) {
-		if v == "" {
-			errs = append(errs, fmt.Errorf("%s is required", name))
-		}
-	}
-	need("data directory", c.DataDir)
-	if err == nil {
-		errs = append(errs, c.checkProvision())
-	}
-	if len(c.StoreDirs) >= cluster.MaxCompactStores {
-		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxCompactStores))
-	}
-	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
-		err = missingSecrets(c.DataDir)
-		errs = append(errs, err)
-	}
-	if err == nil { // else the directory may have them
-		need("access key ID", c.AccessKeyID)
-		need("secret access key", c.SecretAccessKey)
-	}
-	switch {
-	case err != nil:
-	case c.ClusterSecret == "":
-		errs = append(errs, errors.New("cluster secret is required; set cluster_secret to the value on the other nodes, or add this node with \"partd join\""))
-	case len(c.ClusterSecret) < minSecret:
-		errs = append(errs, fmt.Errorf("cluster secret has %d bytes; at least %d are required", len(c.ClusterSecret), minSecret))
-	}
-	if err := c.Scheme.Validate(); err != nil && c.Scheme != (layout.Scheme{}) {
-		errs = append(errs, err)
-	}
-	if err := c.checkEncryption(); err != nil {
-		errs = append(errs, err)
-	}
-	if c.MaxUploadIdle != 0 && c.MaxUploadIdle < time.Second {
-		errs = append(errs, fmt.Errorf("max_upload_idle %s must be at least 1s", c.MaxUploadIdle))
-	}
-	if _, err := front.ParseProxies(c.TrustedProxies); err != nil {
-		errs = append(errs, fmt.Errorf("trusted %w", err))
-	}
-	if _, err := c.loadCertificate(); err != nil {
-		errs = append(errs, err)
-	}
-	if _, err := c.websiteOrigin(); err != nil {
-		errs = append(errs, err)
-	}
-	if _, _, err := c.publicURLs(); err != nil {
-		errs = append(errs, err)
-	}
-	if err := c.checkWebsite(); err != nil {
-		errs = append(errs, err)
-	}
-	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {
-		errs = append(errs, fmt.Errorf("cors_origins: %w", err))
-	}
-	for _, d := range c.CustomDomains {
-		if !front.ValidDomain(strings.ToLower(d)) {
-			errs = append(errs, fmt.Errorf("invalid custom domain %q; use a name such as example.com", d))
-		}
-	}
-	if c.BootstrapExpect < 0 {
-		errs = append(errs, fmt.Errorf("bootstrap-expect must not be negative, but is %d", c.BootstrapExpect))
-	}
-	if _, err := accesslog.ParseChoice(c.AccessLog); err != nil {
-		errs = append(errs, fmt.Errorf("access-log: %w", err))
-	}
-	if !slices.Contains([]string{"auto", "on", "off"}, c.PeerTLS) {
-		errs = append(errs, fmt.Errorf("peer-tls must be auto, on or off, not %q", c.PeerTLS))
-	}
-	if err := c.S3ACLHeaders.Check(); err != nil {
-		errs = append(errs, fmt.Errorf("s3_acl_headers: %w", err))
-	}
-	if err := s3.CheckMaxPutSize(int64(c.S3MaxPutSize)); err != nil {
-		errs = append(errs, fmt.Errorf("s3_max_put_size: %w", err))
-	}
-	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
-		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))
-	}
-	if !regionName.MatchString(c.S3Region) {
-		errs = append(errs, fmt.Errorf("invalid s3_region %.100q: use up to 64 letters, digits, hyphens and underscores, such as eu-west-1", c.S3Region))
-	}
-	if !chunkstore.DriveType(c.DriveType).Valid() {
-		errs = append(errs, fmt.Errorf("drive_type must be auto, ssd or hdd, not %q", c.DriveType))
-	}
-	if c.QueueTimeout < 0 || c.QueueTimeout > shares.MaxQueued {
-		errs = append(errs, fmt.Errorf("queue_timeout %s must be above 0 and at most %s", c.QueueTimeout, shares.MaxQueued))
-	}
-	if c.Rebalance != "on" && c.Rebalance != "off" {
-		errs = append(errs, fmt.Errorf("rebalance must be on or off, not %q", c.Rebalance))
-	}
-	if c.AdminTokensFile != "" {
-		if _, err := admin.ReadTokens(c.AdminTokensFile); err != nil {
-			errs = append(errs, fmt.Errorf("admin-tokens-file: %w", err))
-		}
-	} else if c.AdminToken == "" && !isLoopback(c.AdminListen) {
-		errs = append(errs, fmt.Errorf("admin token is required when the admin API listens on %s", c.AdminListen))
-	}
-	return errors.Join(errs...)
-}
-
-var regionName = regexp.MustCompile(`^[\w-]{1,64}$`)
-
-func (c Config) checkSmallPartLimit() error {
-	if c.SmallPartLimit < 1<<10 || c.SmallPartLimit > layout.SmallPartSize {
-		return fmt.Errorf("small_part_limit must be between 1KiB and %dKiB, but is %d bytes", layout.SmallPartSize>>10, c.SmallPartLimit)
-	}
-	return nil
-}
-
-// minSecret is the least number of bytes of a secret that nobody guesses.
-const minSecret = 16
-
-// guessable names the secrets that are shorter. They go on working, for a cluster that
-// has them must go on.
-func (c Config) guessable() (names []string) {
-	for _, s := range []struct{ name, secret string }{{"secret access key", c.SecretAccessKey}, {"admin token", c.AdminToken}} {
-		if s.secret != "" && len(s.secret) < minSecret {
-			names = append(names, s.name)
-		}
-	}
-	return names
-}
-
-// peerTLS is what PeerTLS comes to.
-func (c Config) peerTLS() bool {
-	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !isLoopback(c.PeerListen)
-}
-
-// autoConsoleListen is the address that "auto" in ConsoleListen stands for.
-func (c Config) autoConsoleListen() string {
-	if c.InContainer {
-		return ":9001"
-	}
-	return defaultConsoleListen
 }

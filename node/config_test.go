@@ -81,9 +81,30 @@ func TestPayloadMemoryFollowsMemory(t *testing.T) {
 	}
 }
 
-func TestInviteOnLoopbackNamesTheListener(t *testing.T) {
-	n := &Node{cfg: Config{PeerListen: "127.0.0.1:0"}.WithDefaults()}
-	if _, err := n.invite(invitationLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
-		t.Errorf("invite: %v", err)
+func TestNoNodeStartsWithoutTheCertificateItWasGiven(t *testing.T) {
+	for want, cfg := range map[string]Config{
+		"set both or neither": {ClientTLSKey: "tls.key"},
+		"open absent.crt":     {ClientTLSCert: "absent.crt", ClientTLSKey: "tls.key"},
+	} {
+		cfg.DataDir = t.TempDir()
+		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestPublicURLs(t *testing.T) {
+	for text, want := range map[string]string{
+		"HTTPS://Console.Example.com:443/": "https://console.example.com", "http://[::1]:9001": "http://[::1]:9001", "http://nas:443": "http://nas:443",
+		"example.com": "", "ftp://example.com": "", "https://": "", "https://example.com?a": "",
+		"https://Example.com/My/ui/": "https://example.com/My/ui", "https://example.com/a/../b": "", "https://example.com//a": "",
+		"https://example.com/a%2Fb": "", "https://example.com/a#b": "", "https://s3.example.com/console": "",
+		"https://user@example.com": "", "https://example.com:99999": "",
+		"https://S3.example.com:443/": "", // the origin of the S3 API
+	} {
+		got, _, err := Config{ConsoleURL: text, S3URL: "https://s3.example.com"}.publicURLs()
+		if got != want || (err == nil) != (want != "") {
+			t.Errorf("%s: %q, %v; want %q", text, got, err, want)
+		}
 	}
 }

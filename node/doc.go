@@ -1,10 +1,12 @@
-// Package node implements one member of a Partstore cluster. It connects the drives, the registry,
-// gossip, the peer protocol, and the client and admin APIs.
+// Package node assembles one member of a Partstore cluster. It has the settings, and creates, connects
+// and stops the components. Each component is a package under node/internal with its own state.
 //
-// Open acquires the data directory and the listeners. Run finds the cluster (formation.go), opens
-// the registry and the drives (start.go), serves until its context is canceled, and then shuts down
-// gracefully (stop.go). Close stops everything immediately.
+// The files follow the order of a start:
 //
-// clientapis.go builds the client APIs, and workers.go lists the background work. The admin operations
-// on nodes are in the operator_ files; the others are in internal/manage and internal/plan.
+//   - config.go has the settings. The config_ files validate them.
+//   - node.go (Open) locks the data directory, binds the ports, and creates the components that need no registry.
+//   - run.go (Run) finds the cluster, and opens the drives and the registry.
+//   - core.go creates the components that need the registry, and workers.go starts their background work.
+//   - clientapis.go creates the client APIs, and peerservices.go lists what other nodes can call.
+//   - stop.go shuts down gracefully, or at once (Close). reopen.go (Serve) restarts a node after a fault.
 package node

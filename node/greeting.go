@@ -8,6 +8,7 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/membership"
 )
 
 // Greeting is what somebody has to know who started a node for the first time.
@@ -34,54 +35,54 @@ type Greeting struct {
 const (
 	// greetingRound is how often a new node looks whether it serves.
 	greetingRound = 20 * time.Millisecond
-	// greetingPatience is how long it waits for that. With some settings it takes more
+	// greetingTimeout is how long it waits for that. With some settings it takes more
 	// nodes, and who is to start these has to know the keys.
-	greetingPatience = 5 * time.Second
+	greetingTimeout = 5 * time.Second
 )
 
 // greet tells once what a new node made up, or was handed.
-func (n *Node) greet(ctx context.Context) error {
-	if n.cfg.Greet == nil {
+func (c *core) greet(ctx context.Context) error {
+	if c.cfg.Greet == nil {
 		return nil
 	}
-	kept, err := datadir.LoadSecrets(n.cfg.DataDir)
+	kept, err := datadir.LoadSecrets(c.cfg.DataDir)
 	if err == nil && (kept.Told || kept.ClusterSecret == "") {
 		return nil
 	}
 	g := Greeting{
-		Cluster: n.formation.cluster(), Node: n.cfg.Name, Founded: len(kept.Seeds) == 0, DataDir: n.cfg.DataDir,
-		SecretsFile: filepath.Join(n.cfg.DataDir, datadir.SecretsFile), AccessKeyID: kept.AccessKeyID, SecretAccessKey: kept.SecretAccessKey,
-		Addrs: n.Addrs(), Certificate: n.certificateStatus(),
+		Cluster: c.dir.Cluster(), Node: c.cfg.Name, Founded: len(kept.Seeds) == 0, DataDir: c.cfg.DataDir,
+		SecretsFile: filepath.Join(c.cfg.DataDir, datadir.SecretsFile), AccessKeyID: kept.AccessKeyID, SecretAccessKey: kept.SecretAccessKey,
+		Addrs: c.Addrs(), Certificate: c.servers.CertificateStatus(),
 	}
-	if g.Host, g.Waits = n.awaitService(ctx); ctx.Err() != nil {
+	if g.Host, g.Waits = c.awaitService(ctx); ctx.Err() != nil {
 		return nil
 	}
-	g.OneCopy = admin.CountGroups(n.currentView()).Empty > 0
-	if i, err := n.invite(invitationLifetime); err == nil {
+	g.OneCopy = admin.CountGroups(c.view.Current()).Empty > 0
+	if i, err := c.agent.NewInvitation(membership.InvitationLifetime); err == nil {
 		g.Invite = &i
 	}
 	if err == nil {
-		err = n.cfg.Greet(g)
+		err = c.cfg.Greet(g)
 	}
 	if err == nil {
-		err = n.changeSecrets(func(s *datadir.Secrets) { s.Told = true })
+		err = c.dir.ChangeSecrets(func(s *datadir.Secrets) { s.Told = true })
 	}
 	if err != nil {
-		n.log.Warn("cannot print the access keys; the next start tries again", "file", g.SecretsFile, "err", err)
+		c.log.Warn("cannot print the access keys; the next start tries again", "file", g.SecretsFile, "err", err)
 	}
 	return nil
 }
 
 // awaitService returns the host at which others reach the node once it serves, or for how
 // long it is worth waiting, with the reason.
-func (n *Node) awaitService(ctx context.Context) (host string, waits error) {
-	ctx, cancel := context.WithTimeout(ctx, greetingPatience)
+func (c *core) awaitService(ctx context.Context) (host string, waits error) {
+	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
 	defer cancel()
 	tick := time.NewTicker(greetingRound)
 	defer tick.Stop()
 	for {
-		self, _ := n.gossip.Member(n.id)
-		if err := n.Ready(ctx); err == nil || ctx.Err() == nil {
+		self, _ := c.gossip.Member(c.id)
+		if err := c.Ready(ctx); err == nil || ctx.Err() == nil {
 			waits = err
 		}
 		if waits == nil && self.Host != "" {

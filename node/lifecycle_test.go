@@ -12,8 +12,11 @@ import (
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/internal/clock"
 	"github.com/partstore/partstore/node/object"
 )
+
+const day = 24 * time.Hour
 
 // agedRegistry has a bucket with an object and an upload of some age under each key, and
 // a rule that objects expire after 30 days.
@@ -93,14 +96,14 @@ func TestNoSingleClockDeletesAnything(t *testing.T) {
 			jumped := 0
 			r.listed = func() { jumped = tc.jumps }
 			read := func(node int) time.Time { return now.Add(time.Duration(tc.ahead[node]+jumped) * day) }
-			c := clock{
-				nodes: func() (nodes []layout.NodeID) {
+			c := clock.Peers{
+				Nodes: func() (nodes []layout.NodeID) {
 					for i := range tc.ahead {
 						nodes = append(nodes, layout.NodeID{byte(i)})
 					}
 					return nodes
 				},
-				ask: func(_ context.Context, node layout.NodeID) (time.Time, error) {
+				Ask: func(_ context.Context, node layout.NodeID) (time.Time, error) {
 					if tc.ahead[node[0]] == away {
 						return time.Time{}, errors.New("no answer")
 					}
@@ -108,7 +111,7 @@ func TestNoSingleClockDeletesAnything(t *testing.T) {
 				},
 			}
 			w := &object.Lifecycle{
-				Registry: r, Settings: documents{}, Leads: func() bool { return true }, Agree: c.agree, Now: func() time.Time { return read(0) },
+				Registry: r, Settings: documents{}, Leads: func() bool { return true }, Agree: c.Agree, Now: func() time.Time { return read(0) },
 				MaxAge: 30 * day, Logger: slog.New(slog.DiscardHandler),
 			}
 			if err := w.Pass(t.Context()); err != nil != tc.stay {

@@ -5,453 +5,211 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/nodebackup"
 	"github.com/partstore/partstore/internal/vfs"
-	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/accesslog"
-	"github.com/partstore/partstore/node/admin"
-	"github.com/partstore/partstore/node/backups"
 	"github.com/partstore/partstore/node/bucketlog"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/doctor"
 	"github.com/partstore/partstore/node/erasure"
 	"github.com/partstore/partstore/node/front"
-	"github.com/partstore/partstore/node/holders"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/lost"
-	"github.com/partstore/partstore/node/internal/manage"
-	"github.com/partstore/partstore/node/internal/plan"
-	"github.com/partstore/partstore/node/internal/schedule"
-	"github.com/partstore/partstore/node/migrate"
-	"github.com/partstore/partstore/node/notify"
-	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/clientload"
+	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/internal/events"
+	"github.com/partstore/partstore/node/internal/holds"
+	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/operator"
+	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/node/internal/status"
 	"github.com/partstore/partstore/node/peer"
-	"github.com/partstore/partstore/node/repair"
 	"github.com/partstore/partstore/node/sealing"
 	"github.com/partstore/partstore/node/shares"
-	"github.com/partstore/partstore/node/target"
-	"github.com/partstore/partstore/node/traffic"
 )
 
 // Node is one member of a cluster.
 type Node struct {
-	cfg Config
-	log *slog.Logger
-	id  layout.NodeID
-
+	cfg     Config
+	log     *slog.Logger
+	id      layout.NodeID
 	started time.Time // by cfg.Now
 
-	lock  *os.File    // of the data directory
-	fresh atomic.Bool // nothing was kept in the data directory yet
-
-	secrets   *datadir.Secrets // to be kept with the identity; nil: none. Of formation.mu
-	hostNamed bool             // the node is named after its host by default
-	secluded  bool             // nobody else has the cluster secret, if there is no cluster yet
-
-	backupHolds nodebackup.Holds
-
-	run        layout.RequestID // of this process
-	registered atomic.Uint32    // its first incarnation
-
-	formation  *formation
-	gossip     *cluster.Cluster
-	peers      *peer.Client
-	server     *peer.Server
-	serving    time.Time    // since when clients are let in
-	memory     *shares.Pool // for what clients send and are sent, in bytes
-	engine     *erasure.Engine
-	avoid      *object.Avoidance // stores that failed a write
-	avoidReads *object.Avoidance // stores that failed a read, or were slow
-	holders    holders.Lookup
-	attempts   object.Attempts
-	metrics    *metrics
-	tap        traffic.Tap
-	hour       traffic.Hour
-	drives     doctor.Drives
-	ring       sealing.Ring
-	proxies    front.Proxies
-	clock      clock
-	lifecycle  object.Lifecycle
-	bucketLog  *bucketlog.Log
-
+	ring        sealing.Ring
 	consoleRing sealing.Ring // lets the root user sign in to the console if ring is empty
+	proxies     front.Proxies
+	memory      *shares.Pool // for the payload of client requests, in bytes
+	engine      *erasure.Engine
+	load        clientload.Meter
 
-	keysMissing atomic.Pointer[[]string] // IDs of key-encryption keys that are in use and not in ring
+	// Open creates these components in this order.
+	dir         *membership.Dir
+	holds       *holds.Holds
+	events      *events.Recorder
+	instruments *status.Instruments
+	accessLog   *accesslog.Log // nil if it is off
+	bucketLog   *bucketlog.Log
+	servers     *servers.Servers
+	gossip      *cluster.Cluster
+	calls       *calls.Client
+	agent       *membership.Agent
+	drives      *drives.Set
+	reporter    *status.Reporter
+	local       *operator.Local
+	services    calls.Table
+	peerServer  *peer.Server
 
-	provisionFinding atomic.Pointer[string] // how Config.Provision differs from the registry
+	// core has the components that need the registry. It is nil until Run has opened that.
+	core atomic.Pointer[core]
 
-	certificate *front.Certificate // for clients and operators; nil: they speak plain HTTP
-
-	listeners listeners
-	client    *http.Server // all that clients speak
-	qingstor  clientListener
-	s3        clientListener
-	console   clientListener
-	website   clientListener
-	requests  requests
-	admin     *http.Server
-	adminAPI  http.Handler // of admin, without its TLS check; the console calls it too
-	token     ownToken     // of the admin API
-	mirror    mirror       // of the data directory
-
-	objects       *object.Service   // set before servesClients
-	migrator      *migrate.Migrator // likewise
-	servesClients atomic.Bool       // the client ports no longer answer that the node is starting
-	trialPassed   atomic.Bool       // the last trial write of Ready
-
-	usableCache usableCache
-	hardware    hardwareState
-
-	viewMu    sync.Mutex // keeps a slow refreshView from replacing a newer View
-	view      atomic.Pointer[layout.View]
-	viewStale chan struct{}
-
-	knownPeers atomic.Pointer[[]datadir.Peer] // other members, those that are down too
-
-	// registry and stores are set before opened is closed, and not touched
-	// before that by anyone but Run. Peers reach the stores once stored is closed.
-	opened   chan struct{}
-	stored   chan struct{}
-	registry *metadata.Raft
-	iam      *iam.Service
-	targets  *target.Directory
-	manager  manage.Operator
-	planner  plan.Planner
-
-	notifications *notify.Service
-	stores        driveSet
-	garbage       *repair.Collector
-	walker        *repair.Walker
-	lostParts     *lost.Parts
-	tasks         *schedule.Tasks
-	making        repair.Pacer // of what the node makes to heal, however many stores it has
-	slowest       slowestNode
-	census        atomic.Pointer[census]
-	backups       *backups.Schedule // nil: the node makes none
-	lookedAt      atomic.Bool       // by an operator, since that was taken
-	usage         atomic.Pointer[usage]
-	served        served
-
-	met      *repair.Suspects // chunks that readers of this node could not read
-	suspects *repair.Suspects // chunks of this node's stores that somebody could not read
-
-	untold       chan untoldEvent
-	clientEvents hourlyQuota
-
-	fenced      chan struct{} // has a token after a store fenced itself, or was opened or closed
-	moved       chan error    // has why the node is to be opened again with another address
-	draining    atomic.Bool
-	leaving     atomic.Bool                    // an operator removed the node from the registry
-	access      *accesslog.Log                 // nil: none is kept
-	found       atomic.Pointer[[]admin.Reason] // what is wrong with the cluster; nil: this node does not lead
-	bucketUsage atomic.Pointer[usageReport]    // with the fullest quotas first; nil: this node does not lead
-	outdated    atomic.Pointer[string]         // why the registry needs a newer program; nil: it does not
-	aside       atomic.Pointer[string]         // why the node stands aside; nil: it does not
-	unusable    atomic.Pointer[string]         // why the registry needs recovery; nil: it does not
-	splits      splits                         // of others
-	fail        context.CancelCauseFunc        // ends Run
+	reopen   chan error // has the reason why the node must be closed and opened again
+	draining atomic.Bool
 
 	mu      sync.Mutex
+	fail    context.CancelCauseFunc     // ends Run
 	closers [closeStages][]func() error // of each stage, in the order of opening
 }
 
-// lifecyclePace is the shortest pause between two commands of lifecycle rules.
-const lifecyclePace = 5 * time.Millisecond
-
-// Open takes the data directory, binds the listeners and prepares the node.
-// Nothing is served before Run.
-func Open(_ context.Context, cfg Config) (_ *Node, err error) {
+// Open locks the data directory, binds the listeners and prepares the node. Nothing is served before Run.
+func Open(_ context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("node config: %w", err)
 	}
-	memory := shares.NewQueue(int64(cfg.PayloadMemory)<<20, cfg.QueueTimeout)
-	n := &Node{
-		cfg:       cfg,
-		log:       cfg.Logger,
-		run:       layout.NewRequestID(),
-		started:   cfg.Now(),
-		memory:    memory,
-		engine:    erasure.New(erasure.Config{Memory: memory}),
-		viewStale: make(chan struct{}, 1),
-		opened:    make(chan struct{}),
-		stored:    make(chan struct{}),
-		fenced:    make(chan struct{}, 1),
-		moved:     make(chan error, 1),
-		met:       repair.NewSuspects(maxSuspects, suspectAgain),
-		suspects:  repair.NewSuspects(maxSuspects, suspectAgain),
-		untold:    make(chan untoldEvent, maxUntold),
-		fail:      func(error) {},
+	n := &Node{cfg: cfg, started: cfg.Now(), reopen: make(chan error, 1), fail: func(error) {}}
+	if err := n.open(); err != nil {
+		return nil, errors.Join(err, n.Close())
 	}
-	n.stores.init()
-	n.view.Store(&layout.View{})
-	n.holders = holders.Lookup{View: n.currentView, Store: n.storeByID, Encrypted: cfg.peerTLS()}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, n.Close())
-		}
-	}()
-	nameIsSet := cfg.Name != ""
-	id, err := n.openDir()
-	if err != nil {
-		return nil, err
-	}
-	cfg = n.cfg
-	n.log = cfg.Logger.With("node", cfg.Name)
-	for _, name := range cfg.guessable() {
-		n.log.Warn("a secret is short enough to be guessed; use a longer one", "secret", name, "want_bytes", minSecret)
-	}
-	if n.ring, err = sealing.ParseRing(cfg.SealingKeys); err != nil {
-		return nil, err
-	}
-	if n.consoleRing, err = sealing.DeriveRing(cfg.ClusterSecret); err != nil {
-		return nil, err
-	}
-	if n.proxies, err = front.ParseProxies(cfg.TrustedProxies); err != nil {
-		return nil, err
-	}
-	if n.certificate, err = cfg.loadCertificate(); err != nil {
-		return nil, err
-	}
-	n.id = id.Node
-	n.clock.nodes, n.clock.ask = n.clockNodes, n.askClock
-	n.lifecycle.Settings, n.lifecycle.Leads, n.lifecycle.Now, n.lifecycle.Agree = documents{}, n.Leading, n.cfg.Now, n.clock.agree
-	n.lifecycle.Pace, n.lifecycle.MaxAge, n.lifecycle.Logger = lifecyclePace, n.cfg.MaxUploadAge, n.log
-	if choice, err := accesslog.ParseChoice(cfg.AccessLog); err != nil {
-		return nil, err
-	} else if choice != (accesslog.Choice{}) {
-		n.access = accesslog.New(choice, n.log)
-	}
-	n.bucketLog = bucketlog.New(cfg.BucketLogInterval, n.log)
-	n.metrics = newMetrics(n)
-	if err := n.listeners.bind(cfg); err != nil {
-		return nil, err
-	}
-	n.onClose(closeNetwork, n.listeners.Close)
-	if err := bindOptional(&n.listeners.website, "websites", "website_listen", cfg.WebsiteListen, "", n.log); err != nil {
-		return nil, err
-	}
-	if err := bindOptional(&n.listeners.s3, "S3 API", "s3_listen", cfg.S3Listen, defaultS3Listen, n.log); err != nil {
-		return nil, err
-	}
-	if err := n.openPeers(); err != nil {
-		return nil, err
-	}
-	n.avoid = object.NewAvoidance(n.tryStore(object.TrialWrite), n.staleView, n.log.With("for", "writing"))
-	n.avoidReads = object.NewAvoidance(n.tryStore(object.TrialRead), nil, n.log.With("for", "reading"))
-	n.formation = &formation{
-		self: n.id, name: cfg.Name, expect: cfg.BootstrapExpect, seeds: cfg.Seeds, grace: cfg.OutGrace, id: id, log: n.log,
-		save: n.saveIdentity, call: n.callFormation,
-		secluded: n.secluded, hostNamed: n.hostNamed, nameIsSet: nameIsSet, dataDir: cfg.DataDir,
-	}
-	if len(cfg.Seeds) == 0 && cfg.BootstrapExpect == 0 {
-		n.formation.expect = 1 // there is nobody to wait for
-	}
-	if id.Cluster.IsZero() {
-		n.formation.drives = datadir.FindUsedDrives(cfg.DataDir, cfg.driveDirs())
-		n.formation.before = n.whoWasHere()
-	}
-	if err := n.openGossip(id); err != nil {
-		return nil, err
-	}
-	n.formation.gossip = n.gossip
-	// Last, so that the default does not take a port that another setting names.
-	if err := bindOptional(&n.listeners.console, "console", "console_listen", cfg.ConsoleListen, cfg.autoConsoleListen(), n.log); err != nil {
-		return nil, err
-	}
-	n.openAPIs()
 	return n, nil
 }
 
-// openDir locks the data directory, reads whose it is, and completes the configuration
-// with what is kept there.
-func (n *Node) openDir() (datadir.Identity, error) {
+func (n *Node) open() error {
+	configuredSecret := n.cfg.ClusterSecret != "" // openDir adds the saved secrets to n.cfg
+	if err := n.openDir(); err != nil {
+		return err
+	}
+	if err := n.parseSettings(); err != nil {
+		return err
+	}
+	n.memory = shares.NewQueue(int64(n.cfg.PayloadMemory)<<20, n.cfg.QueueTimeout)
+	n.engine = erasure.New(erasure.Config{Memory: n.memory})
+	n.holds = holds.New(n.dir, n.cfg.Now)
+	n.events = events.NewRecorder(n.id, n.log)
+	n.instruments = status.NewInstruments(n.cfg.Name)
+	n.bucketLog = bucketlog.New(n.cfg.BucketLogInterval, n.log)
+	if err := n.openNetwork(); err != nil {
+		return err
+	}
+	n.agent = n.newAgent(!configuredSecret && len(n.cfg.Seeds) == 0)
+	n.drives = n.newDrives()
+	n.reporter = n.newReporter()
+	n.local = n.newLocalOperator()
+	n.servers.SetAdminAPI(n.local.Handler())
+	if err := n.openPeerServer(); err != nil {
+		return err
+	}
+	n.onClose(closeRequests, n.servers.Close)
+	return nil
+}
+
+// openDir locks the data directory and reads the node's identity. It completes the settings with the
+// name and the secrets that are saved there.
+func (n *Node) openDir() error {
 	if err := datadir.Make(n.cfg.DataDir); err != nil {
-		return datadir.Identity{}, err
+		return err
 	}
 	lock, err := datadir.Lock(n.cfg.DataDir)
 	if err != nil {
-		return datadir.Identity{}, err
+		return err
 	}
 	n.onClose(closeDir, vfs.LockedFile{File: lock}.Close)
-	n.lock = lock
-	if err := n.forgetDeleted(); err != nil {
-		return datadir.Identity{}, err
-	}
-	id, err := datadir.Load(n.cfg.DataDir, n.cfg.Name)
-	if err != nil {
-		return id, err
-	}
-	n.hostNamed = n.nameAfterHost(&id)
-	set := n.cfg
-	if n.cfg, n.secrets, err = n.cfg.withSecrets(); err != nil {
-		return id, err
-	}
-	n.secluded = set.ClusterSecret == "" && len(n.cfg.Seeds) == 0
-	if n.cfg.Name = id.Name; id.Formed {
-		n.loadPeers()
-	}
-	n.fresh.Store(datadir.LacksIdentity(n.cfg.DataDir))
-	return id, nil
-}
-
-func (n *Node) openPeers() (err error) {
-	cluster := func() layout.ClusterID { return n.formation.cluster() }
-	n.peers, err = peer.NewClient(peer.ClientConfig{
-		Self: n.id, Cluster: cluster, Secret: n.cfg.ClusterSecret, Logger: n.log,
-		TLS: n.cfg.peerTLS(), Resolve: n.resolvePeer, Dial: n.cfg.DialPeer, Observe: observer(n.metrics.latencies.peers),
-		Numeric: func(addr string) string { return n.gossip.Numeric(addr) },
-	})
-	if err != nil {
+	configured := n.cfg
+	var newSecrets *datadir.Secrets
+	if n.cfg, newSecrets, err = configured.withSecrets(); err != nil {
 		return err
 	}
-	n.onClose(closeNetwork, n.peers.Close)
-	n.holders.Links = n.peers.Links()
-	n.server, err = peer.NewServer(peer.ServerConfig{
-		Self: n.id, Cluster: cluster, Secret: n.cfg.ClusterSecret, Logger: n.log,
-		TLS:            n.cfg.peerTLS(),
-		Stores:         n.servedStore,
-		Calls:          n.services(),
-		FormationCalls: map[string]peer.Handler{serviceForm: handler(n.handleFormation)},
-		Invited:        n.handleInvited,
-	})
-	if err != nil {
-		return err
-	}
-	n.onClose(closeNetwork, n.server.Close)
-	return nil
-}
-
-func (n *Node) openGossip(id datadir.Identity) (err error) {
-	n.gossip, err = cluster.Open(cluster.Config{
-		Self: cluster.Member{
-			ID: n.id, Name: n.cfg.Name, Zone: n.cfg.Zone, Host: n.advertise(),
-			Cluster: id.Cluster, Formed: id.Formed, TLS: n.cfg.peerTLS(), Predecessor: id.Predecessor(),
-			ClientPort: n.listeners.port(n.listeners.client),
-			PeerPort:   n.listeners.port(n.listeners.peer),
-			AdminPort:  n.listeners.port(n.listeners.admin),
+	n.dir, err = membership.OpenDir(membership.DirConfig{
+		Path: n.cfg.DataDir, Lock: lock, Name: n.cfg.Name, Temporary: n.cfg.Temporary, NewSecrets: newSecrets, Logger: n.cfg.Logger,
+		Standalone: n.cfg.namesNoOthers(), ForgetDeleted: configured.namesNoOthers(),
+		Mirror: func() { n.drives.MirrorFiles() },
+		Announce: func(id datadir.Identity) error {
+			return n.gossip.Update(func(self *cluster.Member) { self.Cluster, self.Formed = id.Cluster, id.Formed })
 		},
-		Listen: n.cfg.GossipListen, Seeds: n.cfg.Seeds, Known: n.knownAddrs, LastAddr: id.Gossip, Secret: n.cfg.ClusterSecret,
-		ProbeTimeout: n.cfg.GossipProbeTimeout, Reachable: n.cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
 	})
 	if err != nil {
 		return err
 	}
-	n.onClose(closeNetwork, n.gossip.Close)
+	id := n.dir.Identity()
+	n.id, n.cfg.Name, n.log = id.Node, id.Name, n.cfg.Logger.With("node", id.Name)
 	return nil
 }
 
-// Run serves until ctx is cancelled or a part of the node fails, then drains
-// and waits for every goroutine it started. It returns nil after a clean
-// shutdown, and an error wrapping metadata.ErrDamaged or metadata.ErrEarlierCopy
-// if the node found its registry unusable, or metadata.ErrDiskFault if its disk had one; opened again, it goes
-// on (see Serve).
-func (n *Node) Run(ctx context.Context) error {
-	// What the drain needs lives on after ctx ended.
-	services, stop := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer stop(nil)
-	n.mu.Lock()
-	n.fail = stop
-	n.mu.Unlock()
-	n.logStart()
-	var wg sync.WaitGroup
-	serve := func(what string, run func(context.Context) error) {
-		wg.Go(func() {
-			if err := run(services); err != nil && services.Err() == nil {
-				stop(fmt.Errorf("%s: %w", what, err))
-			}
-		})
+// parseSettings converts the settings that have a syntax of their own.
+func (n *Node) parseSettings() (err error) {
+	for _, name := range n.cfg.guessable() {
+		n.log.Warn("a secret is short enough to be guessed; use a longer one", "secret", name, "want_bytes", minSecret)
 	}
-	serve("peer listener", func(context.Context) error { return n.server.Serve(n.listeners.peer) })
-	serve("admin listener", n.serveOperators)
-	places := front.NewPlaces()
-	serve("client listener", func(context.Context) error { return n.serveDialect(&n.qingstor, n.listeners.client, places) })
-	if ln := n.listeners.s3; ln != nil {
-		serve("S3 listener", func(context.Context) error { return n.serveDialect(&n.s3, ln, places) })
+	if n.ring, err = sealing.ParseRing(n.cfg.SealingKeys); err != nil {
+		return err
 	}
-	if ln := n.listeners.website; ln != nil {
-		serve("website listener", func(context.Context) error { return n.serveDialect(&n.website, ln, places) })
+	if n.consoleRing, err = sealing.DeriveRing(n.cfg.ClusterSecret); err != nil {
+		return err
 	}
-	if ln := n.listeners.console; ln != nil {
-		serve("console listener", func(context.Context) error { return n.serveDialect(&n.console, ln, places) })
+	if n.proxies, err = front.ParseProxies(n.cfg.TrustedProxies); err != nil {
+		return err
 	}
-	if n.access != nil {
-		serve("access log", func(ctx context.Context) error { return n.access.Run(ctx, n.cfg.AccessLogPath) })
+	choice, err := accesslog.ParseChoice(n.cfg.AccessLog)
+	if err == nil && choice != (accesslog.Choice{}) {
+		n.accessLog = accesslog.New(choice, n.log)
 	}
-	if n.certificate != nil {
-		serve("certificate", n.watchCertificate)
-	}
-	serve("gossip", n.gossip.Run)
-	serve("data directory", n.watchDir)
-	serve("identity", n.watchTwins)
-
-	err := n.start(ctx, services, serve)
-	if err == nil {
-		select {
-		case <-ctx.Done():
-			n.drain()
-		case err = <-n.moved:
-			n.drain()
-		case <-services.Done():
-			err = context.Cause(services)
-		}
-	}
-	if ctx.Err() != nil {
-		n.gossip.AnnounceStop() // a node that was still starting has not drained; for others it repeats a datagram
-		err = nil
-	}
-	if n.keepsDamaged(err) {
-		err = errors.Join(err, n.markUnusable(err))
-	} else if givenUp(err) {
-		err = errors.Join(err, n.giveUpRegistry(err))
-	}
-	stop(nil)
-	err = errors.Join(err, n.Close())
-	wg.Wait()
 	return err
 }
 
-// start brings the node into its cluster and up to serving.
-func (n *Node) start(ctx, services context.Context, serve func(string, func(context.Context) error)) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(services, func() { cancel(context.Cause(services)) })()
+func (n *Node) newAgent(privateSecret bool) *membership.Agent {
+	cfg := n.cfg
+	return membership.NewAgent(membership.Config{
+		Dir: n.dir, Calls: n.calls, Events: n.events, Now: cfg.Now, Logger: n.log, Reopen: n.requestReopen,
+		Zone: cfg.Zone, Seeds: cfg.Seeds, BootstrapExpect: cfg.BootstrapExpect, OutGrace: cfg.OutGrace,
+		DriveDirs: cfg.driveDirs(), BackupDir: cfg.backupDir(), Secrets: cfg.secrets(), PrivateSecret: privateSecret,
+		Advertise: cfg.Advertise, PeerTLS: cfg.peerTLS(), PeerOnLoopback: servers.IsLoopback(cfg.PeerListen),
+	})
+}
 
-	if id := n.formation.identity(); id.Formed {
-		serve("formation", n.formation.watchForeign)
-	} else if err := id.CheckVersion(); err != nil {
-		return n.awaitUpgrade(ctx, err)
-	} else if err := n.formation.run(ctx); err != nil {
-		return fmt.Errorf("find cluster: %w", err)
-	}
-	serve("other clusters", n.formation.tellOfForeign)
-	n.leaveTrace()
-	if err := n.openCore(ctx); vfs.IsFull(err) {
-		return n.awaitSpace(ctx, err)
-	} else if errors.Is(err, metadata.ErrDiskFault) {
-		return n.awaitDisk(ctx, err)
-	} else if errors.Is(err, metadata.ErrNewer) {
-		serve("stores", n.watchStores)
-		return n.awaitUpgrade(ctx, err)
-	} else if errors.Is(err, errUnusable) {
-		serve("stores", n.watchStores)
-		return n.awaitRecovery(ctx, err)
-	} else if errors.Is(err, metadata.ErrOtherHistory) {
-		serve("stores", n.watchStores)
-		return n.standAside(ctx, err)
-	} else if err != nil {
-		return err
-	}
-	if err := n.startWorkers(ctx, serve); err != nil {
-		return err
-	}
-	return n.register(ctx)
+func (n *Node) newDrives() *drives.Set {
+	cfg := n.cfg
+	return drives.NewSet(drives.Config{
+		Self: n.id, Dir: n.dir, Gossip: n.gossip, Events: n.events, Memory: n.memory, Started: n.started, Now: cfg.Now, Logger: n.log,
+		Observer: n.instruments.DriveObserver, Reopen: n.requestReopen,
+		DataDir: cfg.DataDir, StoreDirs: cfg.StoreDirs, NoChunksInDataDir: cfg.NoChunksInDataDir, DriveType: cfg.DriveType,
+		IgnoreSharedHardware: cfg.IgnoreSharedHardware, FS: cfg.StoreFS,
+	})
+}
+
+func (n *Node) newReporter() *status.Reporter {
+	return status.NewReporter(status.Config{
+		Self: n.id, Name: n.cfg.Name, DataDir: n.cfg.DataDir, Started: n.started, Now: n.cfg.Now, Logger: n.log,
+		Dir: n.dir, Agent: n.agent, Calls: n.calls, Servers: n.servers, Drives: n.drives, Instruments: n.instruments, Ring: n.ring,
+		Engine: n.engine, Memory: n.memory, PayloadMemory: n.cfg.PayloadMemory,
+		AccessLog: n.accessLog, BucketLog: n.bucketLog, HasBackupDir: n.cfg.BackupDir != "",
+	})
+}
+
+func (n *Node) newLocalOperator() *operator.Local {
+	cfg := n.cfg
+	return operator.NewLocal(operator.Config{
+		Self: n.id, Name: cfg.Name, DataDir: cfg.DataDir, Now: cfg.Now, Logger: n.log,
+		Dir: n.dir, Agent: n.agent, Calls: n.calls, Servers: n.servers, Drives: n.drives, Holds: n.holds, Events: n.events,
+		Instruments: n.instruments, Metrics: n.reporter.Metrics(), Ring: n.ring, Ready: n.Ready,
+		Settings: operator.Settings{
+			Seeds: cfg.Seeds, Advertise: cfg.Advertise, PayloadMemory: cfg.PayloadMemory, DialPeer: cfg.DialPeer, StoreFS: cfg.StoreFS,
+			Shared:     fmt.Sprintf("default_encryption=%t s3_acl_headers=%s max_upload_idle=%s", cfg.DefaultEncryption, cfg.S3ACLHeaders, cfg.MaxUploadIdle),
+			AdminToken: cfg.AdminToken, AdminTokensFile: cfg.AdminTokensFile, Restricted: func() bool { return cfg.restrictsAdmin(n.dir.Cluster()) },
+			RecentLog: cfg.RecentLog, ShownSettings: cfg.ShownSettings,
+			SettingsFile: cfg.SettingsFile, SettingFiles: cfg.SettingFiles, OtherSettings: cfg.OtherSettings, SettingCopies: cfg.SettingCopies,
+			Secrets: cfg.secrets(), ConfiguredKeys: cfg.configuredKeys,
+		},
+	})
 }

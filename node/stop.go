@@ -9,31 +9,31 @@ import (
 )
 
 // drain ends what clients began, and hands over what others rely on.
-func (n *Node) drain() {
-	n.draining.Store(true)
-	n.log.Info("shutting down; finishing requests in progress")
-	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.DrainTimeout) // Run's context is over
+func (c *core) drain() {
+	c.draining.Store(true)
+	c.log.Info("shutting down; finishing requests in progress")
+	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // Run's context is over
 	defer cancel()
 	// Requests that are still queued near the end get an error response instead of a closed connection.
-	defer time.AfterFunc(n.cfg.DrainTimeout*4/5, n.engine.CloseQueues).Stop()
+	defer time.AfterFunc(c.cfg.DrainTimeout*4/5, c.engine.CloseQueues).Stop()
 	transfer, done := context.WithTimeout(ctx, handOverTimeout)
-	if err := n.registry.TransferLeadership(transfer); err != nil {
-		n.log.Info("cannot transfer leadership before shutdown", "err", err)
+	if err := c.registry.TransferLeadership(transfer); err != nil {
+		c.log.Info("cannot transfer leadership before shutdown", "err", err)
 	}
 	done()
-	n.notifications.EndStreams()
-	if err := n.client.Shutdown(ctx); err != nil {
-		n.log.Warn("shutdown interrupted client requests that were still running", "err", err)
+	c.notifications.EndStreams()
+	if err := c.servers.Drain(ctx); err != nil {
+		c.log.Warn("shutdown interrupted client requests that were still running", "err", err)
 	}
 	logs, done := context.WithTimeout(context.Background(), bucketLogTimeout) // also if the requests used up ctx
-	n.bucketLog.Flush(logs)
+	c.bucketLog.Flush(logs)
 	done()
-	n.gossip.AnnounceStop()
-	n.gossip.Leave() // from here on peers look elsewhere
+	c.gossip.AnnounceStop()
+	c.gossip.Leave() // from here on peers look elsewhere
 	peers, done := context.WithTimeout(ctx, handOverTimeout)
 	defer done()
-	if err := n.server.Shutdown(peers); err != nil {
-		n.log.Info("shutdown interrupted requests from other nodes", "err", err)
+	if err := c.peerServer.Shutdown(peers); err != nil {
+		c.log.Info("shutdown interrupted requests from other nodes", "err", err)
 	}
 }
 
@@ -44,12 +44,12 @@ const handOverTimeout = 2 * time.Second
 // bucketLogTimeout limits the time for writing the last bucket logs before shutdown.
 const bucketLogTimeout = 5 * time.Second
 
-// The stages of Close, in their order: what brings requests goes first, what
-// they rely on later.
+// The stages of Close, in their order. What brings requests is closed before what they rely on.
 const (
-	closeNetwork = iota
-	closeData
-	closeDir
+	closeRequests = iota // the HTTP servers and gossip
+	closePeers           // the peer protocol and all listeners
+	closeData            // the registry and the drives
+	closeDir             // the lock on the data directory
 	closeStages
 )
 

@@ -50,9 +50,9 @@ var (
 	metricLabel  = regexp.MustCompile(`[{,](\w+)="`)
 )
 
-// declaredMetrics returns the names of the metrics in the source of package node.
+// declaredMetrics returns the names of the metrics in the source of package status.
 func declaredMetrics(c *testcluster.Cluster) (names []string) {
-	files, err := filepath.Glob("../../node/*.go")
+	files, err := filepath.Glob("../../node/internal/status/*.go")
 	c.Must(err)
 	for _, file := range files {
 		source, err := os.ReadFile(file)

@@ -5,7 +5,6 @@ package manage
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -23,9 +22,6 @@ import (
 	"github.com/partstore/partstore/node/shares"
 	"github.com/partstore/partstore/node/target"
 )
-
-// ErrStarting refuses a request that the node cannot serve yet.
-var ErrStarting = fmt.Errorf("node is starting: %w", metadata.ErrUnavailable)
 
 // Operator serves these operations on one node. All exported fields are required, except that Ring
 // and ConsoleURL may be empty.
@@ -57,11 +53,12 @@ type Operator struct {
 
 	WebsiteURL func(bucket string) string // "" if the listener is off
 
-	// The three fields after ServesClients are used only once it returns true.
+	Objects   *object.Service
+	Migrator  *migrate.Migrator
+	NewSyncer func() *replicate.Syncer
+
+	// ServesClients reports whether the node has applied its configured buckets and opened its client APIs.
 	ServesClients func() bool
-	Objects       *object.Service
-	Migrator      *migrate.Migrator
-	NewSyncer     func() *replicate.Syncer
 
 	verifying atomic.Int32 // comparisons that are running
 }

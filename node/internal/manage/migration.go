@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/migrate/source"
 	"github.com/partstore/partstore/node/target"
@@ -51,7 +52,7 @@ func (o *Operator) findMigration(ctx context.Context, bucket string) (metadata.M
 		return metadata.Migration{}, err
 	}
 	if !o.ServesClients() {
-		return metadata.Migration{}, ErrStarting
+		return metadata.Migration{}, calls.ErrStarting
 	}
 	row, err := o.Registry.Migration(ctx, bucket)
 	if errors.Is(err, metadata.ErrNoMigration) || errors.Is(err, metadata.ErrBucketNotFound) {

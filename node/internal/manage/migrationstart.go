@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/bucketsettings"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/migrate"
 	"github.com/partstore/partstore/node/object"
 	"github.com/partstore/partstore/node/target"
@@ -38,7 +39,7 @@ func (o *Operator) sourceBuckets(ctx context.Context, from string) ([]string, er
 
 func (o *Operator) sourceTarget(ctx context.Context, name string) (metadata.Target, error) {
 	if !o.ServesClients() {
-		return metadata.Target{}, ErrStarting
+		return metadata.Target{}, calls.ErrStarting
 	}
 	if err := o.Registry.Require(metadata.Version7); err != nil {
 		return metadata.Target{}, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/object"
 )
 
@@ -24,7 +25,7 @@ type bucketEdit struct {
 // The write is conditional: if somebody has changed the item in between, edit is called again.
 func (o *Operator) editBucket(ctx context.Context, bucket string, name metadata.Setting, edit func(bucketEdit) (metadata.ProvisionItem, error)) error {
 	if !o.ServesClients() {
-		return ErrStarting
+		return calls.ErrStarting
 	}
 	if err := checkBucketArgument(bucket); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/verify"
 	"github.com/partstore/partstore/node/migrate/source"
 )
@@ -18,7 +19,7 @@ const maxVerifying = 4
 // Verify implements admin.Config.Verify.
 func (o *Operator) Verify(ctx context.Context, q admin.VerifyRequest, observer admin.VerifyObserver) (report admin.VerifyReport, err error) {
 	if !o.ServesClients() || !o.Hold() {
-		return report, ErrStarting
+		return report, calls.ErrStarting
 	}
 	defer o.Release()
 	defer o.verifying.Add(-1)

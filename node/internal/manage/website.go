@@ -8,6 +8,7 @@ import (
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/publish"
 	"github.com/partstore/partstore/node/object"
 )
@@ -41,7 +42,7 @@ type websiteSettings struct{ website, policy, publicAccess []byte }
 
 func (o *Operator) websiteSettings(ctx context.Context, bucket string) (s websiteSettings, err error) {
 	if !o.ServesClients() {
-		return s, ErrStarting
+		return s, calls.ErrStarting
 	}
 	if err := checkBucketArgument(bucket); err != nil {
 		return s, err

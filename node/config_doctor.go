@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/internal/operator"
+	"github.com/partstore/partstore/node/internal/servers"
+)
+
+// Examine is what Doctor can find out of a node that is not running. c must be valid.
+func (c Config) Examine(ctx context.Context) []admin.Check {
+	ctx, cancel := context.WithTimeout(ctx, 2*operator.ExamineTime)
+	defer cancel()
+	c = c.WithDefaults()
+	dirs := append([]string{nearest(c.DataDir)}, c.driveDirs()...)
+	checks := new(doctor.Drives).Examine(ctx, vfs.OS{}, dirs)
+	if err := datadir.CheckMmap(dirs[0]); err != nil {
+		checks = append(checks, admin.Check{Check: "drives", Found: err.Error(), Cure: datadir.MmapAdvice})
+	}
+	for _, dir := range dirs {
+		if mount := datadir.Unmounted(dir); mount != "" {
+			checks = append(checks, doctor.Store(dir, "nothing is mounted at "+mount))
+		}
+	}
+	if _, found, _ := datadir.FindTrace(c.DataDir); found && datadir.LacksIdentity(c.DataDir) {
+		checks = append(checks, admin.Check{
+			Check: "drives", OK: true, Warning: true, Found: c.DataDir + " held a node before, but holds none now",
+			Cure: "mount its drive or restore it, unless you erased the node on purpose",
+		})
+	}
+	listens := []string{c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}
+	if c.S3Listen == "auto" {
+		listens = append(listens, servers.DefaultS3Listen)
+	} else if c.S3Listen != "off" {
+		listens = append(listens, c.S3Listen)
+	}
+	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node does not need the default port
+		listens = append(listens, c.ConsoleListen)
+	}
+	if c.WebsiteListen != "off" {
+		listens = append(listens, c.WebsiteListen)
+	}
+	var described *admin.Certificate
+	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
+		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
+	}
+	id, _ := datadir.Load(c.DataDir, "") // an unreadable identity counts as none
+	checks = append(checks, c.examineAdminAccess(id.Cluster))
+	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
+}
+
+// nearest is a directory, or the one in which it would be made.
+func nearest(dir string) string {
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
+		return nearest(filepath.Dir(dir))
+	}
+	return dir
+}

@@ -1,0 +1,156 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/s3"
+)
+
+// peerTLS is what PeerTLS comes to.
+func (c Config) peerTLS() bool {
+	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !servers.IsLoopback(c.PeerListen)
+}
+
+const defaultConsoleListen = "127.0.0.1:9001"
+
+// autoConsoleListen is the address that "auto" in ConsoleListen stands for.
+func (c Config) autoConsoleListen() string {
+	if c.InContainer {
+		return ":9001"
+	}
+	return defaultConsoleListen
+}
+
+// loadCertificate returns the certificate for clients and operators; nil if none is set.
+func (c Config) loadCertificate() (*front.Certificate, error) {
+	if c.ClientCertificate != nil || c.ClientTLSCert == "" && c.ClientTLSKey == "" {
+		return c.ClientCertificate, nil
+	}
+	if c.ClientTLSCert == "" || c.ClientTLSKey == "" {
+		return nil, errors.New("client_tls_cert and client_tls_key: set both or neither")
+	}
+	cert, err := front.LoadCertificate(c.ClientTLSCert, c.ClientTLSKey)
+	if err != nil {
+		return nil, fmt.Errorf("client_tls_cert and client_tls_key: %w", err)
+	}
+	return cert, nil
+}
+
+// publicURLs returns ConsoleURL and S3URL in the form in which browsers write them, without a trailing slash.
+func (c Config) publicURLs() (consoleURL, s3URL string, err error) {
+	origin, base, errConsole := parseConsoleURL(c.ConsoleURL)
+	s3URL, errS3 := parseOrigin("s3_url", c.S3URL)
+	if origin != "" && origin == s3URL {
+		return "", "", fmt.Errorf("console_url and s3_url are both at %s, so uploaded pages could steal console sessions; give the console its own host name or port", s3URL)
+	}
+	return origin + base, s3URL, errors.Join(errConsole, errS3)
+}
+
+var consoleURLForm = regexp.MustCompile(`^([^/]+//[^/]+)((?:/[\w.~-]+)*)/?$`)
+
+// parseConsoleURL splits console_url into its origin and its path, which may be empty.
+func parseConsoleURL(text string) (origin, base string, err error) {
+	if text == "" {
+		return "", "", nil
+	}
+	if parts := consoleURLForm.FindStringSubmatch(text); parts != nil {
+		origin, err = parseOrigin("console_url", parts[1])
+		if base = parts[2]; err == nil && (base == "" || base == path.Clean(base)) {
+			return origin, base, nil
+		}
+	}
+	return "", "", errors.New("console_url must be http:// or https:// with a host name, an optional port, " +
+		"and an optional path of letters, digits and -._~, such as https://example.com/console")
+}
+
+func parseOrigin(setting, text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	invalid := fmt.Errorf("%s must be http:// or https:// with a host name, an optional port and no path, such as https://storage.example.com", setting)
+	u, err := url.Parse(strings.ToLower(text))
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(strings.ToLower(text), "/") != u.Scheme+"://"+u.Host {
+		return "", invalid
+	}
+	defaultPort, known := map[string]string{"http": "80", "https": "443"}[u.Scheme]
+	port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
+	if !known || err != nil || port == 0 {
+		return "", invalid
+	}
+	return u.Scheme + "://" + strings.TrimSuffix(net.JoinHostPort(u.Hostname(), strconv.FormatUint(port, 10)), ":"+defaultPort), nil
+}
+
+// websiteOrigin returns WebsiteURL in the form in which browsers send an origin.
+func (c Config) websiteOrigin() (string, error) {
+	origin, err := parseOrigin("website_url", c.WebsiteURL)
+	if origin == "" {
+		return "", err
+	}
+	if u, err := url.Parse(origin); err != nil || u.Hostname() != "localhost" && !slices.Contains(front.NewDomains(c.WebsiteDomains), u.Hostname()) {
+		return "", fmt.Errorf("the host of website_url %s must be one of website_domains", origin)
+	}
+	return origin, nil
+}
+
+func (c Config) websiteHosts() s3.WebsiteHosts {
+	hosts := s3.WebsiteHosts{Domains: front.NewDomains(c.WebsiteDomains)}
+	if u, err := url.Parse(c.ConsoleURL); err == nil {
+		hosts.Console = u.Host
+	}
+	return hosts
+}
+
+func (c Config) hosts() object.Hosts {
+	hosts := object.Hosts{API: front.NewDomains(c.BaseDomains), Website: front.NewDomains(c.WebsiteDomains), Custom: front.NewDomains(c.CustomDomains)}
+	for _, address := range []string{c.ConsoleURL, c.S3URL} {
+		if u, err := url.Parse(address); err == nil && u.Host != "" {
+			hosts.Own = append(hosts.Own, front.NormalHost(u.Host))
+		}
+	}
+	return hosts
+}
+
+func (c Config) checkWebsite() error {
+	var errs []error
+	if _, _, err := net.SplitHostPort(c.WebsiteListen); err != nil && c.WebsiteListen != "" && c.WebsiteListen != "off" {
+		errs = append(errs, fmt.Errorf("invalid website_listen %q; write host:port, :port or off", c.WebsiteListen))
+	}
+	for i, domain := range front.NewDomains(c.WebsiteDomains) {
+		if written := c.WebsiteDomains[i]; !front.ValidDomain(domain) || strings.Contains(written, ":") {
+			errs = append(errs, fmt.Errorf("invalid domain %q in website_domains; use a name without a protocol or port, such as sites.example.com", written))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// ownNames are the hosts that the nodes of the cluster answer to, as far as this
+// one knows, some with a port. Those that are down count too.
+func (n *Node) ownNames() []string {
+	c := n.cfg
+	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)
+	for _, address := range []string{c.ConsoleURL, c.S3URL} {
+		if u, err := url.Parse(address); err == nil {
+			names = append(names, u.Host)
+		}
+	}
+	if host, err := os.Hostname(); err == nil {
+		names = append(names, host)
+	}
+	for _, p := range n.dir.KnownPeers() {
+		names = append(names, p.Name, p.Addr)
+	}
+	return names
+}

@@ -1,0 +1,204 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/accesslog"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/configured"
+	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/node/provision"
+	"github.com/partstore/partstore/node/s3"
+	"github.com/partstore/partstore/node/sealing"
+	"github.com/partstore/partstore/node/shares"
+)
+
+// Validate reports everything wrong with c at once, what its data directory keeps
+// included.
+func (c Config) Validate() error {
+	errDirs := c.checkDirectories() // by the settings alone
+	c, _, err := c.WithDefaults().withSecrets()
+	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
+	need := func(name, v string) {
+		if v == "" {
+			errs = append(errs, fmt.Errorf("%s is required", name))
+		}
+	}
+	need("data directory", c.DataDir)
+	if err == nil {
+		errs = append(errs, c.checkProvision())
+	}
+	if len(c.StoreDirs) >= cluster.MaxCompactStores {
+		errs = append(errs, fmt.Errorf("store_dirs lists %d directories, but a node can have at most %d drives, including the data directory", len(c.StoreDirs), cluster.MaxCompactStores))
+	}
+	if err == nil && (c.AccessKeyID == "" || c.SecretAccessKey == "" || c.ClusterSecret == "") {
+		err = missingSecrets(c.DataDir)
+		errs = append(errs, err)
+	}
+	if err == nil { // else the directory may have them
+		need("access key ID", c.AccessKeyID)
+		need("secret access key", c.SecretAccessKey)
+	}
+	switch {
+	case err != nil:
+	case c.ClusterSecret == "":
+		errs = append(errs, errors.New("cluster secret is required; set cluster_secret to the value on the other nodes, or add this node with \"partd join\""))
+	case len(c.ClusterSecret) < minSecret:
+		errs = append(errs, fmt.Errorf("cluster secret has %d bytes; at least %d are required", len(c.ClusterSecret), minSecret))
+	}
+	if err := c.Scheme.Validate(); err != nil && c.Scheme != (layout.Scheme{}) {
+		errs = append(errs, err)
+	}
+	if err := c.checkEncryption(); err != nil {
+		errs = append(errs, err)
+	}
+	if c.MaxUploadIdle != 0 && c.MaxUploadIdle < time.Second {
+		errs = append(errs, fmt.Errorf("max_upload_idle %s must be at least 1s", c.MaxUploadIdle))
+	}
+	if _, err := front.ParseProxies(c.TrustedProxies); err != nil {
+		errs = append(errs, fmt.Errorf("trusted %w", err))
+	}
+	if _, err := c.loadCertificate(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, err := c.websiteOrigin(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, _, err := c.publicURLs(); err != nil {
+		errs = append(errs, err)
+	}
+	if err := c.checkWebsite(); err != nil {
+		errs = append(errs, err)
+	}
+	if err := s3.CheckCORSOrigins(c.CORSOrigins); err != nil {
+		errs = append(errs, fmt.Errorf("cors_origins: %w", err))
+	}
+	for _, d := range c.CustomDomains {
+		if !front.ValidDomain(strings.ToLower(d)) {
+			errs = append(errs, fmt.Errorf("invalid custom domain %q; use a name such as example.com", d))
+		}
+	}
+	if c.BootstrapExpect < 0 {
+		errs = append(errs, fmt.Errorf("bootstrap-expect must not be negative, but is %d", c.BootstrapExpect))
+	}
+	if _, err := accesslog.ParseChoice(c.AccessLog); err != nil {
+		errs = append(errs, fmt.Errorf("access-log: %w", err))
+	}
+	if !slices.Contains([]string{"auto", "on", "off"}, c.PeerTLS) {
+		errs = append(errs, fmt.Errorf("peer-tls must be auto, on or off, not %q", c.PeerTLS))
+	}
+	if err := c.S3ACLHeaders.Check(); err != nil {
+		errs = append(errs, fmt.Errorf("s3_acl_headers: %w", err))
+	}
+	if err := s3.CheckMaxPutSize(int64(c.S3MaxPutSize)); err != nil {
+		errs = append(errs, fmt.Errorf("s3_max_put_size: %w", err))
+	}
+	if c.S3SignatureV2 != "on" && c.S3SignatureV2 != "off" {
+		errs = append(errs, fmt.Errorf("s3_signature_v2 must be on or off, not %q", c.S3SignatureV2))
+	}
+	if !regionName.MatchString(c.S3Region) {
+		errs = append(errs, fmt.Errorf("invalid s3_region %.100q: use up to 64 letters, digits, hyphens and underscores, such as eu-west-1", c.S3Region))
+	}
+	if !chunkstore.DriveType(c.DriveType).Valid() {
+		errs = append(errs, fmt.Errorf("drive_type must be auto, ssd or hdd, not %q", c.DriveType))
+	}
+	if c.QueueTimeout < 0 || c.QueueTimeout > shares.MaxQueued {
+		errs = append(errs, fmt.Errorf("queue_timeout %s must be above 0 and at most %s", c.QueueTimeout, shares.MaxQueued))
+	}
+	if c.Rebalance != "on" && c.Rebalance != "off" {
+		errs = append(errs, fmt.Errorf("rebalance must be on or off, not %q", c.Rebalance))
+	}
+	if c.AdminTokensFile != "" {
+		if _, err := admin.ReadTokens(c.AdminTokensFile); err != nil {
+			errs = append(errs, fmt.Errorf("admin-tokens-file: %w", err))
+		}
+	} else if c.AdminToken == "" && !servers.IsLoopback(c.AdminListen) {
+		errs = append(errs, fmt.Errorf("admin token is required when the admin API listens on %s", c.AdminListen))
+	}
+	return errors.Join(errs...)
+}
+
+func (c Config) checkProbeTimeout() error {
+	if d := c.GossipProbeTimeout; d < cluster.MinProbeTimeout || d > cluster.MaxProbeTimeout {
+		return fmt.Errorf("gossip_probe_timeout %s must be between %s and %s", d, cluster.MinProbeTimeout, cluster.MaxProbeTimeout)
+	}
+	return nil
+}
+
+var regionName = regexp.MustCompile(`^[\w-]{1,64}$`)
+
+func (c Config) checkSmallPartLimit() error {
+	if c.SmallPartLimit < 1<<10 || c.SmallPartLimit > layout.SmallPartSize {
+		return fmt.Errorf("small_part_limit must be between 1KiB and %dKiB, but is %d bytes", layout.SmallPartSize>>10, c.SmallPartLimit)
+	}
+	return nil
+}
+
+// minSecret is the least number of bytes of a secret that nobody guesses.
+const minSecret = 16
+
+// guessable names the secrets that are shorter. They go on working, for a cluster that
+// has them must go on.
+func (c Config) guessable() (names []string) {
+	for _, s := range []struct{ name, secret string }{{"secret access key", c.SecretAccessKey}, {"admin token", c.AdminToken}} {
+		if s.secret != "" && len(s.secret) < minSecret {
+			names = append(names, s.name)
+		}
+	}
+	return names
+}
+
+// checkBackups reports what is wrong with the settings of backups.
+func (c Config) checkBackups() error {
+	switch {
+	case c.BackupInterval < backups.MinInterval:
+		return fmt.Errorf("backup_interval %s is shorter than %s", c.BackupInterval, backups.MinInterval)
+	case c.BackupKeep < 1:
+		return fmt.Errorf("backup_keep must be at least 1, not %d", c.BackupKeep)
+	}
+	return nil
+}
+
+func (c Config) checkBuckets() error {
+	if len(c.Buckets) > c.MaxBuckets {
+		return fmt.Errorf("buckets: %d are listed, but max_buckets is %d", len(c.Buckets), c.MaxBuckets)
+	}
+	_, err := configured.ParseBuckets(c.Buckets)
+	return err
+}
+
+// checkProvision validates Config.Provision. c must have its secrets.
+func (c Config) checkProvision() error {
+	ring, err := sealing.ParseRing(c.SealingKeys)
+	if c.Provision == nil || err != nil { // Validate reports that error
+		return nil
+	}
+	if _, err := provision.Compile(c.Provision, &iam.Service{Ring: ring, RootKeyID: c.AccessKeyID, AllowShortSecrets: c.AllowShortSecrets}); err != nil {
+		return fmt.Errorf("provision: %w", err)
+	}
+	return nil
+}
+
+// checkDirectories reports why the node should not start in the configured directories.
+func (c Config) checkDirectories() error {
+	err := errors.Join(datadir.CheckRestoring(c.DataDir), datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
+	if c.NoChunksInDataDir {
+		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
+	}
+	if err == nil && c.namesNoOthers() {
+		err = datadir.CheckLeftovers(c.DataDir, c.driveDirs(), c.ClusterSecret != "")
+	}
+	return err
+}

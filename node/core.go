@@ -1,0 +1,217 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/backups"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/feed"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/background"
+	"github.com/partstore/partstore/node/internal/census"
+	"github.com/partstore/partstore/node/internal/clientload"
+	"github.com/partstore/partstore/node/internal/clock"
+	"github.com/partstore/partstore/node/internal/configured"
+	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/internal/keycheck"
+	"github.com/partstore/partstore/node/internal/links"
+	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/operator"
+	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/internal/status"
+	"github.com/partstore/partstore/node/internal/upgrade"
+	"github.com/partstore/partstore/node/internal/view"
+	"github.com/partstore/partstore/node/migrate"
+	"github.com/partstore/partstore/node/notify"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/provision"
+	"github.com/partstore/partstore/node/qingstor"
+	"github.com/partstore/partstore/node/target"
+)
+
+// core is the components that need the registry. newCore creates them in the order of the fields, and
+// no field changes afterwards.
+type core struct {
+	*Node
+	registry *metadata.Raft
+	clock    *clock.Clock
+	attempts *object.Attempts
+	member   *membership.Member
+
+	view         *view.Tracker
+	loadMonitor  *clientload.Monitor
+	background   *background.Work
+	census       *census.Counter
+	driveManager *drives.Manager
+
+	iam           *iam.Service
+	targets       *target.Directory
+	notifications *notify.Service
+	objects       *object.Service
+	migrator      *migrate.Migrator
+	lifecycle     *object.Lifecycle
+	backups       *backups.Schedule // nil if the node makes none
+	keys          *keycheck.Scanner
+
+	manager    *manage.Operator
+	configured *configured.Applier
+	status     *status.Cluster
+	planner    *plan.Planner
+	upgrade    *upgrade.Raiser
+	operator   *operator.Operator
+	adminAPI   http.Handler
+}
+
+// newCore creates the components, and starts none of them. fail ends the node.
+func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspects *background.Suspects, fail func(error)) *core {
+	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
+	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
+	c.createStorage(suspects, fail)
+	c.createServices(suspects)
+	c.createManagement()
+	return c
+}
+
+// activate lets other nodes and operators use the components. Clients are served later; see startWorkers.
+func (c *core) activate() {
+	c.core.Store(c)
+	c.member.Activate()
+	c.services.Set(c.runningServices())
+	c.servers.SetAdminAPI(c.adminAPI)
+}
+
+// createStorage creates the components that place, count and repair chunks.
+func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
+	cfg := c.cfg
+	c.view = view.NewTracker(view.Config{
+		Self: c.id, Name: cfg.Name, Registry: c.registry, Gossip: c.gossip, Peers: c.calls.Peers, Attempts: c.attempts, Logger: c.log,
+		LocalDrive: c.drives.Served, HasDrives: func() bool { return len(c.drives.List()) > 0 }, ServingSince: c.servers.ServingSince,
+		SmallPartLimit: cfg.SmallPartLimit, PeerTLS: cfg.peerTLS(),
+	})
+	c.loadMonitor = clientload.NewMonitor(clientload.Config{
+		Self: c.id, Own: &c.load, Registry: c.registry, Calls: c.calls, View: c.view.Current, HealBandwidth: cfg.HealBandwidth,
+		LinkSpeed: func() float64 {
+			self, _ := c.gossip.Member(c.id)
+			return links.InterfaceSpeed(net.ParseIP(self.Host))
+		},
+	})
+	c.background = background.New(background.Config{
+		Self: c.id, Registry: c.registry, Dir: c.dir, Member: c.member, Drives: c.drives, View: c.view, Holds: c.holds, Suspects: suspects,
+		Load: c.loadMonitor, Calls: c.calls, Events: c.events, Engine: c.engine, Attempts: c.attempts, Memory: c.memory, Now: cfg.Now, Logger: c.log,
+		DataDir: cfg.DataDir, GCGrace: cfg.GCGrace, GCInterval: cfg.GCInterval, OrphanInterval: cfg.OrphanInterval, HealInterval: cfg.HealInterval,
+		ScrubPeriod: cfg.ScrubPeriod, HealBandwidth: cfg.HealBandwidth, PayloadMemory: cfg.PayloadMemory,
+	})
+	c.census = census.NewCounter(census.Config{
+		Registry: c.registry, View: c.view, Drives: c.drives, Logger: c.log, HealInterval: cfg.HealInterval, HealSoon: c.background.HealSoon,
+	})
+	c.driveManager = drives.NewManager(c.drives, drives.ManagerConfig{
+		Registry: c.registry, View: c.view, Attempts: c.attempts, Zone: cfg.Zone, Workers: c.background, Tallies: c.census.Tallies, Fail: fail,
+	})
+}
+
+// drivesToRegister first lets a new cluster reach the version that supports all of this node's drives.
+func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
+	if len(c.drives.List()) > cluster.MaxStores {
+		c.upgrade.AwaitFirstRaise(ctx)
+	}
+	return c.driveManager.ToRegister()
+}
+
+// lifecyclePace is the shortest pause between two commands of lifecycle rules.
+const lifecyclePace = 5 * time.Millisecond
+
+// createServices creates the components that work on users, buckets and objects.
+func (c *core) createServices(suspects *background.Suspects) {
+	cfg := c.cfg
+	c.iam = &iam.Service{
+		Registry: c.registry, Ring: c.ring, RootKeyID: cfg.AccessKeyID, RootSecret: cfg.SecretAccessKey,
+		AllowShortSecrets: cfg.AllowShortSecrets, Clock: func() (time.Time, error) { return c.clock.Corrected(cfg.Now()) },
+	}
+	c.targets = &target.Directory{Registry: c.registry, Ring: c.ring}
+	c.onClose(closeData, func() error { c.targets.Close(); return nil })
+	c.notifications = notify.New(notify.Config{
+		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
+	})
+	c.objects = object.New(object.Config{
+		Registry: c.forClients(), Settings: documents{}, Sealing: c.ring, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
+		Avoid: c.view.Avoid.Add, GiveUp: c.driveManager.AbandonIfHung, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
+		Suspect: suspects.Unreadable, Split: c.member.Diverged,
+		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
+		DefaultEncryption: cfg.DefaultEncryption,
+	})
+	c.migrator = c.newMigrator(c.objects)
+	c.lifecycle = &object.Lifecycle{
+		Registry: c.registry, Settings: documents{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
+		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
+		Held: func(ctx context.Context) bool { return c.status.RestoreHeld(ctx) },
+	}
+	c.backups = c.scheduleBackups(c.dir.Identity().Cluster)
+	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
+}
+
+// clocks reads the clocks of the nodes from their status.
+func (c *core) clocks() clock.Peers {
+	return clock.Peers{
+		Nodes: func() []layout.NodeID { return clock.Reference(c.registry.Status().Servers) },
+		Ask:   func(ctx context.Context, node layout.NodeID) (time.Time, error) { return c.status.ClockOf(ctx, node) },
+	}
+}
+
+// createManagement creates the components behind the admin API.
+func (c *core) createManagement() {
+	cfg := c.cfg
+	consoleURL, s3URL, _ := cfg.publicURLs() // Validate has checked them
+	naming := configured.NamingRegistry{Raft: c.registry, Hosts: cfg.hosts()}
+	provisioner := provision.Service{Registry: naming, Now: cfg.Now}
+	c.manager = &manage.Operator{
+		Self: c.id, NodeName: cfg.Name, Cluster: c.dir.Cluster(), Started: c.started, ConsoleURL: consoleURL, Logger: c.log,
+		FeedLimits: feed.Limits{Bucket: int64(cfg.FeedBucketLimit), Total: int64(cfg.FeedTotalLimit)},
+		Registry:   c.registry, IAM: c.iam, Ring: c.ring, TargetDirectory: c.targets, Holders: c.view.Holders, Lifecycle: c.lifecycle,
+		Objects: c.objects, Migrator: c.migrator, NewSyncer: c.newSyncer, Memory: c.memory,
+		Now: cfg.Now, ClusterTime: c.clock.Now, Ref: c.view.Ref, WebsiteURL: c.websiteURL, CheckBucketName: naming.CheckBucketName,
+		Hold: c.servers.Hold, Release: c.servers.Release, ServesClients: c.servers.ServesClients,
+		OtherKeyUsers: func(ctx context.Context) []admin.NodeRef { return c.status.OtherKeyUsers(ctx) },
+	}
+	c.configured = configured.NewApplier(configured.Config{
+		Registry: c.registry, Manager: c.manager, IAM: c.iam, Targets: c.targets, Provisioner: provisioner, Logger: c.log,
+		Buckets: cfg.Buckets, Webhooks: cfg.Webhooks, RemovedWebhooks: cfg.RemovedWebhooks, WebhookCreated: cfg.WebhookCreated, Provision: cfg.Provision,
+	})
+	c.status = status.NewCluster(c.reporter, status.ClusterConfig{
+		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
+		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, Configured: c.configured, Manager: c.manager, Objects: c.objects,
+		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events,
+		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.namesNoOthers(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
+	})
+	c.planner = &plan.Planner{
+		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last,
+		Nodes: c.status.Nodes, Members: c.status.MembersAndNodes, Seconds: c.loadMonitor.Seconds, Speed: c.loadMonitor.Speed,
+	}
+	c.upgrade = upgrade.NewRaiser(upgrade.Config{Registry: c.registry, Member: c.member, Status: c.status, View: c.view, Gossip: c.gossip, Logger: c.log})
+	c.operator = operator.New(c.local, operator.OpenConfig{
+		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Status: c.status,
+		Clocks: c.clocks(), Keys: c.keys, IAM: c.iam, Provisioner: provisioner, GCGrace: cfg.GCGrace,
+		Manager: c.manager, Planner: c.planner, Upgrade: c.upgrade,
+	})
+	c.adminAPI = c.operator.Handler()
+}
+
+// Leading reports whether this node leads the registry, as far as it knows.
+func (n *Node) Leading() bool {
+	c := n.core.Load()
+	return c != nil && c.registry.Leads()
+}
+
+// EmptyCaches frees memory that only makes a busy node faster.
+func (n *Node) EmptyCaches() {
+	if c := n.core.Load(); c != nil {
+		c.registry.EmptyCache()
+	}
+}

@@ -1,0 +1,57 @@
+package background
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/repair"
+)
+
+// prefetchRequest names chunks of a drive that are about to be read.
+type prefetchRequest struct {
+	Store  layout.StoreID  `json:"store"`
+	Chunks []prefetchChunk `json:"chunks"`
+}
+
+type prefetchChunk struct {
+	Attempt layout.AttemptID `json:"attempt"`
+	Index   uint8            `json:"index"`
+}
+
+// prefetch has a drive of any node read chunks ahead.
+func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
+	if s, ours := w.cfg.Drives.Get(store); ours {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			s.Prefetch(ctx, ids)
+		}()
+		select {
+		case <-done:
+		case <-ctx.Done(): // a hung drive must not stop the healing of others
+		}
+		return ctx.Err()
+	}
+	request := prefetchRequest{Store: store}
+	for _, id := range ids {
+		request.Chunks = append(request.Chunks, prefetchChunk{id.Attempt, id.Index})
+	}
+	_, err := calls.Ask[struct{}](ctx, w.cfg.Calls, w.cfg.View.Current().Stores[store].Node, calls.Prefetch, request)
+	return err
+}
+
+func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request prefetchRequest) (struct{}, error) {
+	if len(request.Chunks) > repair.MaxPrefetchChunks {
+		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)
+	}
+	if s, ours := w.cfg.Drives.Get(request.Store); ours {
+		ids := make([]layout.ChunkID, len(request.Chunks))
+		for i, c := range request.Chunks {
+			ids[i] = layout.ChunkID{Attempt: c.Attempt, Index: c.Index}
+		}
+		s.Prefetch(ctx, ids)
+	}
+	return struct{}{}, nil
+}

@@ -1,0 +1,133 @@
+// Package background connects the workers of package repair to one node: garbage collection, the
+// orphan scan, healing, read repair, re-encoding and the scrub. It creates the workers, saves their
+// progress, and carries their requests to other nodes. The algorithms are in package repair.
+package background
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/erasure"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/clientload"
+	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/internal/events"
+	"github.com/partstore/partstore/node/internal/holds"
+	"github.com/partstore/partstore/node/internal/lost"
+	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/schedule"
+	"github.com/partstore/partstore/node/internal/statefile"
+	"github.com/partstore/partstore/node/internal/view"
+	"github.com/partstore/partstore/node/object"
+	"github.com/partstore/partstore/node/repair"
+	"github.com/partstore/partstore/node/shares"
+)
+
+// Config is what the background work needs. The settings are those of node.Config.
+type Config struct {
+	Self     layout.NodeID
+	Registry *metadata.Raft
+	Dir      *membership.Dir
+	Member   *membership.Member
+	Drives   *drives.Set
+	View     *view.Tracker
+	Holds    *holds.Holds
+	Suspects *Suspects
+	Load     *clientload.Monitor
+	Calls    *calls.Client
+	Events   *events.Recorder
+	Engine   *erasure.Engine
+	Attempts *object.Attempts
+	Memory   *shares.Pool
+	Now      func() time.Time
+	Logger   *slog.Logger
+
+	DataDir                      string
+	GCGrace, GCInterval          time.Duration
+	OrphanInterval, HealInterval time.Duration
+	ScrubPeriod                  time.Duration
+	HealBandwidth, PayloadMemory int
+}
+
+// Work is the background work of one node. It implements drives.WorkerFactory.
+type Work struct {
+	Garbage *repair.Collector
+	Tasks   *schedule.Tasks
+	Pacer   repair.Pacer // shared by the healers of all drives
+
+	cfg       Config
+	walker    *repair.Walker
+	lostParts *lost.Parts
+}
+
+// New prepares the background work of the node.
+func New(cfg Config) *Work {
+	w := &Work{cfg: cfg}
+	w.Tasks = schedule.New(w.cfg.Now, statefile.Load[map[string]schedule.State](w.cfg.Logger, filepath.Join(w.cfg.DataDir, tasksFile)))
+	w.lostParts = w.openLostParts()
+	w.Garbage = repair.NewCollector(repair.CollectorConfig{
+		Queue: garbageQueue{w.cfg.Registry}, Stores: chunkHolders{w}, Leads: func() bool { return w.cfg.Registry.Leads() && w.cfg.Member.Diverged() == nil && !w.cfg.Holds.Active() },
+		Grace: w.cfg.GCGrace, Interval: w.cfg.GCInterval, CommitsAtOnce: 8, Logger: w.cfg.Logger,
+		Tell: func(kind, reason string) { w.cfg.Events.Record(kind, layout.StoreID{}, reason) },
+	})
+	w.walker = repair.NewWalker(repair.WalkerConfig{
+		Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged}, Garbage: w.cfg.Registry, View: w.cfg.View.Current, Now: w.cfg.Registry.Now,
+		Owner: object.Owner, Interval: w.cfg.HealInterval, Logger: w.cfg.Logger,
+		CatchUp: func(ctx context.Context) error {
+			_, err := w.cfg.Registry.Topology(ctx)
+			return err
+		},
+	})
+	return w
+}
+
+// Start passes each loop that is not tied to one drive to spawn, which must run it in a new goroutine.
+func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
+	spawn("garbage", w.Garbage.Run)
+	spawn("schedule", w.saveTasks)
+	spawn("lost parts", w.lostParts.Run)
+	spawn("drive audit", w.walker.Run)
+	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.read.Run(ctx, w.reportSuspect) })
+	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.own.Run(ctx, w.healSuspect) })
+}
+
+const tasksFile = "tasks.json" // in the data directory
+
+func (w *Work) saveTasks(ctx context.Context) error {
+	file := filepath.Join(w.cfg.DataDir, tasksFile)
+	return w.Tasks.Run(ctx, func(states map[string]schedule.State) error { return statefile.Save(file, states) }, w.cfg.Logger)
+}
+
+// OverdueTasks names the background tasks that are far behind their schedule.
+func (w *Work) OverdueTasks() []string {
+	names := w.Tasks.Overdue()
+	for _, s := range w.cfg.Drives.List() {
+		if s.Workers().Scrub.Overdue() {
+			names = append(names, "scrub of drive "+s.ID().String())
+		}
+	}
+	return names
+}
+
+// HealStatus is what the healers of this node did.
+func (w *Work) HealStatus() (all admin.Heal) {
+	for _, s := range w.cfg.Drives.List() {
+		last, sum := s.Workers().Healer.Last()
+		all.Chunks, all.Recorded, all.Rebuilt, all.Left = all.Chunks+last.Chunks, all.Recorded+last.Recorded, all.Rebuilt+last.Rebuilt, all.Left+last.Left
+		all.AllRecorded, all.AllRebuilt = all.AllRecorded+sum.Recorded, all.AllRebuilt+sum.Rebuilt
+		all.Narrow, all.AllWidened = all.Narrow+last.Narrow, all.AllWidened+sum.Widened
+		all.AllCopied, all.AllSettled, all.AllLetGo = all.AllCopied+sum.Copied, all.AllSettled+sum.Settled, all.AllLetGo+sum.LetGo
+		all.RebuildSeconds += s.Workers().Healer.Spent().Seconds()
+	}
+	all.LostParts = w.lostParts.Count()
+	all.LimitedBy = w.Pacer.Limit().String()
+	if began := w.walker.Last().Began; !began.IsZero() {
+		all.AuditAgeSeconds = time.Since(began).Seconds()
+	}
+	return all
+}

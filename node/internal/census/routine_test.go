@@ -1,0 +1,271 @@
+package census
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/metadata/metadatatest"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/repair"
+)
+
+var routineObjects = flag.Int("routine-objects", 100_000, "objects in the larger registry of TestRoutineWorkDoesNotGrow")
+
+// Each routine task reads the same number of rows in a small registry and in a large one with a
+// longer garbage queue. With -v, the test prints the rows and the time of each task.
+func TestRoutineWorkDoesNotGrow(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: shares no memory")
+	}
+	t.Parallel()
+	r := newRoutineRegistry(t)
+	small := r.measure(10_000, 4200)
+	r.freeAll()
+	large := r.measure(*routineObjects, max(6000, *routineObjects/20))
+	for task, rows := range small {
+		if rows == 0 || large[task] != rows {
+			t.Errorf("%s reads %d rows with 10,000 objects, and %d with %d", task, rows, large[task], *routineObjects)
+		}
+	}
+}
+
+// The comparison above fails for every task that relies on the index, if the index is cleared.
+func TestRoutineWorkGrowsWithoutTheIndex(t *testing.T) {
+	t.Parallel()
+	r := newRoutineRegistry(t)
+	r.must(r.Reindex(t.Context()))
+	small := r.measure(fewParts+100, 1100)
+	r.freeAll()
+	large := r.measure(fewParts+600, 1300)
+	for task, rows := range small {
+		if grows := large[task] > rows; grows == (task == "usage and findings") {
+			t.Errorf("without the index, %s reads %d rows and then %d", task, rows, large[task])
+		}
+	}
+}
+
+const (
+	routineGroups   = 8
+	routinePartSize = 1 << 20
+)
+
+var routineScheme = layout.Scheme{Data: 4, Parity: 2}
+
+// routineRegistry is the real state machine, for a healthy cluster of seven nodes.
+type routineRegistry struct {
+	*metadatatest.Registry
+	t           *testing.T
+	nodes       []admin.Node
+	incarnation layout.Incarnation
+	attempts    uint64
+	chunks      map[layout.ChunkID]bool // on the first drive
+	first, next int                     // the keys of its objects
+}
+
+func newRoutineRegistry(t *testing.T) *routineRegistry {
+	r := &routineRegistry{Registry: metadatatest.New(t, metadata.Version7), t: t, chunks: map[layout.ChunkID]bool{}}
+	for i := range byte(7) {
+		node, store := layout.NodeID{i + 1}, layout.StoreID{i + 1}
+		var err error
+		r.incarnation, err = r.StartNode(t.Context(), metadata.StartNode{Request: layout.NewRequestID(), Node: node, Stores: []metadata.Store{{ID: store, CapacityBytes: 1 << 50}}})
+		r.must(err)
+		r.nodes = append(r.nodes, admin.Node{ID: node, Stores: []admin.Store{{ID: store, State: admin.StoreUp, Duty: "in", FreeBytes: 1 << 50}}})
+	}
+	groups := make([]layout.Group, routineGroups)
+	for i := range groups {
+		groups[i].ID, groups[i].Epoch = layout.GroupID(i), 1
+		for slot := range routineScheme.Total() {
+			groups[i].Slots = append(groups[i].Slots, layout.StoreID{byte((i+slot)%7 + 1)})
+		}
+	}
+	r.must(r.CreateGroups(t.Context(), routineScheme, groups))
+	r.must(r.CreateBucket(t.Context(), metadata.Bucket{Name: "b"}))
+	return r
+}
+
+func (r *routineRegistry) must(err error) {
+	if err != nil {
+		r.t.Helper()
+		r.t.Fatal(err)
+	}
+}
+
+func routineKey(i int) string { return fmt.Sprintf("%09d", i) }
+
+func (r *routineRegistry) newPart(group int, size int64, s layout.Scheme, slots []uint8, durable uint32) metadata.Part {
+	r.attempts++
+	return metadata.Part{Size: size, Layout: layout.Layout{
+		Attempt: layout.NewAttemptID(r.incarnation, r.Now(), r.attempts), Group: layout.GroupID(group), Scheme: s, Size: size, Slots: slots, Durable: durable,
+	}}
+}
+
+func (r *routineRegistry) fill(objects int) {
+	for ; r.next-r.first < objects; r.next++ {
+		p := r.newPart(r.next%routineGroups, routinePartSize, routineScheme, []uint8{0, 1, 2, 3, 4, 5}, 0b111111)
+		r.chunks[p.Layout.Chunk((7-r.next%routineGroups%7)%7)] = true // index 6 does not exist: that group lacks the drive
+		_, err := r.PutObject(r.t.Context(), metadata.PutObject{Bucket: "b", Key: routineKey(r.next), ID: layout.NewUploadID(), Part: p})
+		r.must(err)
+	}
+}
+
+func (r *routineRegistry) deleteOldest(objects int) {
+	for range objects {
+		r.must(r.DeleteObject(r.t.Context(), "b", routineKey(r.first)))
+		r.first++
+	}
+}
+
+// Holder implements repair.Stores.
+func (*routineRegistry) Holder(layout.Layout, int) (layout.StoreID, bool) {
+	return layout.StoreID{1}, true
+}
+
+// Drop implements repair.Stores.
+func (*routineRegistry) Drop(_ context.Context, _ layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
+	return slices.Repeat([]bool{true}, len(chunks)), nil
+}
+
+func (r *routineRegistry) collector() *repair.Collector {
+	return repair.NewCollector(repair.CollectorConfig{Queue: r.Registry, Stores: r, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func (r *routineRegistry) freeAll() {
+	_, err := r.collector().Sweep(r.t.Context())
+	r.must(err)
+	left, err := r.Garbage(nil, 1)
+	if err != nil || len(left) > 0 {
+		r.t.Fatalf("garbage is left: %v, %v", left, err)
+	}
+}
+
+// measure grows the registry, and returns how many rows each task reads.
+func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
+	rows := map[string]int64{}
+	run := func(name string, task func()) {
+		began := time.Now()
+		rows[name] = r.RowsRead(task)
+		r.t.Logf("%d objects: %s reads %d rows in %v", objects, name, rows[name], time.Since(began).Round(time.Microsecond))
+	}
+	r.fill(objects + queued + 1)
+	r.deleteOldest(1)
+	r.must(r.Compact(r.t.Context()))
+	run("garbage collection after one delete", func() {
+		_, err := r.collector().Sweep(r.t.Context())
+		r.must(err)
+	})
+	if n, err := r.GarbageCount(); n != 0 || err != nil {
+		r.t.Fatalf("%d entries are still queued: %v", n, err)
+	}
+	r.deleteOldest(queued)
+	r.must(r.Compact(r.t.Context()))
+	tasks := r.tasks(r.t.Context())
+	for _, name := range slices.Sorted(maps.Keys(tasks)) {
+		run(name, func() { r.must(tasks[name]()) })
+	}
+	return rows
+}
+
+func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
+	topology, _ := r.LocalTopology()
+	view, drive := plan.ViewWithout(topology, r.nodes, nil), layout.StoreID{1}
+	change := func(duty metadata.DutyState) func() error {
+		return func() error {
+			_, _, err := plan.EvaluateDriveChange(ctx, plan.CounterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
+			return err
+		}
+	}
+	return map[string]func() error{
+		"garbage metrics": func() error {
+			_, err := r.collector().RecentSurvey()
+			return err
+		},
+		"census and backlog": func() error {
+			_, _, err := read(ctx, r, &backlogScan{view: view, own: map[layout.StoreID]chunkIndex{drive: countedDrive{}}})
+			return err
+		},
+		"slot sizes": func() error {
+			_, err := plan.CountSlotFootprints(ctx, r.PartTallies, topology)
+			return err
+		},
+		"check before a stop":      func() error { return plan.EvaluateParts(ctx, view, r.PartTallies, &admin.StopVerdict{}) },
+		"check before a drain":     change(metadata.DutyDraining),
+		"check before marking out": change(metadata.DutyOut),
+		"check before a scheme change": func() error {
+			tallies, err := r.PartTallies(ctx)
+			plan.CountReencoding(tallies, topology.Groups, &admin.SchemePlan{To: layout.Scheme{Data: 2, Parity: 2}})
+			return err
+		},
+		"healer pass": func() error { return r.healerPass(ctx, view, drive) },
+		"capacity": func() error {
+			_, _, err := r.RowCounts(ctx)
+			return err
+		},
+		"usage and findings": func() error {
+			_, err := r.Usages(ctx)
+			r.must(err)
+			_, err = r.LocalNoncurrentBuckets()
+			r.must(err)
+			_, err = r.EndGroups(ctx)
+			return err
+		},
+	}
+}
+
+// wholeDrive has every chunk of its slots.
+type wholeDrive struct {
+	*chunkstore.Memory
+	chunks map[layout.ChunkID]bool
+}
+
+func (d wholeDrive) Size(id layout.ChunkID) (int64, bool) {
+	return routineScheme.ChunkSize(routinePartSize), d.chunks[id]
+}
+
+// onePass stops a healer when its second pass asks the index for the first group.
+type onePass struct {
+	*metadatatest.Registry
+	passes int
+	stop   context.CancelFunc
+}
+
+func (o *onePass) PendingParts(group layout.GroupID, slot uint8, after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, bool, error) {
+	if group == 0 && after == nil {
+		if o.passes++; o.passes > 1 {
+			o.stop()
+			return nil, false, context.Canceled
+		}
+	}
+	return o.Registry.PendingParts(group, slot, after, limit)
+}
+
+// healerPass runs a healer for one routine pass. Its walker, which is the paced audit, does not run.
+func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, drive layout.StoreID) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	log := slog.New(slog.DiscardHandler)
+	healer := repair.NewHealer(repair.HealerConfig{
+		Records: r.Registry, Self: drive, Store: wholeDrive{chunkstore.NewMemory(), r.chunks}, View: func() *layout.View { return view },
+		Changed: func(uint64) <-chan struct{} { return nil }, Topology: r.Topology, Now: r.Now, Interval: time.Millisecond,
+		Tell: func(string, string) {}, Logger: log,
+	})
+	records := &onePass{Registry: r.Registry, stop: stop}
+	walker := repair.NewWalker(repair.WalkerConfig{Records: records, Garbage: r.Registry, Logger: log})
+	walker.Add(healer, repair.NewOrphans(repair.OrphansConfig{}, repair.OrphansState{}), func() int { return 0 })
+	if err := healer.Run(ctx); err != nil {
+		return err
+	}
+	if healed, _ := healer.Last(); healed.Left > 0 || records.passes != 2 {
+		return fmt.Errorf("the healer began %d passes, and the last one ended with %+v", records.passes, healed)
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+package configured
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/iam"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/manage"
+	"github.com/partstore/partstore/node/object"
+)
+
+// ParseBuckets reads Config.Buckets.
+func ParseBuckets(list []string) (buckets []admin.NewBucket, err error) {
+	for _, item := range list {
+		name, option, hasOption := strings.Cut(item, ":")
+		if err := manage.CheckBucketName(name); err != nil {
+			return nil, fmt.Errorf("buckets: %w", err)
+		}
+		if hasOption && option != "download" {
+			return nil, fmt.Errorf("buckets: unknown option %q of %q: write %[2]s, or %[2]s:download for public downloads", option, name)
+		}
+		if slices.ContainsFunc(buckets, func(b admin.NewBucket) bool { return b.Name == name }) {
+			return nil, fmt.Errorf("buckets: %q is listed twice", name)
+		}
+		buckets = append(buckets, admin.NewBucket{Name: name, Owner: iam.Root, Download: hasOption})
+	}
+	return buckets, nil
+}
+
+func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
+	existing, err := ap.cfg.Registry.Bucket(ctx, b.Name)
+	if err == nil && existing.Owner != b.Owner {
+		ap.cfg.Logger.Warn("a configured bucket belongs to another user, and is left unchanged", "bucket", b.Name, "owner", existing.Owner)
+	}
+	if !errors.Is(err, metadata.ErrBucketNotFound) {
+		return err
+	}
+	// A new cluster gets its version just before its groups.
+	if t, _ := ap.cfg.Registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !ap.cfg.Registry.Knows(metadata.Version7) {
+		return calls.ErrStarting
+	}
+	switch err := ap.cfg.Manager.CreateBucket(ctx, b); {
+	case err == nil:
+		ap.cfg.Logger.Info("created bucket", "bucket", b.Name, "public_download", b.Download)
+	case !errors.Is(err, metadata.ErrBucketExists): // else another node was first
+		return err
+	}
+	return nil
+}
+
+// NamingRegistry applies the rule of the client APIs on host names to the buckets that operators create.
+type NamingRegistry struct {
+	*metadata.Raft
+	Hosts object.Hosts
+}
+
+// CheckBucketName refuses a name that is a host name bound to a bucket of another user.
+func (r NamingRegistry) CheckBucketName(ctx context.Context, b metadata.Bucket) error {
+	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.Hosts}).NameIsBound(ctx, b)
+	if bound {
+		return fmt.Errorf(`%w: %q is a host name that is bound to a bucket of another user; choose another name, or see "partctl domain unbind --help"`, admin.ErrRefused, b.Name)
+	}
+	return err
+}

@@ -1,0 +1,192 @@
+package drives
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/terminal"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/calls"
+)
+
+// AddRequest asks a node to add a drive. It can be repeated.
+type AddRequest struct {
+	Dir            string         `json:"dir"`
+	Replaces       layout.StoreID `json:"replaces,omitzero"`
+	AllowUnmounted bool           `json:"allow_unmounted,omitempty"`
+	DryRun         bool           `json:"dry_run,omitempty"`
+}
+
+type AddReply struct {
+	Drive    admin.AddedDrive `json:"drive"`
+	Replaced admin.StoreState `json:"replaced,omitempty"` // the state of the drive to be replaced
+	Refused  string           `json:"refused,omitempty"`  // why the directory cannot be used
+	Pending  bool             `json:"pending,omitempty"`  // the drive is slow; ask again
+}
+
+// addWait is how long one request waits for the drive: less than a call between nodes may take.
+const addWait = 3 * time.Second
+
+func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddRequest) (AddReply, error) {
+	if !dm.open.Attempts.Begun() {
+		return AddReply{}, calls.ErrStarting
+	}
+	state := dm.table.claim(req.Dir, true)
+	if state == nil {
+		return AddReply{Pending: true}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, addWait)
+	defer cancel()
+	done := make(chan AddReply, 1)
+	go func() { // a drive may hang, so nobody waits long for this
+		defer dm.table.release(req.Dir, state)
+		drive, err := dm.addDrive(ctx, req)
+		switch {
+		case errors.Is(err, errAskAgain):
+			done <- AddReply{Pending: true}
+		case err != nil:
+			done <- AddReply{Refused: err.Error()}
+		default:
+			done <- AddReply{Drive: drive, Replaced: dm.stateOfOwn(req.Replaces)}
+		}
+	}()
+	select {
+	case reply := <-done:
+		if s, open := dm.Get(reply.Drive.ID); open && !req.DryRun {
+			reply.Drive.Done = true
+			return reply, dm.registerDrive(ctx, s)
+		}
+		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // it was closed at once
+		return reply, nil
+	case <-ctx.Done():
+		return AddReply{Pending: true}, nil
+	}
+}
+
+var errAskAgain = errors.New("the request has ended")
+
+// addDrive examines a directory, and unless this is a dry run, leaves a drive open in it. Once ctx has
+// ended it begins nothing, so a drive that responds late does not surprise an operator who has given up.
+func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (d admin.AddedDrive, err error) {
+	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
+	found, err := dm.examineDir(cfg, req)
+	if err != nil {
+		return d, err
+	}
+	space, err := cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}).Space(req.Dir)
+	if err != nil {
+		return d, err
+	}
+	d = admin.AddedDrive{
+		ID: found.ID, Node: dm.open.View.Ref(dm.cfg.Self), Dir: req.Dir, Existing: !found.ID.IsZero(),
+		CapacityBytes: space.Capacity, FreeBytes: max(0, space.Free-layout.FixedReserve(space.Capacity)),
+	}
+	if !d.Existing {
+		d.Warnings = dm.sharingWarnings(req)
+	}
+	if _, open := dm.Get(found.ID); !open && !req.DryRun {
+		if ctx.Err() != nil {
+			return d, errAskAgain
+		}
+		if d.Existing {
+			found = cfg.Open(found)
+		} else {
+			found = cfg.Create(req.Dir, req.Replaces)
+		}
+		if err := dm.useDrive(found); err != nil {
+			return d, datadir.ExplainAccess(req.Dir, err)
+		}
+		d.ID = found.ID
+	}
+	if !req.DryRun && dm.cfg.Dir.WriteTrace() != nil {
+		d.Warnings = append(d.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
+	}
+	return d, nil
+}
+
+// sharingWarnings says with what a new drive would fail together.
+func (dm *Manager) sharingWarnings(req AddRequest) []string {
+	if !datadir.OnOtherDrive(req.Dir, dm.cfg.DataDir) {
+		return []string{req.Dir + " is on the same file system as the data directory, so they would fail together"}
+	}
+	hardware := dm.Hardware()
+	disk := new(volumeProbe).get(hardware.Host, req.Dir).Disk
+	for _, other := range hardware.Drives {
+		if disk != "" && other.Disk == disk && other.ID != req.Replaces {
+			return []string{fmt.Sprintf("%s is on the same disk as drive %s, so they would fail together, which can lower the fault tolerance", req.Dir, other.ID)}
+		}
+	}
+	return nil
+}
+
+// examineDir returns the node's drive in a directory, or the zero ID if a new one can be made there.
+func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found datadir.Store, err error) {
+	switch info, err := os.Stat(req.Dir); {
+	case errors.Is(err, fs.ErrNotExist):
+		return found, errors.New("the directory does not exist; create it and mount the drive there. A container or a systemd service may see other paths than you")
+	case err != nil:
+		return found, datadir.ExplainAccess(req.Dir, err)
+	case !info.IsDir():
+		return found, errors.New("it is not a directory; create a file system on the drive, mount it, and give the mount point")
+	}
+	found = cfg.Identify(req.Dir)
+	if s, open := dm.table.list().openIn(req.Dir); open && s.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
+		s.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // its own check may hang on the old mount
+		dm.closeDrive(s, *s.gone.Load())
+	}
+	if found.Err == nil {
+		return found, dm.checkExisting(found, req)
+	}
+	if !errors.Is(found.Err, fs.ErrNotExist) {
+		return found, datadir.ExplainAccess(req.Dir, found.Err)
+	}
+	drive := datadir.NewDrive{Dir: req.Dir, Replaces: req.Replaces, AllowUnmounted: req.AllowUnmounted}
+	for _, s := range dm.List() {
+		drive.Others = append(drive.Others, s.realDir)
+	}
+	if len(drive.Others) >= cluster.MaxCompactStores {
+		return found, fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
+	}
+	return found, cfg.CheckNew(drive)
+}
+
+// checkExisting returns nil if a request can go on with a drive that the node already has.
+func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
+	t, _ := dm.open.Registry.LocalTopology()
+	s, open := dm.Get(found.ID)
+	switch {
+	case found.ID == req.Replaces:
+		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path; or run "partctl drive replace %[1]s", unmount the old drive, mount the new one, and run this command again`, found.ID)
+	case t.Duty(found.ID).State == metadata.DutyDead:
+		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
+	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:
+		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive drain" or "partctl drive replace" without --with`, found.ID, req.Replaces)
+	case open && s.realDir != vfs.Resolve(req.Dir):
+		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(s.Dir))
+	case !open && len(dm.List()) >= cluster.MaxCompactStores:
+		return fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
+	}
+	return nil
+}
+
+// stateOfOwn returns the state of one of this node's drives, without the delay of gossip.
+func (dm *Manager) stateOfOwn(id layout.StoreID) admin.StoreState {
+	switch s, open := dm.Get(id); {
+	case !open || s.absence() != nil:
+		return admin.StoreDown
+	case s.Fenced() != nil:
+		return admin.StoreFenced
+	}
+	return admin.StoreUp
+}

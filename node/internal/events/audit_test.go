@@ -1,0 +1,26 @@
+package events
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/node/dialect"
+)
+
+func TestClientsCannotPushOutOtherEvents(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		var log strings.Builder
+		n := NewRecorder(layout.NodeID{}, slog.New(slog.NewTextHandler(&log, nil)))
+		for range 120 {
+			n.AuditSetting(&dialect.Access{Op: "PutBucketPolicy"})
+			time.Sleep(time.Minute)
+		}
+		if lines := strings.Count(log.String(), "msg=audit"); lines != 120 || len(n.queue) != 2*clientEventsPerHour {
+			t.Errorf("120 changes in two hours: %d lines and %d events", lines, len(n.queue))
+		}
+	})
+}

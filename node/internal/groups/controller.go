@@ -1,0 +1,41 @@
+package groups
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/control"
+	"github.com/partstore/partstore/node/internal/plan"
+)
+
+// NewController decides which stores count, and who holds the slots of the others.
+func (k *Keeper) NewController() *control.Controller {
+	return control.New(control.Config{
+		Registry: k.cfg.Registry, Leads: k.cfg.Registry.Leads,
+		Ask: func(ctx context.Context, node layout.NodeID) (control.Report, error) {
+			s, err := k.cfg.Status.Of(ctx, node)
+			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
+			r.Spaces = s.Spaces()
+			for _, x := range s.Stores {
+				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // it vanished while the node ran
+					r.Missing = append(r.Missing, x.ID)
+				}
+			}
+			return r, err
+		},
+		SlotBytes: func(ctx context.Context, t metadata.Topology) (layout.SlotBytes, error) {
+			return plan.CountSlotFootprints(ctx, k.cfg.Registry.PartTallies, t)
+		},
+		Split:   k.cfg.Registry.SplitGroups,
+		Gossips: func(node layout.NodeID) bool { _, there := k.cfg.Gossip.Member(node); return there },
+		View:    k.cfg.View.Current,
+		Grace:   k.cfg.OutGrace, Pace: controlPace, Moves: layout.LeastMoves, Rebalance: k.cfg.Rebalance,
+		Logger: k.cfg.Logger.With("component", "controller"),
+	})
+}
+
+// controlPace is the time between two decisions of the controller.
+const controlPace = 20 * time.Millisecond

@@ -1,0 +1,265 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/testbubble"
+	"github.com/partstore/partstore/internal/testrand"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// add adds a node that starts with an empty directory.
+func (w *formWorld) add(name string, expect int, before string) *formNode {
+	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, before: before, grace: time.Minute}
+	w.nodes = append(w.nodes, n)
+	n.start(expect)
+	return n
+}
+
+// steps has all nodes look around and act, some rounds in turn.
+func (w *formWorld) steps(t *testing.T, rounds int) {
+	t.Helper()
+	for range rounds {
+		for _, n := range w.nodes {
+			if !n.up {
+				continue
+			}
+			n.look()
+			if err := n.f.step(t.Context(), n.seen); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+func calmWorld(t *testing.T) *formWorld { return &formWorld{rnd: testrand.New(t), calm: true} }
+
+func TestWhoFoundsNoCluster(t *testing.T) {
+	tests := []struct {
+		name   string
+		expect []int
+		before string // of the first node
+		says   string // the first node, of what it waits for
+	}{
+		{"one with seeds", []int{0}, "", "waiting to join a cluster at others"},
+		{"several with seeds", []int{0, 0, 0}, "", "waiting to join a cluster at others"},
+		{"too few of those that are to found one", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
+		{"enough, but one is to join", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
+		{"one whose drive may be missing", []int{1}, "node1 was here", "is its drive mounted?"},
+		{"several, one of which misses its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
+	}
+	for _, tc := range tests {
+		t.Run(tc.name, func(t *testing.T) {
+			w := calmWorld(t)
+			for i, expect := range tc.expect {
+				w.add([]string{"node1", "node2", "node3"}[i], expect, tc.before)
+				tc.before = ""
+			}
+			w.steps(t, 100)
+			if formed := w.clusters(); len(formed) != 0 {
+				t.Errorf("founded %v", formed)
+			}
+			if got := w.nodes[0].f.waits.text; !strings.Contains(got, tc.says) {
+				t.Errorf("node1 %s; want %q", got, tc.says)
+			}
+			// An operator's word makes one cluster of all that are there.
+			first := w.nodes[0]
+			first.look()
+			err := first.f.requestBootstrap(first.seen, false)
+			if proposed := slices.ContainsFunc(w.nodes, func(n *formNode) bool { return !n.disk.Cluster.IsZero() }); proposed {
+				if !errors.Is(err, admin.ErrRefused) {
+					t.Fatalf("wanted beside a proposal: %v", err)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.steps(t, 10)
+			if formed := w.clusters(); len(formed) != 1 || formed[first.disk.Cluster] != len(w.nodes) {
+				t.Errorf("by an operator's word: %v", formed)
+			}
+			if err := first.f.requestBootstrap(first.seen, false); !errors.Is(err, admin.ErrRefused) {
+				t.Errorf("wanted again: %v", err)
+			}
+		})
+	}
+}
+
+// Those that only join have no part in founding, and do not keep others from it.
+func TestOthersFoundWhatANodeJoins(t *testing.T) {
+	for range 20 { // IDs are random, and the lowest proposes
+		w := calmWorld(t)
+		for _, name := range []string{"node1", "node2", "node3"} {
+			w.add(name, 3, "")
+		}
+		late := w.add("node4", 0, "")
+		w.steps(t, 100)
+		if formed := w.clusters(); len(formed) != 1 || formed[late.disk.Cluster] != 4 {
+			t.Fatalf("clusters %v", formed)
+		}
+	}
+}
+
+func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		w := calmWorld(t)
+		n := w.add("node1", 1, "")
+		n.f.seeds = nil
+		n.seen = nil
+		n.look()
+		began := time.Now()
+		if err := n.f.run(t.Context()); err != nil || !n.disk.Formed {
+			t.Fatalf("%+v, %v", n.disk, err)
+		}
+		if took := time.Since(began); took < aloneFor || took > 2*aloneFor {
+			t.Errorf("after %s", took)
+		}
+	})
+}
+
+// An emptied node of a name that is missed may be one without its drive.
+func TestAKnownNameWaits(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		w := calmWorld(t)
+		member := w.add("node1", 1, "")
+		w.steps(t, 3)
+		member.missed = layout.NewNodeID()
+		back := w.add("node4", 0, "node4 was here")
+		back.disk.Version = 1 // which is kept with the identity only
+		fresh := back.disk
+		for range 50 {
+			w.steps(t, 1)
+			time.Sleep(time.Second)
+		}
+		if back.disk.Formed {
+			t.Fatal("it joined while its name was missed")
+		}
+		if says := back.f.waits.text; !strings.Contains(says, "is its drive mounted?") || !strings.Contains(says, member.missed.String()) {
+			t.Errorf("it says %q", says)
+		}
+		if back.disk.Node != fresh.Node || !back.disk.Cluster.IsZero() {
+			t.Errorf("it kept %+v", back.disk)
+		}
+		time.Sleep(10 * time.Second)
+		w.steps(t, 2)
+		if back.disk.Cluster != member.disk.Cluster {
+			t.Error("it did not join after the grace period")
+		}
+
+		back.missed = member.missed // they have one registry
+		other := w.add("node5", 0, "")
+		w.steps(t, 2)
+		if other.disk.Formed {
+			t.Error("another joined while its name was missed")
+		}
+		member.missed, back.missed = layout.NodeID{}, layout.NodeID{} // an operator gave the store up
+		w.steps(t, 2)
+		if !other.disk.Formed {
+			t.Error("it did not join once its name was free")
+		}
+		twin := w.add("node5", 0, "")
+		w.steps(t, 2)
+		if twin.disk.Formed || !strings.Contains(twin.f.waits.text, "give this node a different name") {
+			t.Errorf("a second node5 joined, or says %q", twin.f.waits.text)
+		}
+	})
+}
+
+func TestTwoClustersAreToldApart(t *testing.T) {
+	w := calmWorld(t)
+	for _, name := range []string{"node1", "node2"} {
+		n := w.add(name, 1, "")
+		n.disk.Cluster, n.disk.Formed = layout.NewClusterID(), true
+		n.start(1)
+	}
+	late := w.add("node3", 0, "")
+	w.steps(t, 5)
+	if says := late.f.waits.text; late.disk.Formed || !strings.Contains(says, "found two clusters") {
+		t.Errorf("node3 is of %s and says %q", late.disk.Cluster, says)
+	}
+}
+
+// TestAnyOrderMakesOneCluster starts nodes of every kind, and empties, adds and
+// stops some, before, while and after a cluster is founded. There must never be two.
+func TestAnyOrderMakesOneCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short: shares no memory")
+	}
+	rnd := testrand.New(t)
+	founded := 0
+	for run := range 1000 {
+		w := newFormWorld(rnd, 0, 0)
+		names := []string{"node1", "node2", "node3", "node4", "node5", "node6"}
+		expect := 2 + rnd.IntN(3)
+		settings := func(name string) int { // of the first nodes; others are added later
+			if slices.Index(names, name) < expect {
+				return expect
+			}
+			return 0
+		}
+		had := map[string]string{} // traces
+		for step := range 150 {
+			name := names[rnd.IntN(len(names))]
+			i := slices.IndexFunc(w.nodes, func(n *formNode) bool { return n.disk.Name == name })
+			switch {
+			case i < 0:
+				w.add(name, settings(name), "")
+				continue
+			case w.nodes[i].disk.Formed:
+				had[name] = name + " was here"
+			}
+			n := w.nodes[i]
+			switch rnd.IntN(25) {
+			case 0:
+				n.up = false
+				continue
+			case 1: // emptied, or its drive is not there
+				n.up = false
+				n.disk, n.before = datadir.Identity{Node: layout.NewNodeID(), Name: name}, had[name]
+				continue
+			}
+			if !n.up {
+				n.start(settings(name))
+			}
+			n.look()
+			if err := n.f.step(t.Context(), n.seen); err != nil {
+				t.Fatal(err)
+			}
+			if formed := w.clusters(); len(formed) > 1 {
+				t.Fatalf("run %d, step %d: clusters %v", run, step, formed)
+			} else if len(formed) == 1 && step == 149 {
+				founded++
+			}
+		}
+	}
+	if founded < 300 {
+		t.Errorf("only %d of 1000 runs founded a cluster", founded)
+	}
+}
+
+func TestAnotherClusterIsTold(t *testing.T) {
+	testbubble.Run(t, func(t *testing.T) {
+		var log strings.Builder
+		self := layout.NewNodeID()
+		stranger := cluster.Member{ID: layout.NewNodeID(), Name: "stranger", Cluster: layout.NewClusterID(), Formed: true}
+		f := &formation{
+			self: self, log: slog.New(slog.NewTextHandler(&log, nil)), gossip: &formNode{seen: []cluster.Member{stranger}},
+			identityStore: &identityStore{id: datadir.Identity{Node: self, Cluster: layout.NewClusterID(), Formed: true}},
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), foreignInterval+time.Second)
+		defer cancel()
+		if err := f.logForeignClusters(ctx); err != nil || !strings.Contains(log.String(), "stranger") || !strings.Contains(log.String(), stranger.Cluster.String()) {
+			t.Errorf("%v, the log has %q", err, log.String())
+		}
+	})
+}

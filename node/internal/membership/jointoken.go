@@ -1,0 +1,138 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/peer"
+)
+
+// Accept asks the node at an address, which may be a URL, for what a token lets it give
+// away: see Config.Invitation.
+func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error) {
+	addr, err := parsePeer(address)
+	if err != nil {
+		return nil, err
+	}
+	i, err := peer.ParseInvitation(token)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
+	defer cancel()
+	var told error // to wait, and why
+	for elsewhere := false; ; {
+		h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+		remote := (*peer.RemoteError)(nil)
+		switch {
+		case err == nil:
+			if err = h.reach(ctx, addr); err == nil {
+				h.Seeds = append([]string{calls.WithPort(addr, h.Gossip)}, h.Seeds...)
+				return &h.Secrets, nil
+			}
+			if elsewhere || told != nil {
+				return nil, err
+			}
+			elsewhere = true
+			continue
+		case errors.As(err, &remote) && remote.Code == refusalWait:
+			told, elsewhere = err, false
+		case told == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
+			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
+		}
+		if tick.Sleep(ctx, calls.StartRetry) != nil {
+			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(told))
+		}
+	}
+}
+
+// InvitingCluster asks the node at an address which cluster a join token is for. A restored cluster
+// has the secret of the original, so IssuedToken cannot tell the two apart. The ID is zero if that
+// node runs an older release.
+func InvitingCluster(ctx context.Context, address, token string) (layout.ClusterID, error) {
+	addr, errAddr := parsePeer(address)
+	i, errToken := peer.ParseInvitation(token)
+	if err := cmp.Or(errAddr, errToken); err != nil {
+		return layout.ClusterID{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
+	defer cancel()
+	h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+	if err != nil {
+		return layout.ClusterID{}, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
+	}
+	return h.Cluster, nil
+}
+
+// acceptTimeout bounds the whole of it.
+const acceptTimeout = 20 * time.Second
+
+func explainRefusal(err error) error {
+	var remote *peer.RemoteError
+	switch {
+	case errors.As(err, &remote):
+		return errors.New(remote.Text)
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("no response within %s; check the address and the firewall rules", acceptTimeout)
+	case errors.Is(err, peer.ErrUnauthorized):
+		return errors.New("the join token was rejected: it belongs to another cluster, or that node runs an older release; create a new one with \"partctl node invite\"")
+	}
+	return err
+}
+
+// reach makes sure that the node is also reached where it tells others that it is.
+func (h joinDetails) reach(ctx context.Context, addr string) error {
+	if h.Peer == addr {
+		return nil
+	}
+	self := layout.NewNodeID()
+	peers, err := peer.NewClient(peer.ClientConfig{
+		Self: self, Cluster: func() layout.ClusterID { return layout.ClusterID{} }, Secret: h.ClusterSecret, TLS: true,
+		Resolve: func(layout.NodeID) (string, bool) { return h.Peer, true },
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = peers.Close() }() // never fails
+	reply, err := calls.JSON[formRequest, formReply](ctx, formRequest{Kind: formDuplicate, Node: self}, func(ctx context.Context, b []byte) ([]byte, error) {
+		return peers.CallAddr(ctx, h.Peer, calls.Form, b)
+	})
+	if err == nil && reply.Process != nil && reply.Process.Node == h.Node {
+		return nil
+	}
+	if err == nil {
+		err = errors.New("a different node responds at that address")
+	}
+	host, _, _ := net.SplitHostPort(addr) // it was dialled
+	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, h.Peer, err, host)
+}
+
+// parsePeer reads the address of a peer listener, which people also write as a URL.
+func parsePeer(address string) (string, error) {
+	if _, rest, ok := strings.Cut(address, "://"); ok {
+		address = strings.TrimSuffix(rest, "/")
+	}
+	u, err := url.Parse("//" + address)
+	if err != nil || u.Hostname() == "" || u.Host != address {
+		return "", fmt.Errorf("invalid address %q; use a host such as 10.0.0.1 or node1.example.com:%s", address, defaultPeerPort)
+	}
+	port := cmp.Or(u.Port(), defaultPeerPort)
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return "", fmt.Errorf("port of %q: %w", address, err)
+	}
+	return net.JoinHostPort(u.Hostname(), port), nil
+}
+
+// defaultPeerPort is that of Config.PeerListen.
+const defaultPeerPort = "7071"

@@ -1,0 +1,182 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// A node with an empty data directory and used drives has lost that directory. It never joins as
+// a new node. It asks the cluster which node the drives belong to, saves that identity with the
+// next generation of the registry, and is opened again. From there it is like a node that
+// discarded a damaged registry (rejoin.go): it joins without a vote and resyncs.
+//
+// Saving node.json is the only step, so a crash leaves either no identity or a complete one.
+
+// ErrReclaimed ends a node that must be opened again to use the identity of its drives.
+var ErrReclaimed = errors.New("the node recovered its identity from its drives")
+
+// ownersReply answers formOwners.
+type ownersReply struct {
+	Owners       []driveOwner       `json:"owners,omitempty"`
+	Version      metadata.Version   `json:"version"`
+	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
+
+	// The holds of the member that replies. The asking node has lost its own.
+	RestoreHold   bool      `json:"restore_hold,omitempty"`
+	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
+}
+
+// driveOwner is a node that has registered one of the drives in a request.
+type driveOwner struct {
+	Node       layout.NodeID        `json:"node"`
+	Name       string               `json:"name"`
+	Generation metadata.Generation  `json:"generation"` // the latest that is known
+	Drives     []datadir.KnownStore `json:"drives"`     // all of them, without directories
+	Removed    bool                 `json:"removed,omitempty"`
+	Online     bool                 `json:"online,omitempty"`
+}
+
+func (o driveOwner) has(store layout.StoreID) bool {
+	return slices.ContainsFunc(o.Drives, func(k datadir.KnownStore) bool { return k.Store == store })
+}
+
+// findOwners answers formOwners. Its reads are linearizable, so it needs a quorum.
+func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*ownersReply, error) {
+	t, err := mb.registry.Topology(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members, err := mb.registry.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	id := mb.cfg.Dir.Identity()
+	reply := &ownersReply{Version: mb.registry.Version(), Predecessors: id.Predecessors, RestoreHold: id.RestoreHold, GCPausedUntil: id.GCPausedUntil}
+	for _, m := range t.Members {
+		o := driveOwner{Node: m.ID, Name: m.Name, Generation: 1, Removed: slices.Contains(members.Removed, m.ID)}
+		for _, s := range t.Stores {
+			if s.Node == m.ID {
+				o.Drives = append(o.Drives, datadir.KnownStore{Store: s.ID, Dead: t.Duty(s.ID).State == metadata.DutyDead})
+			}
+		}
+		if !slices.ContainsFunc(drives, o.has) {
+			continue
+		}
+		for _, s := range mb.registry.Status().Servers {
+			if s.Node == m.ID {
+				o.Generation = s.Generation
+			}
+		}
+		_, o.Online = mb.cfg.Calls.Gossip.Member(m.ID)
+		reply.Owners = append(reply.Owners, o)
+	}
+	return reply, nil
+}
+
+// reclaim takes the identity of the node that f.drives belong to, or says why it waits.
+func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error {
+	id, err := f.identityOfDrives(ctx, formed)
+	if err != nil {
+		f.wait("the data directory is empty, and this node cannot rejoin with the drives in store_dirs: %v", err)
+		return nil
+	}
+	if err := f.change(layout.ClusterID{}, func(own *datadir.Identity) { *own = id }); err != nil {
+		return err
+	}
+	f.log.Warn("the data directory is empty; rejoining the cluster as the node that owns the drives",
+		"name", id.Name, "id", id.Node, "cluster", id.Cluster, "generation", id.Generation)
+	return ErrReclaimed
+}
+
+func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Member) (id datadir.Identity, err error) {
+	if err := datadir.CheckMounted(f.dataDir); err != nil {
+		return id, err
+	}
+	reply, err := f.askOwners(ctx, formed)
+	if err != nil {
+		return id, err
+	}
+	// A restored cluster and its original know the same drives, so the label must match too.
+	drives := slices.DeleteFunc(slices.Clone(f.drives), func(d datadir.UsedDrive) bool {
+		return d.Cluster != formed[0].Cluster && !slices.Contains(reply.Predecessors, d.Cluster)
+	})
+	if len(drives) == 0 {
+		return id, fmt.Errorf("%s belongs to another cluster, %s, not to %s; check seeds and store_dirs. To delete the data permanently and join as a new node, stop the node and run: %s",
+			f.drives[0].Dir, f.drives[0].Cluster, formed[0].Cluster, datadir.EraseCommand(f.drives))
+	}
+	owner, err := f.chooseOwner(reply.Owners, drives)
+	if err != nil {
+		return id, err
+	}
+	id = datadir.Identity{
+		Version: reply.Version, Node: owner.Node, Name: owner.Name, Cluster: formed[0].Cluster, Formed: true, Predecessors: reply.Predecessors,
+		Generation: owner.Generation + 1, Damage: "the data directory was lost",
+		RestoreHold: reply.RestoreHold, GCPausedUntil: reply.GCPausedUntil,
+	}
+	id.Reclaim(f.dataDir, owner.Drives, drives)
+	return id, id.CheckVersion()
+}
+
+// askOwners asks every member, because holds and predecessors are not in the registry: a member
+// that joined after a restore knows neither.
+func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
+	req := formRequest{Kind: formOwners, Node: f.self}
+	for _, d := range f.drives {
+		req.Drives = append(req.Drives, d.Store)
+	}
+	replies, trouble := make([]*ownersReply, len(formed)), make([]string, len(formed))
+	fanout.Each(formed, func(i int, m cluster.Member) {
+		reply, err := f.call(ctx, m.PeerAddr(), req)
+		if replies[i], trouble[i] = reply.Owners, m.Name+" is starting"; err != nil {
+			replies[i], trouble[i] = nil, fmt.Sprintf("%s: %v", m.Name, err)
+		}
+	})
+	if replies = slices.DeleteFunc(replies, func(r *ownersReply) bool { return r == nil }); len(replies) == 0 {
+		return all, fmt.Errorf("no node can read the registry yet (%s); if most voters are lost, see \"Replace the drive of the data directory\" in docs/guides/drives.md", strings.Join(trouble, "; "))
+	}
+	all = *replies[0]
+	for _, r := range replies[1:] {
+		all.RestoreHold = all.RestoreHold || r.RestoreHold
+		if r.GCPausedUntil.After(all.GCPausedUntil) {
+			all.GCPausedUntil = r.GCPausedUntil
+		}
+		if len(r.Predecessors) > len(all.Predecessors) {
+			all.Predecessors = r.Predecessors
+		}
+	}
+	return all, nil
+}
+
+// chooseOwner returns the one node that drives belong to, if this process may become it.
+func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDrive) (owner driveOwner, err error) {
+	var found []string
+	for _, o := range candidates {
+		if i := slices.IndexFunc(drives, func(d datadir.UsedDrive) bool { return o.has(d.Store) }); i >= 0 {
+			owner, found = o, append(found, fmt.Sprintf("%s belongs to node %s", drives[i].Dir, o.Name))
+		}
+	}
+	erase := "To delete their data permanently and join as a new node, stop the node and run: " + datadir.EraseCommand(drives)
+	switch {
+	case len(found) == 0:
+		return owner, fmt.Errorf("the registry does not know them; if it was restored, check that the backup was the newest. %s", erase)
+	case len(found) > 1:
+		return owner, fmt.Errorf("they are from different nodes (%s); keep the drives of only one node, and restart", strings.Join(found, ", "))
+	case owner.Removed:
+		return owner, fmt.Errorf("%s, which was removed from the cluster. %s", found[0], erase)
+	case owner.Online:
+		return owner, fmt.Errorf("%s, which is still running; stop that node, or correct store_dirs", found[0])
+	case f.nameIsSet && f.name != owner.Name:
+		return owner, fmt.Errorf("%s, but this node is named %s; correct name or store_dirs, and restart", found[0], f.name)
+	}
+	return owner, nil
+}

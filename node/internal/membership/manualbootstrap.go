@@ -1,0 +1,64 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+)
+
+// FoundCluster implements admin.Service.
+func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, error) {
+	f, members := a.formation, a.cfg.Calls.Gossip.Members()
+	founding := admin.Founding{Before: f.before}
+	for _, m := range members {
+		founding.Nodes = append(founding.Nodes, admin.NodeRef{ID: m.ID, Name: m.Name})
+	}
+	if err := f.requestBootstrap(members, dryRun); err != nil || dryRun {
+		return founding, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
+	defer cancel()
+	for !f.Identity().Formed {
+		if tick.Sleep(ctx, formationRound/4) != nil {
+			return founding, errors.Join(a.WhyStarting(), ctx.Err())
+		}
+	}
+	founding.Cluster = f.Cluster()
+	return founding, nil
+}
+
+// bootstrapTimeout is how long an operator waits for a cluster that was wanted.
+const bootstrapTimeout = 20 * time.Second
+
+// requestBootstrap has the node propose a cluster to all that are there, unless there is
+// one, or may be.
+func (f *formation) requestBootstrap(members []cluster.Member, dryRun bool) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	proposed := layout.ClusterID{} // by this node
+	if f.id.Proposer == f.self {
+		proposed = f.id.Cluster
+	}
+	for _, m := range members {
+		switch {
+		case m.Formed:
+			return fmt.Errorf("%w: node %s belongs to the existing cluster %s, which this node is joining", admin.ErrRefused, m.Name, m.Cluster)
+		case !m.Cluster.IsZero() && m.Cluster != proposed:
+			return fmt.Errorf("%w: node %s is already bootstrapping cluster %s; run this command on the node that proposed it, or empty the data directories of the nodes that agreed to it", admin.ErrRefused, m.Name, m.Cluster)
+		}
+	}
+	f.manual = f.manual || !dryRun
+	return nil
+}
+
+func (f *formation) isManual() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.manual
+}

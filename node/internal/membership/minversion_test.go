@@ -1,0 +1,45 @@
+package membership
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// A node minVersions only what its program knows, to its own cluster, and nothing new while
+// an operator holds the version.
+func TestWhichMinimumVersionsANodeAccepts(t *testing.T) {
+	own, other := layout.ClusterID{1}, layout.ClusterID{2}
+	ask := formRequest{Kind: formMinVersion, Cluster: own, Version: metadata.Version2}
+	raise, hold := ask, formRequest{Kind: formHold, Cluster: own, Hold: true}
+	raise.Raises = true
+	for _, tc := range []struct {
+		name    string
+		id      datadir.Identity
+		req     formRequest
+		refuses bool
+		want    datadir.Identity
+	}{
+		{"pledges", datadir.Identity{Version: 1}, raise, false, datadir.Identity{Version: 2}},
+		{"has pledged it", datadir.Identity{Version: 2}, ask, false, datadir.Identity{Version: 2}},
+		{"is asked for more than it knows", datadir.Identity{Version: 1}, formRequest{Kind: formMinVersion, Cluster: own, Version: metadata.Known + 1}, true, datadir.Identity{Version: 1}},
+		{"is held", datadir.Identity{Version: 1, Held: true}, raise, true, datadir.Identity{Version: 1, Held: true}},
+		{"is held, and its cluster has that version", datadir.Identity{Version: 1, Held: true}, ask, false, datadir.Identity{Version: 2, Held: true}},
+		{"is of another cluster", datadir.Identity{Version: 1, Cluster: other}, ask, true, datadir.Identity{Version: 1, Cluster: other}},
+		{"is to hold", datadir.Identity{Version: 1}, hold, false, datadir.Identity{Version: 1, Held: true}},
+		{"is to hold, and has pledged", datadir.Identity{Version: 2}, hold, true, datadir.Identity{Version: 2}},
+		{"is to let go", datadir.Identity{Version: 1, Held: true}, formRequest{Kind: formHold, Cluster: own}, false, datadir.Identity{Version: 1}},
+	} {
+		if tc.id.Cluster.IsZero() {
+			tc.id.Cluster, tc.want.Cluster = own, own
+		}
+		disk := tc.id
+		f := &formation{identityStore: &identityStore{id: tc.id, save: func(id datadir.Identity) error { disk = id; return nil }}}
+		if err := f.setMinVersion(tc.req, metadata.Version1); (err != nil) != tc.refuses || !reflect.DeepEqual(disk, tc.want) {
+			t.Errorf("a node that %s: %v, and has %+v; want %+v", tc.name, err, disk, tc.want)
+		}
+	}
+}

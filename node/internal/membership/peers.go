@@ -1,0 +1,122 @@
+package membership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// peersInterval is how often the node looks where the others are.
+const peersInterval = time.Second
+
+// KeepPeers writes down where the other members of the cluster are, for
+// operators who need them while this node does not run. A failure is no reason
+// to stop: it is tried again with the next change.
+func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
+	known, err := datadir.LoadPeers(mb.cfg.Dir.cfg.Path)
+	if err != nil {
+		mb.cfg.Logger.Warn("cannot read the saved peer addresses; rebuilding the list", "err", err)
+	}
+	saved, savedAt := known, time.Now()
+	asked := map[layout.NodeID]int{}
+	for {
+		known = mb.updatePeers(known)
+		mb.learnDrives(ctx, known, asked, drivesOf)
+		if ctx.Err() != nil {
+			return nil
+		}
+		mb.cfg.Dir.knownPeers.Store(new(known))
+		now := mb.storedPeers(known)
+		if !mb.samePeers(now, saved, time.Since(savedAt) < seenInterval) {
+			if err := datadir.SavePeers(mb.cfg.Dir.cfg.Path, now); err != nil {
+				mb.cfg.Logger.Warn("cannot save the peer addresses", "err", err)
+			}
+			mb.cfg.Dir.cfg.Mirror()
+			if len(now) == 0 || len(saved) == 0 {
+				mb.cfg.Dir.LeaveTrace() // it says whether the node is alone
+			}
+			saved, savedAt = now, time.Now()
+		}
+		mb.rememberAddress()
+		if tick.Sleep(ctx, tick.Left(peersInterval)) != nil {
+			return nil
+		}
+	}
+}
+
+// loadPeers reads where the other members were when the node last ran.
+func (d *Dir) loadPeers() {
+	peers, err := datadir.LoadPeers(d.cfg.Path)
+	if err != nil {
+		d.log.Warn("cannot read the saved peer addresses", "err", err)
+	}
+	d.knownPeers.Store(&peers)
+}
+
+// KnownAddrs are the gossip addresses at which the other members were seen last.
+func (d *Dir) KnownAddrs() (addrs []string) {
+	if known := d.knownPeers.Load(); known != nil {
+		for _, p := range *known {
+			if p.Gossip != "" {
+				addrs = append(addrs, p.Gossip)
+			}
+		}
+	}
+	return addrs
+}
+
+// KnownPeers returns the other members as they were last seen, including those that are offline.
+// The caller must not change the result.
+func (d *Dir) KnownPeers() []datadir.Peer {
+	if known := d.knownPeers.Load(); known != nil {
+		return *known
+	}
+	return nil
+}
+
+// rememberAddress writes down where others reach this node, for its next start.
+func (mb *Member) rememberAddress() {
+	own := mb.cfg.Calls.Gossip.Addr(mb.cfg.Dir.self)
+	if own == "" || own == mb.cfg.Dir.Identity().Gossip {
+		return
+	}
+	if err := mb.cfg.Dir.Update(func(id *datadir.Identity) { id.Gossip = own }); err != nil {
+		mb.cfg.Logger.Warn("cannot save this node's address", "err", err)
+	}
+}
+
+// updatePeers returns the known peers that are still in the registry, with the
+// addresses of those that gossip sees.
+func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
+	topology, _ := mb.registry.LocalTopology()
+	now, drives := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]*[]datadir.PeerDrive{}
+	for _, p := range known {
+		drives[p.Node] = p.Drives
+		gone := len(topology.Members) > 0 && !slices.ContainsFunc(topology.Members, func(m metadata.Member) bool { return m.ID == p.Node })
+		if _, seen := mb.cfg.Calls.Gossip.Member(p.Node); !seen && !gone {
+			peers = append(peers, p)
+		}
+	}
+	for _, m := range mb.cfg.Calls.Gossip.Members() {
+		if m.ID != mb.cfg.Dir.self && m.Formed && m.Cluster == mb.cfg.Dir.Cluster() {
+			peers = append(peers, datadir.Peer{
+				Node: m.ID, Name: m.Name, Addr: m.PeerAddr(), TLS: m.TLS, Gossip: mb.cfg.Calls.Gossip.Addr(m.ID), Seen: now, Drives: drives[m.ID],
+			})
+		}
+	}
+	slices.SortFunc(peers, func(a, b datadir.Peer) int { return CompareNodes(a.Node, b.Node) })
+	return slices.CompactFunc(peers, func(a, b datadir.Peer) bool { return a.Node == b.Node })
+}
+
+// PeerAddr finds the address of a node. One that gossip takes for dead may be
+// needed and alive: it is asked where it was last.
+func PeerAddr(gossip *cluster.Cluster, id layout.NodeID) (string, bool) {
+	m, ok := gossip.LastSeen(id)
+	return m.PeerAddr(), ok
+}

@@ -1,0 +1,117 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/nodebackup"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+)
+
+// BeginBackupEndpoint keeps the node's chunks, and returns its secrets and settings.
+func (o *Operator) BeginBackupEndpoint() admin.Binding {
+	return admin.BeginBackup.Handle(o.beginBackup)
+}
+
+// RenewBackupEndpoint extends the hold of a backup.
+func (o *Operator) RenewBackupEndpoint() admin.Binding {
+	return admin.RenewBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
+		return admin.None{}, o.cfg.Holds.Backups.Renew(hold)
+	})
+}
+
+// EndBackupEndpoint ends the hold of a backup.
+func (o *Operator) EndBackupEndpoint() admin.Binding {
+	return admin.EndBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
+		o.cfg.Holds.Backups.End(hold)
+		return admin.None{}, nil
+	})
+}
+
+func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
+	if admin.ActorOf(ctx).Token == "" { // even where every local account may make changes
+		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
+	}
+	if members := len(o.open.Registry.Status().Servers); members > 1 {
+		return b, fmt.Errorf(`%w: this command backs up a single node, but the cluster has %d. Use "partctl registry backup" for the metadata and replicate the buckets; see docs/guides/back-up-and-restore.md`,
+			admin.ErrRefused, members)
+	}
+	if b.Node, err = o.describeForBackup(); err != nil {
+		return b, err
+	}
+	b.HoldSeconds = int(nodebackup.HoldTime.Seconds())
+	b.Hold, err = o.cfg.Holds.Backups.Begin()
+	return b, err
+}
+
+func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
+	b = admin.BackupNode{Release: version.String(), UID: os.Geteuid(), GID: os.Getegid(), SettingsFile: o.cfg.Settings.SettingsFile, Environment: o.cfg.Settings.OtherSettings}
+	b.AdminAddr, b.TokenSetting, b.Addresses = o.cfg.Servers.Addrs().Admin, o.cfg.Settings.AdminToken, maps.Clone(o.cfg.Settings.ShownSettings)
+	maps.DeleteFunc(b.Addresses, func(key, _ string) bool { return key != "advertise" && !strings.HasSuffix(key, "_listen") })
+	if account, err := user.LookupId(strconv.Itoa(b.UID)); err == nil {
+		b.User = account.Username
+	}
+	if b.DataDir, err = filepath.Abs(o.cfg.DataDir); err != nil {
+		return b, err
+	}
+	if b.Drives, err = o.open.Drives.ForBackup(); err != nil {
+		return b, err
+	}
+	if token, err := os.ReadFile(filepath.Join(b.DataDir, datadir.TokenName)); err == nil {
+		b.AdminToken = strings.TrimSpace(string(token))
+	}
+	b.Notes = datadir.LoadNotes(b.DataDir)
+	nodebackup.ReadSettings(&b, o.cfg.Settings.SettingFiles, o.cfg.Settings.SettingCopies)
+
+	kept, err := datadir.LoadSecrets(b.DataDir)
+	if err != nil {
+		return b, err
+	}
+	if o.cfg.Settings.Secrets.SealingKeys != kept.SealingKeys {
+		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(kept))
+	}
+	all := o.cfg.Settings.Secrets.Or(kept)
+	all.Told = kept.Told
+	var errs [3]error
+	b.Identity, errs[0] = json.Marshal(o.cfg.Dir.Identity())
+	b.Secrets, errs[1] = json.Marshal(kept)
+	b.AllSecrets, errs[2] = json.Marshal(all)
+	return b, errors.Join(errs[:]...)
+}
+
+func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest, w io.Writer) (err error) {
+	if len(q.Chunks) > admin.MaxBackupChunks {
+		return fmt.Errorf("%w: a request can name at most %d chunks", admin.ErrInvalid, admin.MaxBackupChunks)
+	}
+	ids := make([]layout.ChunkID, len(q.Chunks))
+	for i, text := range q.Chunks {
+		if ids[i], err = layout.ParseChunkID(text); err != nil {
+			return err
+		}
+	}
+	if err := o.cfg.Holds.Backups.Renew(q.Hold); err != nil {
+		return err
+	}
+	if !o.cfg.Servers.Hold() { // so that the drives stay open
+		return fmt.Errorf("%w: the node is stopping", admin.ErrUnavailable)
+	}
+	defer o.cfg.Servers.Release()
+	var drives []*chunkstore.Disk
+	for _, s := range o.open.Drives.List() {
+		drives = append(drives, s.Disk)
+	}
+	return nodebackup.SendChunks(ctx, w, drives, ids)
+}

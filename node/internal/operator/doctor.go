@@ -1,0 +1,134 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/status"
+)
+
+const (
+	// ExamineTime is how long a node examines itself: less than a call between nodes may take.
+	ExamineTime = 3 * time.Second
+	// examinedPeers is of how many others a node tries the ports. It takes those that follow it
+	// in one order, so that as many try its own.
+	examinedPeers = 16
+)
+
+// examination is what a node found of itself, and what is to be compared with the others.
+type examination struct {
+	Node    string        `json:"node"`
+	Checks  []admin.Check `json:"checks"`
+	Program string        `json:"program"`
+	Seals   string        `json:"seals"` // which key it seals with
+	// Settings are those that must be the same on all nodes. Releases before 0.5 leave them out.
+	Settings string `json:"settings,omitempty"`
+}
+
+// Doctor implements admin.Service for a node that is starting, which knows no other nodes to ask.
+func (l *Local) Doctor(ctx context.Context) []admin.Check {
+	own, _ := l.HandleDoctor(ctx, l.cfg.Self, struct{}{}) // never fails
+	return append(on(own.Node, own.Checks...), compareNodes([]examination{own})...)
+}
+
+// Doctor implements admin.Service.
+func (o *Operator) Doctor(ctx context.Context) []admin.Check {
+	question := calls.Question[struct{}, examination]{Service: calls.Doctor, Local: o.HandleDoctor, Timeout: 2 * ExamineTime}
+	answers, silent := question.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), struct{}{})
+	checks := o.examineSilent(ctx, silent)
+	for _, a := range answers {
+		checks = append(checks, on(a.Node, a.Checks...)...)
+	}
+	return slices.Concat(checks, o.examineSharing(ctx, checks), o.examineScheme(ctx), compareNodes(answers))
+}
+
+// compareNodes checks what must be the same on all nodes.
+func compareNodes(answers []examination) []admin.Check {
+	programs, seals, settings := map[string]string{}, map[string]string{}, map[string]string{}
+	for _, a := range answers {
+		programs[a.Node], seals[a.Node] = a.Program, "encrypts with key "+cmp.Or(a.Seals, "none")
+		if a.Settings != "" {
+			settings[a.Node] = a.Settings
+		}
+	}
+	return slices.Concat(
+		doctor.Alike("version", programs, "run the same release on all nodes; partctl upgrade status shows which nodes differ"),
+		doctor.Alike("sealing", seals, "set the same sealing_keys on all nodes; remove an old key only after partctl key re-encrypt reports that it is unused"),
+		doctor.Alike("settings", settings, "set the same default_encryption, s3_acl_headers and max_upload_idle on all nodes, and restart those that you change"))
+}
+
+// examineSilent reports the nodes that did not respond, and locates those that are down.
+func (o *Operator) examineSilent(ctx context.Context, silent []admin.Silent) (checks []admin.Check) {
+	if len(silent) == 0 {
+		return nil
+	}
+	topology, _ := o.open.Registry.LocalTopology()
+	seen := o.open.Status.LastSeen(ctx)
+	for _, s := range silent {
+		check := doctor.Serving(errors.New(s.Why))
+		if _, alive := o.cfg.Calls.Gossip.Member(s.ID); !alive {
+			node := admin.Node{ID: s.ID, Name: s.Name}
+			for _, store := range topology.Stores {
+				if store.Node == s.ID {
+					node.Stores = append(node.Stores, admin.Store{ID: store.ID})
+				}
+			}
+			status.Locate(&node, seen[s.ID])
+			check = doctor.Down(node.Offline())
+		}
+		checks = append(checks, on(s.Name, check)...)
+	}
+	return checks
+}
+
+func on(node string, checks ...admin.Check) []admin.Check {
+	for i := range checks {
+		checks[i].Node = node
+	}
+	return checks
+}
+
+// examineSharing warns of the shared disks and hosts that the nodes' own checks have not reported.
+func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (checks []admin.Check) {
+	sharing := admin.SharingOf(o.open.Status.Nodes(ctx))
+	if sharing == nil {
+		return nil
+	}
+	warn := func(node admin.NodeRef, found, cure string) {
+		checks = append(checks, admin.Check{Node: node.Name, Check: "drives", OK: true, Warning: true, Found: found + "; they would fail together", Cure: cure})
+	}
+	for _, disk := range sharing.Disks {
+		node := disk.Drives[0].Node
+		unreported := func(d admin.StoreRef) bool {
+			return d.Node != node || !slices.ContainsFunc(own, func(c admin.Check) bool {
+				return c.Node == node.Name && c.Check == "drives" && !c.OK && strings.Contains(c.Found, d.Dir+" ")
+			})
+		}
+		if slices.ContainsFunc(disk.Drives, unreported) {
+			warn(node, disk.String(), "mount a separate disk at each directory")
+		}
+	}
+	if len(sharing.Hosts) > 0 {
+		warn(sharing.Hosts[0][0], sharing.DescribeHosts(), "run each node on its own host")
+	}
+	return checks
+}
+
+// examineScheme returns a passed check if there is a scheme to suggest. Other checks report a registry
+// that does not respond.
+func (o *Operator) examineScheme(ctx context.Context) []admin.Check {
+	ctx, cancel := context.WithTimeout(ctx, ExamineTime)
+	defer cancel()
+	suggestion, err := o.Planner.SuggestScheme(ctx)
+	if err != nil || suggestion == nil {
+		return nil
+	}
+	return []admin.Check{{Node: o.cfg.Name, Check: "scheme", OK: true, Found: suggestion.String()}}
+}

@@ -1,0 +1,26 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/provision"
+	"github.com/partstore/partstore/node/provision/manifest"
+)
+
+// Provision implements admin.Provisioner. It reads no file and no variable of the node.
+func (o *Operator) Provision(ctx context.Context, p admin.Provisioning) (admin.Provisioned, error) {
+	var plan *provision.Plan
+	document, err := manifest.Parse(p.Document, manifest.Attachments{Files: p.Files, Variables: p.Env})
+	if err == nil {
+		plan, err = provision.Compile(document, o.open.IAM)
+	}
+	switch {
+	case err != nil:
+		return admin.Provisioned{}, fmt.Errorf("%w: %w", admin.ErrInvalid, err)
+	case p.DryRun:
+		return o.open.Provisioner.Preview(ctx, plan)
+	}
+	return o.open.Provisioner.Apply(ctx, plan)
+}

@@ -1,0 +1,60 @@
+package operator
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Handler returns the admin API of a node that is starting. It has the same routes as that of a running
+// node, but all except a few respond with what the node is waiting for.
+func (l *Local) Handler() http.Handler {
+	unused := &Operator{Local: l} // only names the routes; admin.Config.Starting keeps requests from it
+	cfg := unused.adminConfig()
+	cfg.Service, cfg.Starting = startingService{unused, l}, l.cfg.Agent.WhyStarting
+	return admin.NewHandler(cfg)
+}
+
+// startingService replaces the operations that work during a start with those of Local.
+type startingService struct {
+	admin.Service
+	local *Local
+}
+
+func (s startingService) Doctor(ctx context.Context) []admin.Check { return s.local.Doctor(ctx) }
+
+// Handler returns the admin API of a node with an open registry.
+func (o *Operator) Handler() http.Handler { return admin.NewHandler(o.adminConfig()) }
+
+func (o *Operator) adminConfig() admin.Config {
+	settings := o.cfg.Settings
+	return admin.Config{
+		Service: o, WebIdentities: o, Targets: o, Quotas: o, Versioning: o, Feeds: o, Replicas: o, Restores: o, Migrations: o, Index: o,
+		Holds: o, Buckets: o, Provisioner: o, Identities: o,
+		StartMigration: o.StartMigrationFor, Verify: o.Verify, Verifications: o.Verifications, Replication: o.Replication(),
+		BackupChunks: o.backupChunks, Endpoints: o.endpoints(),
+
+		Metrics:  promhttp.HandlerFor(o.cfg.Metrics, promhttp.HandlerOpts{}),
+		Access:   admin.Access{Token: settings.AdminToken, TokensFile: settings.AdminTokensFile, Own: o.cfg.Dir.AdminToken, Restricted: settings.Restricted},
+		Unusable: o.cfg.Agent.UnusableStatus, Record: o.cfg.Events.RecordChange, Logger: o.cfg.Logger,
+	}
+}
+
+// endpoints lists the routes that admin.Config has no field for. Add each new route here.
+func (o *Operator) endpoints() []admin.Binding {
+	return []admin.Binding{
+		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(),
+		o.BeginBackupEndpoint(), o.RenewBackupEndpoint(), o.EndBackupEndpoint(),
+		o.StartMaintenanceEndpoint(), o.EndMaintenanceEndpoint(),
+		o.ShowLifecycleEndpoint(), o.SetLifecycleEndpoint(), o.RemoveLifecycleEndpoint(),
+		o.ShowNotificationEndpoint(), o.SetNotificationEndpoint(), o.RemoveNotificationEndpoint(),
+		o.ShowReplicationEndpoint(), o.SetReplicationEndpoint(), o.RemoveReplicationEndpoint(),
+		o.ShowPublicEndpoint(), o.GrantPublicEndpoint(), o.RemovePublicEndpoint(),
+		o.ShowWebsiteEndpoint(), o.PublishWebsiteEndpoint(), o.UnpublishWebsiteEndpoint(),
+		o.SourceBucketsEndpoint(), o.PlanMigrationEndpoint(), o.CatchUpEndpoint(), o.EndMigrationEndpoint(),
+		o.ListVersionsEndpoint(), o.UndeleteEndpoint(), o.ImportUsersEndpoint(),
+	}
+}

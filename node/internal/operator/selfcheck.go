@@ -1,0 +1,115 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/internal/vfs"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/internal/membership"
+)
+
+// selfCheck has the inputs of a node's examination of itself that depend on whether its registry is open.
+type selfCheck struct {
+	neighbors   []string                            // the addresses that the node should be able to reach
+	clock       func(context.Context) []admin.Check // compares its clock with the other nodes'
+	drives      func(context.Context) []admin.Check
+	backup      *admin.Backup
+	missingKeys []string
+}
+
+// HandleDoctor serves calls.Doctor on a node that is starting. It tries its seeds and the peers that it has saved.
+func (l *Local) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
+	return l.examine(ctx, selfCheck{
+		neighbors: slices.Concat(l.cfg.Settings.Seeds, l.cfg.Dir.KnownAddrs()),
+		clock:     func(context.Context) []admin.Check { return nil }, // it does not know which clocks count
+		drives:    l.examineDirs,
+	}), nil
+}
+
+// HandleDoctor serves calls.Doctor.
+func (o *Operator) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
+	return o.examine(ctx, selfCheck{
+		neighbors: o.neighbors(), clock: o.examineClock, drives: o.examineDrives, backup: o.open.Status.Backup(), missingKeys: o.open.Keys.Missing(),
+	}), nil
+}
+
+// examine runs the checks of one node. Those that can be slow run at the same time.
+func (l *Local) examine(ctx context.Context, in selfCheck) examination {
+	ctx, cancel := context.WithTimeout(ctx, ExamineTime)
+	defer cancel()
+	settings := l.cfg.Settings
+	dial := settings.DialPeer
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	var serves, names, ports admin.Check
+	var clock []admin.Check
+	var all sync.WaitGroup
+	all.Go(func() { serves = doctor.Serving(l.Ready(ctx)) })
+	all.Go(func() { names = ExamineNames(ctx, settings.Seeds, settings.Advertise) })
+	all.Go(func() { ports = doctor.Reach(ctx, dial, in.neighbors) })
+	all.Go(func() { clock = in.clock(ctx) })
+	drives := in.drives(ctx)
+	all.Wait()
+	access := doctor.AdminAccess(settings.AdminToken != "" || settings.AdminTokensFile != "", settings.Restricted())
+	checks := slices.Concat([]admin.Check{serves}, clock, drives, doctor.Limits(int64(settings.PayloadMemory)<<20),
+		[]admin.Check{names, ports, doctor.Certificate(l.cfg.Servers.CertificateStatus()), doctor.Backup(in.backup), doctor.Keys(in.missingKeys), access})
+	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.Shared}
+}
+
+// ExamineNames checks that the host names in the settings seeds and advertise can be resolved.
+func ExamineNames(ctx context.Context, seeds []string, advertise string) admin.Check {
+	hosts := slices.Clone(seeds)
+	if advertise != "" {
+		hosts = append(hosts, advertise)
+	}
+	return doctor.Names(ctx, net.DefaultResolver.LookupHost, hosts)
+}
+
+func (o *Operator) examineClock(ctx context.Context) []admin.Check {
+	agreed, err := o.open.Clocks.Agree(ctx)
+	return []admin.Check{doctor.Clock(o.cfg.Now().Sub(agreed), err)}
+}
+
+// examineDirs checks the data directory and the directories of the drives.
+func (l *Local) examineDirs(ctx context.Context) []admin.Check {
+	return l.drives.Examine(ctx, cmp.Or[vfs.FS](l.cfg.Settings.StoreFS, vfs.OS{}), append([]string{l.cfg.DataDir}, l.cfg.Drives.DirsInUse()...))
+}
+
+// examineDrives adds the drives that are not open, or are fenced, to examineDirs.
+func (o *Operator) examineDrives(ctx context.Context) []admin.Check {
+	checks := o.examineDirs(ctx)
+	if unopened := o.open.Drives.CountUnopened(); unopened > 0 {
+		checks = append(checks, doctor.Store(fmt.Sprintf("%d of its drives", unopened), "not open; partctl node list shows why"))
+	}
+	for _, d := range o.open.Drives.List() {
+		if err := d.Fenced(); err != nil {
+			checks = append(checks, doctor.Store(d.Dir, err.Error()))
+		}
+	}
+	return checks
+}
+
+// neighbors returns the peer and gossip addresses of up to examinedPeers other nodes.
+func (o *Operator) neighbors() (addrs []string) {
+	gossip := o.cfg.Calls.Gossip
+	members := gossip.Members()
+	slices.SortFunc(members, func(a, b cluster.Member) int { return membership.CompareNodes(a.ID, b.ID) })
+	self := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == o.cfg.Self })
+	for i := range min(len(members)-1, examinedPeers) {
+		m := members[(self+1+i)%len(members)]
+		if addr := gossip.Addr(m.ID); addr != "" { // otherwise the node has just left
+			addrs = append(addrs, m.PeerAddr(), addr)
+		}
+	}
+	return addrs
+}

@@ -1,0 +1,28 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/partstore/partstore/node/admin"
+)
+
+// Status implements admin.Service.
+func (o *Operator) Status(ctx context.Context) (admin.Status, error) {
+	return o.open.Status.Status(ctx)
+}
+
+// Nodes implements admin.Service.
+func (o *Operator) Nodes(ctx context.Context) ([]admin.Node, error) {
+	return o.open.Status.Nodes(ctx), nil
+}
+
+// Members implements admin.Service.
+func (o *Operator) Members(ctx context.Context) (admin.MemberList, error) {
+	list, _, err := o.open.Status.MembersAndNodes(ctx)
+	return list, err
+}
+
+// Look implements admin.Service. It returns the figures of the overview.
+func (o *Operator) Look(ctx context.Context) (admin.Look, error) {
+	return o.open.Status.Overview(ctx), nil
+}

@@ -1,0 +1,44 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/pprof"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/expfmt"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/support"
+)
+
+// supportTimeout bounds the question for a node's share of a bundle.
+const supportTimeout = 5 * time.Second
+
+// Support implements admin.Service.
+func (l *Local) Support(ctx context.Context, node layout.NodeID) (admin.NodeSupport, error) {
+	share, err := calls.Question[struct{}, admin.NodeSupport]{Service: calls.Support, Local: l.HandleSupport, Timeout: supportTimeout}.AskOne(ctx, l.cfg.Calls, cmp.Or(node, l.cfg.Self), struct{}{})
+	if err != nil {
+		return share, fmt.Errorf("%w: %w", admin.ErrUnavailable, err)
+	}
+	return share, nil
+}
+
+func (l *Local) HandleSupport(context.Context, layout.NodeID, struct{}) (admin.NodeSupport, error) {
+	var metrics, goroutines strings.Builder
+	families, err := l.cfg.Metrics.Gather()
+	for _, family := range families {
+		_, unwritten := expfmt.MetricFamilyToText(&metrics, family)
+		err = errors.Join(err, unwritten)
+	}
+	err = errors.Join(err, pprof.Lookup("goroutine").WriteTo(&goroutines, 1)) // in this form without the arguments of calls
+	return admin.NodeSupport{
+		Node: admin.NodeRef{ID: l.cfg.Self, Name: l.cfg.Name}, Settings: l.cfg.Settings.ShownSettings, Machine: support.Machine(),
+		Metrics: metrics.String(), Goroutines: goroutines.String(), Log: l.cfg.Settings.RecentLog.Records(),
+	}, err
+}

@@ -1,0 +1,37 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// watchTimeout bounds the question to one node behind a trace or a top.
+const watchTimeout = 3 * time.Second
+
+// Watch implements admin.Service.
+func (o *Operator) Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []admin.Silent, error) {
+	nodes := slices.DeleteFunc(o.open.View.Nodes(), func(n admin.NodeRef) bool { return w.Filter.Node != "" && n.Name != w.Filter.Node })
+	if w.Nodes = len(nodes); w.Nodes == 0 {
+		return traffic.Seen{}, nil, fmt.Errorf("%w: node %q", admin.ErrNotFound, w.Filter.Node)
+	}
+	answers, silent := calls.Question[traffic.Watch, traffic.Seen]{Service: calls.Watch, Local: o.HandleWatch, Timeout: watchTimeout}.AskAll(ctx, o.cfg.Calls, nodes, w)
+	all := traffic.Seen{Sums: traffic.Sums{}}
+	for _, seen := range answers {
+		all.Requests, all.Lost = append(all.Requests, seen.Requests...), all.Lost+seen.Lost
+		all.Sums.Merge(seen.Sums)
+	}
+	ended := func(r traffic.Request) time.Time { return r.Time.Add(time.Duration(r.Seconds * float64(time.Second))) }
+	slices.SortStableFunc(all.Requests, func(a, b traffic.Request) int { return ended(a).Compare(ended(b)) })
+	return all, silent, nil
+}
+
+func (l *Local) HandleWatch(_ context.Context, _ layout.NodeID, w traffic.Watch) (traffic.Seen, error) {
+	return l.cfg.Instruments.Tap.Take(w)
+}

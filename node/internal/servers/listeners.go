@@ -1,0 +1,156 @@
+package servers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strconv"
+)
+
+// Addrs are the addresses that the servers are bound to, as host:port.
+type Addrs struct {
+	Client, Peer, Admin  string
+	S3, Console, Website string // "" if the listener is off
+}
+
+// Addrs returns the bound addresses.
+func (s *Servers) Addrs() Addrs {
+	addr := func(ln net.Listener) string {
+		if ln == nil {
+			return ""
+		}
+		return ln.Addr().String()
+	}
+	l := s.listeners
+	return Addrs{Client: addr(l.client), Peer: addr(l.peer), Admin: addr(l.admin), S3: addr(l.s3), Console: addr(l.console), Website: addr(l.website)}
+}
+
+// Ports are the bound ports; 0 if a listener is off.
+type Ports struct{ Client, Peer, Admin, S3, Website uint16 }
+
+// Ports returns the bound ports.
+func (s *Servers) Ports() Ports {
+	port := func(ln net.Listener) uint16 {
+		if ln == nil {
+			return 0
+		}
+		return uint16(ln.Addr().(*net.TCPAddr).Port)
+	}
+	l := s.listeners
+	return Ports{Client: port(l.client), Peer: port(l.peer), Admin: port(l.admin), S3: port(l.s3), Website: port(l.website)}
+}
+
+// PeerListener returns the listener for the peer protocol, which the caller serves.
+func (s *Servers) PeerListener() net.Listener { return s.listeners.peer }
+
+// LogAttrs returns the addresses for the log line of a start.
+func (s *Servers) LogAttrs() []any {
+	url := func(ln net.Listener) string {
+		switch {
+		case ln == nil:
+			return "off"
+		case s.cfg.Certificate != nil:
+			return "https://" + s.shownAddr(ln)
+		}
+		return "http://" + s.shownAddr(ln)
+	}
+	l := s.listeners
+	return []any{"s3", url(l.s3), "qingstor", url(l.client), "console", url(l.console), "website", url(l.website),
+		"admin", url(l.admin), "peer_addr", s.shownAddr(l.peer)}
+}
+
+// shownAddr returns the address of a listener. For one on all interfaces, the host is the advertised
+// one, or 0.0.0.0.
+func (s *Servers) shownAddr(ln net.Listener) string {
+	addr := ln.Addr().(*net.TCPAddr)
+	if !addr.IP.IsUnspecified() {
+		return addr.String()
+	}
+	return net.JoinHostPort(cmp.Or(s.cfg.Advertise, "0.0.0.0"), strconv.Itoa(addr.Port))
+}
+
+// listeners are the node's TCP listeners; gossip has its own.
+type listeners struct {
+	client, peer, admin  net.Listener
+	s3, console, website net.Listener // nil if it is off
+}
+
+func (l *listeners) bind(cfg Config) (err error) {
+	for _, b := range []struct {
+		what   string
+		listen string
+		to     *net.Listener
+	}{
+		{"client API", cfg.ClientListen, &l.client},
+		{"peers", cfg.PeerListen, &l.peer},
+		{"admin API", cfg.AdminListen, &l.admin},
+	} {
+		if *b.to, err = net.Listen("tcp", b.listen); err != nil {
+			return errors.Join(fmt.Errorf("listen for %s: %w", b.what, err), l.Close())
+		}
+	}
+	return nil
+}
+
+// DefaultS3Listen is the default of other programs too.
+const DefaultS3Listen = ":9000"
+
+// bindOptional binds a port whose setting may be "off" or "auto". If the default port is in use, the
+// node runs without that listener.
+func bindOptional(to *net.Listener, what, setting, listen, byDefault string, log *slog.Logger) (err error) {
+	switch listen {
+	case "off":
+	case "auto":
+		if *to, err = net.Listen("tcp", byDefault); err != nil {
+			log.Warn("the "+what+" is disabled because its default port is in use; set "+setting+" to another port, or to off", "addr", byDefault, "err", err)
+		}
+	default:
+		if *to, err = net.Listen("tcp", listen); err != nil {
+			return fmt.Errorf("listen for %s: %w", what, err)
+		}
+	}
+	return nil
+}
+
+func (l *listeners) Close() error {
+	var errs []error
+	for _, ln := range []net.Listener{l.client, l.s3, l.console, l.website, l.peer, l.admin} {
+		if ln != nil {
+			if err := ln.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+				errs = append(errs, err)
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// AdvertisedHost is the host under which peers reach this node, as far as settings
+// say; "" if gossip is to find it.
+func (s *Servers) AdvertisedHost() string {
+	if s.cfg.Advertise != "" {
+		return s.cfg.Advertise
+	}
+	addr := s.listeners.peer.Addr().(*net.TCPAddr)
+	if addr.IP.IsUnspecified() {
+		return ""
+	}
+	if addr.IP.IsLoopback() && !IsLoopback(s.cfg.PeerListen) {
+		s.cfg.Logger.Warn("peer_listen resolves to a loopback address (see /etc/hosts), so other nodes cannot connect; set it to an IP address or to :PORT",
+			"peer_listen", s.cfg.PeerListen, "addr", addr)
+	}
+	return addr.IP.String()
+}
+
+func IsLoopback(listen string) bool {
+	if listen == "" {
+		return true // the default is
+	}
+	host, _, err := net.SplitHostPort(listen)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(host)
+	return host == "localhost" || ip != nil && ip.IsLoopback()
+}

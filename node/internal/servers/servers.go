@@ -1,0 +1,137 @@
+// Package servers owns a node's TCP listeners and HTTP servers, its TLS certificate, and the
+// requests in flight. It knows nothing about what the APIs do: until the node supplies the handlers,
+// the client ports respond that the node is starting.
+package servers
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/partstore/partstore/node/front"
+	"github.com/partstore/partstore/node/internal/clientload"
+	"github.com/partstore/partstore/node/s3"
+)
+
+// Limits of a client connection. Bodies have no time limit as a whole: a slow
+// client holds a connection and little else. One that stopped is found by the
+// listener, and one that is slow while others wait.
+const (
+	readHeaderTimeout = 10 * time.Second
+	idleTimeout       = 2 * time.Minute
+	maxHeaderBytes    = 64 << 10
+)
+
+// Config is what the servers need. The addresses are those of node.Config.
+type Config struct {
+	ClientListen, PeerListen, AdminListen, S3Listen, WebsiteListen string
+	Advertise                                                      string
+
+	Certificate       *front.Certificate // nil if clients use plain HTTP
+	ReloadCertificate bool               // whether Certificate follows its files
+
+	Proxies      front.Proxies
+	StallTimeout time.Duration
+	MinIOPaths   *s3.MinIOPaths // health checks on the S3 port, which are served from the start
+	Load         *clientload.Meter
+	Now          func() time.Time
+	Logger       *slog.Logger
+}
+
+// Servers are the HTTP servers of one node. They are safe for concurrent use.
+type Servers struct {
+	cfg       Config
+	listeners listeners
+	requests  requests
+
+	client                         *http.Server // serves the four listeners below
+	qingstor, s3, console, website apiListener
+	servingSince                   atomic.Pointer[time.Time] // nil until ServeClients
+	serving                        atomic.Bool               // all four have their handlers
+
+	admin    *http.Server
+	adminAPI atomic.Pointer[http.Handler]
+}
+
+// Listen binds all ports except the console's (see ListenConsole). Nothing is served before Start.
+// The caller must call Close and then CloseListeners.
+func Listen(cfg Config) (*Servers, error) {
+	s := &Servers{cfg: cfg}
+	if err := s.listeners.bind(cfg); err != nil {
+		return nil, err
+	}
+	err := bindOptional(&s.listeners.website, "websites", "website_listen", cfg.WebsiteListen, "", cfg.Logger)
+	if err == nil {
+		err = bindOptional(&s.listeners.s3, "S3 API", "s3_listen", cfg.S3Listen, DefaultS3Listen, cfg.Logger)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.listeners.Close())
+	}
+	s.prepareClientServer()
+	s.admin = &http.Server{
+		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*s.adminAPI.Load()).ServeHTTP(w, r) }),
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+	}
+	return s, nil
+}
+
+// ListenConsole binds the console's port. Call it after all other ports of the node are bound, so that
+// the default does not take a port that another setting names.
+func (s *Servers) ListenConsole(listen, byDefault string) error {
+	return bindOptional(&s.listeners.console, "console", "console_listen", listen, byDefault, s.cfg.Logger)
+}
+
+// SetAdminAPI sets or replaces the handler of the admin API. It must be called before Start.
+func (s *Servers) SetAdminAPI(h http.Handler) { s.adminAPI.Store(&h) }
+
+// Start passes the loop of each listener to spawn, which must run it in a new goroutine.
+func (s *Servers) Start(spawn func(name string, run func(context.Context) error)) {
+	spawn("admin listener", s.serveAdmin)
+	places := front.NewPlaces()
+	serve := func(name string, api *apiListener, ln net.Listener) {
+		if ln != nil {
+			spawn(name, func(context.Context) error { return s.serveAPI(api, ln, places) })
+		}
+	}
+	serve("client listener", &s.qingstor, s.listeners.client)
+	serve("S3 listener", &s.s3, s.listeners.s3)
+	serve("website listener", &s.website, s.listeners.website)
+	serve("console listener", &s.console, s.listeners.console)
+	if s.cfg.Certificate != nil {
+		spawn("certificate", s.watchCertificate)
+	}
+}
+
+// Drain stops accepting client connections, and waits for the requests in flight or until ctx ends.
+func (s *Servers) Drain(ctx context.Context) error { return s.client.Shutdown(ctx) }
+
+// Close closes all connections, and waits until no client request is running.
+func (s *Servers) Close() error {
+	err := errors.Join(ignoreClosed(s.admin.Close()), ignoreClosed(s.client.Close()))
+	s.requests.close()
+	return err
+}
+
+// CloseListeners releases the ports.
+func (s *Servers) CloseListeners() error { return s.listeners.Close() }
+
+func ignoreClosed(err error) error {
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+// serveHTTP serves until the server is shut down or closed.
+func serveHTTP(s *http.Server, ln net.Listener) error {
+	if err := s.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

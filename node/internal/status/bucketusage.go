@@ -1,0 +1,201 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/internal/tick"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/events"
+	"github.com/partstore/partstore/node/internal/manage"
+)
+
+const (
+	quotaWarnAt  = 0.8 // fraction of a limit at which an event is recorded
+	quotaRearmAt = 0.7 // usage must fall below this before the next event
+
+	// maxQuotaMetrics bounds the number of series: only the fullest quotas are exported.
+	maxQuotaMetrics = 250
+	// maxBucketMetrics does the same for buckets: only the largest are exported.
+	maxBucketMetrics = 100
+)
+
+// usageReport is what the usage metrics export.
+type usageReport struct {
+	manage.Usage
+	largest []string // the buckets that get their own metrics
+}
+
+// WatchUsage reads usage for the metrics and warns of nearly full quotas, while this node leads.
+func (cl *Cluster) WatchUsage(ctx context.Context) error {
+	var warned quotaWarnings      // nil: this node does not lead
+	var budget events.HourlyQuota // clients control usage, and must not push other events out of the registry
+	reset := func() {
+		warned = nil
+		cl.bucketUsage.Store(nil)
+	}
+	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, findInterval), reset, func(ctx context.Context) {
+		r, err := cl.open.Manager.ReadUsage(ctx)
+		if err != nil {
+			cl.cfg.Logger.Debug("cannot read the usage of buckets", "err", err)
+			return
+		}
+		slices.SortStableFunc(r.Quotas, func(a, b admin.QuotaStatus) int { return cmp.Compare(b.Fraction(), a.Fraction()) })
+		cl.bucketUsage.Store(&usageReport{r, largestBuckets(r.Buckets)})
+		if warned == nil {
+			events, _, err := cl.open.Registry.Events(metadata.MaxEvents)
+			if err != nil {
+				cl.cfg.Logger.Debug("cannot read the events", "err", err)
+				return
+			}
+			warned = recordedWarnings(r.Quotas, events)
+		}
+		warned = warned.update(r.Quotas, func(q admin.QuotaStatus) bool {
+			if !budget.Take() {
+				return false
+			}
+			cl.open.Events.RecordAt(slog.LevelWarn, metadata.Event{Kind: metadata.EventQuota, Reason: quotaWarning(q)})
+			return true
+		})
+	})
+}
+
+// largestBuckets returns the names of the maxBucketMetrics buckets with the most bytes.
+func largestBuckets(usages map[string]metadata.Usage) []string {
+	size := func(name string) int64 {
+		u := usages[name]
+		return u.Bytes + u.NoncurrentBytes + u.UploadBytes
+	}
+	names := slices.SortedFunc(maps.Keys(usages), func(a, b string) int { return cmp.Or(cmp.Compare(size(b), size(a)), cmp.Compare(a, b)) })
+	return names[:min(len(names), maxBucketMetrics)]
+}
+
+// quotaWarnings is the set of quotas whose warning still holds.
+type quotaWarnings map[admin.QuotaSubject]bool
+
+// recordedWarnings returns the nearly full quotas that an earlier leader has warned of.
+func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quotaWarnings {
+	subjects := map[string]bool{}
+	for _, e := range events {
+		if subject, _, _ := strings.Cut(e.Reason, quotaVerb); e.Kind == metadata.EventQuota {
+			subjects[subject] = true
+		}
+	}
+	warned := quotaWarnings{}
+	for _, q := range quotas {
+		if q.Fraction() >= quotaWarnAt && subjects[quotaLabel(q)] {
+			warned[q.QuotaSubject] = true
+		}
+	}
+	return warned
+}
+
+// update calls warn for each quota that has become nearly full, and returns the new set. If warn
+// returns false, the next update calls it again.
+func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
+	next := quotaWarnings{}
+	for _, q := range quotas {
+		if f := q.Fraction(); w[q.QuotaSubject] && f >= quotaRearmAt || f >= quotaWarnAt && warn(q) {
+			next[q.QuotaSubject] = true
+		}
+	}
+	return next
+}
+
+// quotaVerb separates the subject of a warning from its figures.
+const quotaVerb = " uses "
+
+func quotaLabel(q admin.QuotaStatus) string { return fmt.Sprintf("%s %q", q.Kind(), q.Name()) }
+
+func quotaWarning(q admin.QuotaStatus) string {
+	var figures []string
+	if q.Limit.Bytes > 0 {
+		figures = append(figures, fmt.Sprintf("%d of %d bytes", q.UsedBytes, q.Limit.Bytes))
+	}
+	if q.Limit.Objects > 0 {
+		figures = append(figures, fmt.Sprintf("%d of %d objects", q.UsedObjects, q.Limit.Objects))
+	}
+	if used, limit := q.Records(); float64(used) >= quotaWarnAt*float64(limit) {
+		figures = append(figures, fmt.Sprintf("%d of %d metadata records", used, limit))
+	}
+	return quotaLabel(q) + quotaVerb + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
+}
+
+// usageGauges implements prometheus.Collector. Only the leader exports them.
+type usageGauges struct{ cluster *Cluster }
+
+var (
+	usageBytesDesc = prometheus.NewDesc("partstore_usage_bytes",
+		"Logical size of all buckets: current objects, noncurrent versions, and parts of open uploads. Exported by the leader; up to 10 seconds old.", []string{"of"}, nil)
+	usageObjectsDesc = prometheus.NewDesc("partstore_usage_objects",
+		"Current objects, noncurrent versions and delete markers in all buckets. Exported by the leader; up to 10 seconds old.", []string{"of"}, nil)
+
+	bucketBytesDesc = prometheus.NewDesc("partstore_bucket_usage_bytes",
+		"Like partstore_usage_bytes, for each of the 100 largest buckets.", []string{"bucket", "of"}, nil)
+	bucketObjectsDesc = prometheus.NewDesc("partstore_bucket_usage_objects",
+		"Like partstore_usage_objects, for each of the 100 largest buckets.", []string{"bucket", "of"}, nil)
+
+	quotaLabels        = []string{"kind", "name"}
+	quotaUsedBytesDesc = prometheus.NewDesc("partstore_quota_used_bytes",
+		"Bytes that count toward the quota of a bucket or user.", quotaLabels, nil)
+	quotaUsedObjectsDesc = prometheus.NewDesc("partstore_quota_used_objects",
+		"Object versions that count toward the quota of a bucket or user.", quotaLabels, nil)
+	quotaLimitBytesDesc = prometheus.NewDesc("partstore_quota_limit_bytes",
+		"Byte limit of a bucket or user; absent if there is none.", quotaLabels, nil)
+	quotaLimitObjectsDesc = prometheus.NewDesc("partstore_quota_limit_objects",
+		"Object limit of a bucket or user; absent if there is none.", quotaLabels, nil)
+)
+
+func (usageGauges) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{
+		usageBytesDesc, usageObjectsDesc, bucketBytesDesc, bucketObjectsDesc,
+		quotaUsedBytesDesc, quotaUsedObjectsDesc, quotaLimitBytesDesc, quotaLimitObjectsDesc,
+	} {
+		ch <- d
+	}
+}
+
+func (g usageGauges) Collect(ch chan<- prometheus.Metric) {
+	r := g.cluster.bucketUsage.Load()
+	if r == nil {
+		return
+	}
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	export := func(total, perBucket *prometheus.Desc, of string, field func(metadata.Usage) int64) {
+		sum := 0.0
+		for _, u := range r.Buckets {
+			sum += float64(field(u))
+		}
+		gauge(total, sum, of)
+		for _, name := range r.largest {
+			gauge(perBucket, float64(field(r.Buckets[name])), strings.ToValidUTF8(name, "?"), of)
+		}
+	}
+	export(usageBytesDesc, bucketBytesDesc, "current", func(u metadata.Usage) int64 { return u.Bytes })
+	export(usageBytesDesc, bucketBytesDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentBytes })
+	export(usageBytesDesc, bucketBytesDesc, "uploads", func(u metadata.Usage) int64 { return u.UploadBytes })
+	export(usageObjectsDesc, bucketObjectsDesc, "current", func(u metadata.Usage) int64 { return u.Objects })
+	export(usageObjectsDesc, bucketObjectsDesc, "noncurrent", func(u metadata.Usage) int64 { return u.NoncurrentObjects })
+	export(usageObjectsDesc, bucketObjectsDesc, "delete_markers", func(u metadata.Usage) int64 { return u.DeleteMarkers })
+	for _, q := range r.Quotas[:min(len(r.Quotas), maxQuotaMetrics)] {
+		labels := []string{q.Kind(), strings.ToValidUTF8(q.Name(), "?")}
+		gauge(quotaUsedBytesDesc, float64(q.UsedBytes), labels...)
+		gauge(quotaUsedObjectsDesc, float64(q.UsedObjects), labels...)
+		if q.Limit.Bytes > 0 {
+			gauge(quotaLimitBytesDesc, float64(q.Limit.Bytes), labels...)
+		}
+		if q.Limit.Objects > 0 {
+			gauge(quotaLimitObjectsDesc, float64(q.Limit.Objects), labels...)
+		}
+	}
+}

@@ -1,0 +1,235 @@
+package status
+
+import (
+	"context"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/plan"
+)
+
+// Status describes the cluster as this node sees it.
+func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
+	topology, _ := cl.open.Registry.LocalTopology()
+	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
+}
+
+// status adds what nodes said of themselves to what this one knows. The nodes must come from the
+// same topology, or its groups could be healthy while they show a drive that is still needed.
+func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
+	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
+	needed := *view
+	needed.Groups = plan.NeededGroups(topology)
+	s := admin.Status{
+		Cluster: cl.cfg.Dir.Cluster(), Scheme: topology.Scheme(), Version: version.String(),
+		Node: cl.open.View.Ref(cl.cfg.Self), Term: reg.Term, Voters: []admin.NodeRef{}, Groups: admin.CountGroups(&needed), DataDir: cl.cfg.DataDir,
+	}
+	if own := cl.open.Scheme; own != (layout.Scheme{}) && s.Scheme != (layout.Scheme{}) && own != s.Scheme {
+		s.Setting = &own
+	}
+	s.Margins, s.Queue = cl.open.Census.Tolerance(view), new(admin.Queue)
+	s.Digest, s.Audit, s.Room = cl.digest(reg.Digest), registryAudit(reg.Audit), reg.Room
+	if !reg.Leader.IsZero() {
+		leader := cl.open.View.Ref(reg.Leader)
+		s.Leader = &leader
+	}
+	var voters []layout.NodeID
+	for _, server := range reg.Servers {
+		if server.Voter {
+			s.Voters, voters = append(s.Voters, cl.open.View.Ref(server.Node)), append(voters, server.Node)
+		} else if server.Backs || server.Node == cl.cfg.Self && cl.backsRegistry(topology) {
+			s.Copies = append(s.Copies, cl.open.View.Ref(server.Node))
+		}
+	}
+	survives := cl.open.Census.Survives(cl.forTolerance(view))
+	if len(s.Voters) > 1 || len(s.Copies) == 0 { // else FaultTolerance says how to recover from the copy
+		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
+	}
+	s.Survives = survives.String()
+	for _, node := range admin.Present(nodes) {
+		s.Nodes.Total++
+		switch {
+		case node.Alive:
+			s.Nodes.Up++
+		case node.Retired():
+			s.Nodes.Retired++
+			if node.Role == admin.RoleVoter {
+				s.Absentees = append(s.Absentees, node.Ref())
+			}
+		default:
+			s.Nodes.Down++
+			s.Down, s.Offline = append(s.Down, node.Ref()), append(s.Offline, node.Offline())
+			if node.Needed() == 0 {
+				s.Nodes.Idle++
+			}
+		}
+		s.Stores.Add(node.Stores)
+		s.Upkeep.Add(node)
+		if node.Queue != nil {
+			s.Queue.Add(*node.Queue)
+		}
+		s.Stores.NoDrives += len(node.Refused)
+		for _, store := range node.Stores {
+			switch ref := (admin.StoreRef{ID: store.ID, Node: node.Ref(), Dir: store.Dir}); {
+			case store.Retired():
+			case store.State == admin.StoreFenced:
+				s.Fenced = append(s.Fenced, ref)
+			case store.State == admin.StoreDown && store.Duty != "dead":
+				s.Lost = append(s.Lost, admin.LostStore{StoreRef: ref, Needed: store.Slots+store.Leaving > 0})
+			}
+		}
+		if ahead := node.ClockAheadSeconds; ahead != 0 {
+			s.WrongClocks = append(s.WrongClocks, admin.WrongClock{NodeRef: node.Ref(), AheadSeconds: ahead})
+		}
+		if admin.LittleRoom(node.Room) {
+			s.Tight = append(s.Tight, node.Ref())
+			if node.Role == admin.RoleVoter || node.Role == admin.RoleLeader {
+				s.TightVoters++
+			}
+		}
+		s.Alone = s.Alone || node.Alone
+		if node.CutOff {
+			s.CutOff = append(s.CutOff, node.Ref())
+		}
+		if node.Damage != "" {
+			s.Damaged = append(s.Damaged, node.Ref())
+		}
+		if len(s.Voters) == 1 && s.Voters[0].ID == node.ID {
+			s.Mirror, s.MirrorFault = node.Mirror, node.MirrorFault
+		}
+		if node.Fault != "" {
+			s.Faulty = append(s.Faulty, node.Ref())
+		}
+		if node.Heal != nil && node.Heal.Left > 0 {
+			s.Unhealed = append(s.Unhealed, node.Ref())
+		}
+		if node.Outdated != "" {
+			s.Outdated = append(s.Outdated, node.Ref())
+		}
+		if node.StallSeconds > 0 && (node.Role == admin.RoleLeader || node.Role == admin.RoleVoter) {
+			s.Slow = append(s.Slow, node.Ref())
+		}
+		if node.OtherHistory != "" {
+			s.Split = append(s.Split, node.Ref())
+		}
+	}
+	if cl.cfg.Dir.Identity().Damage != "" && !slices.Contains(s.Damaged, s.Node) {
+		s.Damaged = append(s.Damaged, s.Node) // it does not know the nodes yet, not even itself
+	}
+	s.Alone = s.Alone || s.OthersDown() && s.Mirror == "" // which the leader finds out with the next write
+	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
+		s.CutOff = append(s.CutOff, s.Node)
+	}
+	s.MeasureOutage(nodes, time.Now(), cl.uptime(), cl.open.OutGrace)
+	s.Usable = cl.usable(topology, nodes)
+	s.Stores.CountSpaceOnce(nodes)
+	s.CountToleranceOn(withoutIncomplete(cl.forTolerance(view), nodes), nodes)
+	cl.open.Manager.AddToStatus(&s)
+	s.ClocksDiffer = cl.open.Clock.Undecided()
+	s.Recovery = cl.cfg.Agent.Recovery(s, nodes)
+	return s
+}
+
+// forTolerance returns a view in which a moving slot counts as lost, unless the registry remembers
+// its first holder. Before version 9, it forgets one that is dead, whose chunks the others may lack.
+func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
+	if cl.open.Registry.Knows(metadata.Version9) {
+		return view
+	}
+	strict := *view
+	strict.Groups = slices.Clone(view.Groups)
+	for i, g := range view.Groups {
+		strict.Groups[i].Slots = slices.Clone(g.Slots)
+		for slot := range uint8(len(g.Moves)) {
+			if g.Unsettled(slot) {
+				strict.Groups[i].Slots[slot] = layout.StoreID{}
+			}
+		}
+	}
+	return &strict
+}
+
+// withoutIncomplete returns a view in which the drives that lack chunks have failed, as they have for
+// the worst part.
+func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
+	left := *view
+	left.Stores = maps.Clone(view.Stores)
+	for _, node := range nodes {
+		for _, s := range node.Stores {
+			if s.LacksChunks() || s.MissingChunks > 0 && s.Leaving > 0 {
+				delete(left.Stores, s.ID)
+			}
+		}
+	}
+	return &left
+}
+
+// backsRegistry reports whether the only voter waits for this node's copy of the registry. The
+// registry says that of other nodes only.
+func (cl *Cluster) backsRegistry(t metadata.Topology) bool {
+	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(plan.Candidates(t), func(c layout.Candidate) bool { return c.Node == cl.cfg.Self })
+}
+
+// registryAudit is nil before the first.
+func registryAudit(a metadata.Audit) *admin.RegistryAudit {
+	if a.Index == 0 {
+		return nil
+	}
+	return &admin.RegistryAudit{
+		Index: a.Index, Began: a.Began.UTC(), WorkSeconds: a.Work.Seconds(),
+		Problems: a.Problems, IndexProblems: a.IndexProblems, StopsGC: a.Unsafe,
+	}
+}
+
+// digest is nil before the first.
+func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
+	if d.Index == 0 {
+		return nil
+	}
+	digest := &admin.Digest{Index: d.Index, Sum: hex.EncodeToString(d.Sum[:]), Equal: d.Equal, Asked: d.Asked, Other: []admin.NodeRef{}}
+	for _, other := range d.Other {
+		digest.Other = append(digest.Other, cl.open.View.Ref(other))
+	}
+	return digest
+}
+
+func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Started) }
+
+// forecast plans the moves that are left.
+func (cl *Cluster) forecast(f *layout.Fleet, t metadata.Topology) layout.Forecast {
+	return f.Forecast(t.Groups, cl.open.Rebalance)
+}
+
+// usableCache keeps the usable space of a large cluster, so that status can be polled.
+type usableCache struct {
+	mu     sync.Mutex
+	usable *admin.Usable
+	until  time.Time
+}
+
+// With more than smallCluster groups, a result is kept for forecastRest times as long as it took.
+const smallCluster, forecastRest = 256, 20
+
+// usable returns nil while the cluster forms.
+func (cl *Cluster) usable(t metadata.Topology, nodes []admin.Node) *admin.Usable {
+	if t.Scheme().Data == 0 {
+		return nil
+	}
+	c := &cl.usableCache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if began := time.Now(); !began.Before(c.until) {
+		c.usable = admin.UsableOf(cl.forecast(plan.Fleet(t, nodes, cl.open.Census.Tallies()), t), nodes)
+		if len(t.Groups) > smallCluster {
+			c.until = time.Now().Add(forecastRest * time.Since(began))
+		}
+	}
+	return c.usable
+}

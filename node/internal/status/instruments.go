@@ -1,0 +1,130 @@
+package status
+
+import (
+	"runtime"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/node/dialect"
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// Instruments record a node's client requests and latencies. They are safe for concurrent use.
+type Instruments struct {
+	Tap  traffic.Tap  // for partctl trace and top
+	Hour traffic.Hour // for the overview
+
+	node      string
+	registry  *prometheus.Registry
+	requests  *prometheus.CounterVec
+	duration  *prometheus.HistogramVec
+	answer    *prometheus.HistogramVec
+	refusals  *prometheus.CounterVec
+	received  prometheus.Counter
+	sent      prometheus.Counter
+	latencies latencies
+}
+
+// NewInstruments returns the instruments of the node with the given name.
+func NewInstruments(node string) *Instruments {
+	m := &Instruments{
+		node:     node,
+		registry: prometheus.NewRegistry(),
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "partstore_http_requests_total",
+			Help: "Client requests, by operation and HTTP status code.",
+		}, []string{"op", "code"}),
+		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "partstore_http_request_duration_seconds",
+			Help:    "Total duration of client requests, by operation.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
+		}, []string{"op"}),
+		answer: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "partstore_http_answer_seconds",
+			Help:    "Latency from the last byte of a request to the first byte of its response, by operation. Excludes the client's transfer time and requests that returned an error.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
+		}, []string{"op"}),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "partstore_http_refusals_total",
+			Help: "Client requests that returned an error, by error code.",
+		}, []string{"code"}),
+	}
+	bytes := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "partstore_http_bytes_total",
+		Help: "Body bytes of client requests (in) and responses (out).",
+	}, []string{"direction"})
+	m.received, m.sent = bytes.WithLabelValues("in"), bytes.WithLabelValues("out")
+	build := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "partstore_build_info", Help: "Always 1. The labels give the release and the Go version.",
+		ConstLabels: prometheus.Labels{"version": version.String(), "go": runtime.Version()},
+	})
+	build.Set(1)
+	m.registry.MustRegister(m.requests, m.duration, m.answer, m.refusals, bytes, build,
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.latencies = newLatencies(m.registry)
+	return m
+}
+
+// Request counts one finished client request.
+func (m *Instruments) Request(a *dialect.Access) {
+	m.requests.WithLabelValues(a.Op, strconv.Itoa(a.Status)).Inc()
+	m.duration.WithLabelValues(a.Op).Observe(a.Seconds)
+	if a.Code != "" {
+		m.refusals.WithLabelValues(a.Code).Inc()
+	} else if a.Answer > 0 {
+		m.answer.WithLabelValues(a.Op).Observe(a.Answer)
+	}
+	m.received.Add(float64(a.BytesIn))
+	m.sent.Add(float64(a.BytesOut))
+	m.Hour.Add((*traffic.Request)(a))
+	m.Tap.Add((*traffic.Request)(a))
+}
+
+// PeerObserver returns a function that records the latency of requests to other nodes.
+func (m *Instruments) PeerObserver() func(do string, took time.Duration) {
+	return observer(m.latencies.peers)
+}
+
+// RegistryObserver returns a function that records the latency of the registry.
+func (m *Instruments) RegistryObserver() func(do string, took time.Duration) {
+	return observer(m.latencies.registry)
+}
+
+// DriveObserver returns a function that records the latency of one drive.
+func (m *Instruments) DriveObserver(id layout.StoreID, dir string) func(do string, took time.Duration) {
+	measure := observer(m.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
+	return func(do string, took time.Duration) {
+		measure(do, took)
+		m.Tap.AddDrive(m.node, dir, do, took)
+	}
+}
+
+// latencies are how long a node waits for its drives, its peers and the registry.
+type latencies struct {
+	stores, peers, registry *prometheus.HistogramVec
+}
+
+func newLatencies(r prometheus.Registerer) latencies {
+	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
+		// From a read out of the page cache to 13 s, by when every timeout has struck.
+		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18)}, labels)
+		r.MustRegister(h)
+		return h
+	}
+	return latencies{
+		stores: histogram("partstore_store_duration_seconds", "Drive latency: to read blocks of a chunk, including page cache hits (read), and to sync new chunks (sync).", "store", "do"),
+		// No label for the peer: that would be a million histograms in a cluster of a thousand nodes.
+		peers:    histogram("partstore_peer_duration_seconds", "Latency of other nodes, including failures: to respond to a call (call), to start reading a chunk (read), and to commit a chunk (commit).", "do"),
+		registry: histogram("partstore_registry_duration_seconds", "Registry latency: to commit a command (commit) or confirm a read (read), including the round trip to the leader, and to append to this node's log in data_dir (log).", "do"),
+	}
+}
+
+// observer feeds a histogram whose only open label is "do".
+func observer(h prometheus.ObserverVec) func(do string, took time.Duration) {
+	return func(do string, took time.Duration) { h.WithLabelValues(do).Observe(took.Seconds()) }
+}

@@ -1,0 +1,270 @@
+package status
+
+import (
+	"sync"
+	"time"
+	"weak"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/repair"
+)
+
+// Metrics returns the metrics of a node that has not opened its registry. It has the same gauges and
+// counters as a running node; those that need the registry are 0.
+func (rp *Reporter) Metrics() prometheus.Gatherer { return newMetrics(rp, nil) }
+
+// Metrics returns all metrics of the node. docs/reference/metrics.md is generated from their help texts.
+func (cl *Cluster) Metrics() prometheus.Gatherer { return newMetrics(cl.Reporter, cl) }
+
+// newMetrics takes a nil Cluster for a node that has not opened its registry.
+func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
+	registry := prometheus.NewRegistry()
+	own := &metrics{registry: registry}
+	own.addNode(rp)
+	own.payloadMemory(rp)
+	own.queues(rp)
+	(&metrics{registry: registry, zero: cl == nil}).addCluster(cl, rp.cfg.HasBackupDir)
+	registry.MustRegister(findingGauge{rp.cfg.Agent, cl}, newToleranceGauges(cl))
+	if cl != nil {
+		registry.MustRegister(usageGauges{cl}, feedGauges{cl.open.Manager}, spaceGauges{cl})
+	}
+	return prometheus.Gatherers{rp.cfg.Instruments.registry, registry}
+}
+
+// metrics adds gauges and counters to a registry. Their functions are called at each scrape.
+type metrics struct {
+	registry *prometheus.Registry
+	zero     bool // report 0, and no drives, instead of calling the functions
+}
+
+func (m *metrics) gauge(name, help string, value func() float64) {
+	m.labeledGauge(name, help, nil, value)
+}
+
+func (m *metrics) labeledGauge(name, help string, labels prometheus.Labels, value func() float64) {
+	if m.zero {
+		value = func() float64 { return 0 }
+	}
+	m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, value))
+}
+
+func (m *metrics) counter(name, help string, value func() int64) {
+	if m.zero {
+		value = func() int64 { return 0 }
+	}
+	m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+}
+
+// addNode adds the metrics that need no registry.
+func (m *metrics) addNode(rp *Reporter) {
+	m.gauge("partstore_http_in_flight", "Client requests in progress.", func() float64 { return float64(rp.cfg.Servers.InFlight()) })
+	m.counter("partstore_access_log_lost_total", "Access log lines dropped because they arrived faster than they could be written.", rp.cfg.AccessLog.Lost)
+	m.counter("partstore_bucket_log_dropped_total", "Requests missing from bucket logs because the buffer was full or the target bucket could not be written.", rp.cfg.BucketLog.Dropped)
+	m.gauge("partstore_known_version", "Highest cluster version that this node's release supports.", func() float64 { return float64(metadata.Known) })
+	if certificate := rp.cfg.Servers.Certificate(); certificate != nil {
+		m.gauge("partstore_certificate_end_timestamp_seconds", "Unix time at which the TLS certificate for clients expires. Only on nodes that have one.", func() float64 {
+			return float64(certificate.Leaf().NotAfter.Unix())
+		})
+	}
+}
+
+func (m *metrics) payloadMemory(rp *Reporter) {
+	limit := int64(rp.cfg.PayloadMemory) << 20
+	for of, value := range map[string]func() float64{
+		"used":  func() float64 { return float64(limit - rp.cfg.Memory.Free()) },
+		"limit": func() float64 { return float64(limit) },
+	} {
+		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "partstore_payload_memory_bytes", Help: "Memory for request and response bodies: used, and its limit.", ConstLabels: prometheus.Labels{"of": of},
+		}, value))
+	}
+}
+
+// addCluster adds the metrics that need the registry.
+func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
+	m.gauge("partstore_registry_applied_index", "Highest Raft log index that this node has applied.", func() float64 {
+		return float64(cl.open.Registry.Status().AppliedIndex)
+	})
+	m.gauge("partstore_registry_term", "Current Raft term on this node.", func() float64 {
+		return float64(cl.open.Registry.Status().Term)
+	})
+	m.gauge("partstore_registry_is_leader", "1 if this node is the registry leader, otherwise 0.", func() float64 {
+		s := cl.open.Registry.Status()
+		if s.Leader == cl.cfg.Self {
+			return 1
+		}
+		return 0
+	})
+	m.gauge("partstore_cluster_version", "Cluster version in this node's registry; 0 until the registry is open.", func() float64 {
+		return float64(cl.open.Registry.Version())
+	})
+	m.gauge("partstore_registry_room", "Free disk space for the registry on this node: 2 enough, 1 low, 0 none.", func() float64 {
+		return map[string]float64{"enough": 2, "low": 1}[cl.open.Registry.Status().Room]
+	})
+	m.gauge("partstore_registry_digest_index", "Log index of this node's latest registry digest; 0 before the first.", func() float64 {
+		return float64(cl.open.Registry.Status().Digest.Index)
+	})
+	m.gauge("partstore_registry_digest_other", "Nodes whose registry digest differs from this node's at the same log index.", func() float64 {
+		return float64(len(cl.open.Registry.Status().Digest.Other))
+	})
+	m.gauge("partstore_groups_not_whole", "Placement groups with an offline or fenced drive, as seen by this node.", func() float64 {
+		return float64(admin.CountGroups(cl.open.View.Current()).AtRisk)
+	})
+	m.ofStores(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *drives.Drive) float64 { return float64(cl.open.Drives.Space(s).FreeBytes) })
+	m.ofStores(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *drives.Drive) float64 {
+		space, _ := s.LastSpace() // 0 if it is not known, as the room is
+		return float64(space.CapacityBytes)
+	})
+	m.ofStores(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *drives.Drive) float64 { return float64(s.Usage().LiveBytes) })
+	m.ofStores(cl, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
+		func(s *drives.Drive) float64 { return float64(s.UncompactedBytes()) })
+	m.gauge("partstore_stores_missing", "Drives and store_dirs directories that this node could not open. Excludes drives that were replaced.", func() float64 {
+		return float64(cl.open.Drives.CountUnopened())
+	})
+	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
+		return cl.open.Clock.Ahead(cl.cfg.Now()).Seconds()
+	})
+	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return int64(s.Freed.Amount().Chunks) }))
+	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Freed.Amount().Bytes }))
+	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
+		return float64(cl.open.Background.OwnGarbage().Chunks)
+	})
+	m.gauge("partstore_gc_waiting_bytes", "Payload bytes on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
+		return float64(cl.open.Background.OwnGarbage().Bytes)
+	})
+	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record placed on their drive in the last orphan scan, including chunks that were being written or had moved.", func() float64 {
+		unnamed := 0
+		for _, s := range cl.open.Drives.List() {
+			last, _ := s.Workers().Orphans.Last()
+			unnamed += last.Unnamed - last.Freed
+		}
+		return float64(unnamed)
+	})
+	m.counter("partstore_gc_orphan_passes_total", "Scans for unreferenced chunks, summed over this node's drives.", func() (all int64) {
+		for _, s := range cl.open.Drives.List() {
+			_, passes := s.Workers().Orphans.Last()
+			all += int64(passes)
+		}
+		return all
+	})
+	m.counter("partstore_heal_rebuilt_chunks_total", "Chunks rebuilt on this node's drives.", func() int64 { return int64(cl.open.Background.HealStatus().AllRebuilt) })
+	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Healer.Written() }))
+	m.gauge("partstore_heal_making_chunks", "Chunks that this node is rebuilding now. A part that is being re-encoded counts as one.", func() float64 {
+		return float64(cl.open.Background.Pacer.Making())
+	})
+	m.healLimits(cl)
+	m.gauge("partstore_heal_at_once_chunks", "Cluster-wide limit on concurrent chunk rebuilds (partctl repair throttle --at-once); 0 if there is no limit.", func() float64 {
+		p, err := cl.open.Registry.RepairPolicy()
+		if err != nil {
+			return 0
+		}
+		return float64(p.AtOnce)
+	})
+	m.gauge("partstore_heal_left_chunks", "Missing or damaged chunks on this node that the last healing pass could not rebuild.", func() float64 {
+		return float64(cl.open.Background.HealStatus().Left)
+	})
+	m.gauge("partstore_heal_narrow_parts", "Parts that still had a narrower scheme than the cluster's after the last healing pass. Counted on the node that has their first chunk.", func() float64 {
+		return float64(cl.open.Background.HealStatus().Narrow)
+	})
+	m.counter("partstore_heal_widened_parts_total", "Parts that this node re-encoded from a narrower scheme to the cluster's scheme.", func() int64 { return int64(cl.open.Background.HealStatus().AllWidened) })
+	m.counter("partstore_scheme_parts_total", "Parts that this node re-encoded after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Parts })
+	m.counter("partstore_scheme_moved_bytes_total", "Bytes that this node read and wrote to re-encode parts after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Moved })
+	m.counter("partstore_lifecycle_expired_total", "Current objects that this node expired by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().Expired })
+	m.counter("partstore_lifecycle_expired_versions_total", "Noncurrent versions that this node deleted by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredVersions })
+	m.counter("partstore_lifecycle_expired_markers_total", "Delete markers that this node removed by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredMarkers })
+	m.gauge("partstore_lifecycle_locked_versions", "Expired versions that this node's last lifecycle scan kept because of object lock.", func() float64 { return float64(cl.open.Lifecycle.Status().Locked) })
+	m.counter("partstore_lifecycle_aborted_total", "Multipart uploads that this node aborted by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().Aborted })
+	m.gauge("partstore_lifecycle_last_pass_seconds", "Unix time at which this node last applied all lifecycle rules; 0 if it never has. The leader does so hourly, or at least daily in a large cluster.", func() float64 {
+		if passed := cl.open.Lifecycle.Status().Passed; !passed.IsZero() {
+			return float64(passed.Unix())
+		}
+		return 0
+	})
+	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Scrub.Verified() }))
+	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubbed().Damaged) })
+	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubbed().PeriodSeconds })
+	m.gauge("partstore_scrub_unverified_seconds", "Longest time for which a chunk on this node may have gone unverified; 0 before the first scrub starts.", func() float64 {
+		oldest := 0.0
+		for _, s := range cl.open.Drives.List() {
+			state := s.ScrubStatus()
+			if state.Verified.IsZero() {
+				state.Verified = state.Began
+			}
+			if !state.Verified.IsZero() {
+				oldest = max(oldest, time.Since(state.Verified).Seconds())
+			}
+		}
+		return oldest
+	})
+	m.ofStores(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(s *drives.Drive) float64 {
+		if s.Fenced() != nil {
+			return 1
+		}
+		return 0
+	})
+	if hasBackupDir {
+		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest registry backup; 0 if there is none. Only on nodes with backup_dir.", func() float64 {
+			if b := cl.Backup(); b != nil && b.File != "" {
+				return float64(b.Made.Unix())
+			}
+			return 0
+		})
+	}
+}
+
+// healLimits adds a gauge for each thing that can limit healing.
+func (m *metrics) healLimits(cl *Cluster) {
+	for limit := repair.LimitPaused; limit <= repair.LimitHardware; limit++ {
+		m.labeledGauge("partstore_heal_limited", "1 for what limits healing, moves and re-encoding on this node now: paused, bandwidth, concurrency, clients, memory or hardware. All are 0 if there is no such work.",
+			prometheus.Labels{"by": limit.String()}, func() float64 {
+				if cl.open.Background.Pacer.Limit() == limit {
+					return 1
+				}
+				return 0
+			})
+	}
+}
+
+// ofStores adds a gauge with a value for each open store of the node.
+func (m *metrics) ofStores(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
+	if !m.zero {
+		m.registry.MustRegister(storeGauge{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
+	}
+}
+
+// sumOfStores adds up a counter of the node's stores. One that was closed keeps its last value, so
+// that the sum never falls.
+func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
+	var mu sync.Mutex
+	last := map[weak.Pointer[drives.Drive]]int64{}
+	return func() (sum int64) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, s := range cl.open.Drives.List() {
+			last[weak.Make(s)] = value(s)
+		}
+		for _, v := range last {
+			sum += v
+		}
+		return sum
+	}
+}
+
+// storeGauge implements prometheus.Collector.
+type storeGauge struct {
+	drives *drives.Set
+	desc   *prometheus.Desc
+	value  func(*drives.Drive) float64
+}
+
+func (g storeGauge) Describe(ch chan<- *prometheus.Desc) { ch <- g.desc }
+
+func (g storeGauge) Collect(ch chan<- prometheus.Metric) {
+	for _, s := range g.drives.List() {
+		ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(s), s.ID().String())
+	}
+}

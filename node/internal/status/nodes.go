@@ -1,0 +1,193 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/partstore/partstore/internal/fanout"
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/clock"
+	"github.com/partstore/partstore/node/internal/drives"
+	"github.com/partstore/partstore/node/internal/plan"
+)
+
+// Nodes describes every node that the registry knows. It asks each online node for its Report.
+func (cl *Cluster) Nodes(ctx context.Context) []admin.Node {
+	topology, _ := cl.open.Registry.LocalTopology()
+	return cl.nodesIn(ctx, topology)
+}
+
+func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []admin.Node {
+	reg := cl.open.Registry.Status()
+	slots, now := plan.CountSlots(topology), cl.open.Clock.Now()
+	var seen map[layout.NodeID]datadir.Peer
+	var asked sync.WaitGroup
+	asked.Go(func() { seen = cl.LastSeen(ctx) })
+	nodes := fanout.Map(topology.Members, func(m metadata.Member) admin.Node {
+		member, alive := cl.cfg.Calls.Gossip.Member(m.ID)
+		node := admin.Node{ID: m.ID, Name: m.Name, Zone: m.Zone, Alive: alive, Role: role(reg, m.ID), Stores: []admin.Store{}}
+		if m.InMaintenance(now) {
+			node.MaintenanceUntil = m.MaintenanceUntil
+		}
+		for _, s := range topology.Stores {
+			if s.Node == m.ID {
+				store := plan.DescribeStore(topology, s, slots[s.ID], storeState(alive, member, s.ID))
+				store.Full = alive && member.StoreState(s.ID) == cluster.StoreFull
+				node.Stores = append(node.Stores, store)
+			}
+		}
+		if alive {
+			node.Addresses = admin.Addresses{Client: member.ClientAddr(), Peer: member.PeerAddr(), Admin: member.AdminAddr()}
+			cl.askStatus(ctx, &node)
+		}
+		cl.addHardware(&node)
+		return node
+	})
+	asked.Wait()
+	for i := range nodes {
+		Locate(&nodes[i], seen[nodes[i].ID])
+	}
+	slices.SortFunc(nodes, func(a, b admin.Node) int { return cmp.Compare(a.Name, b.Name) })
+	return nodes
+}
+
+func storeState(alive bool, m cluster.Member, id layout.StoreID) admin.StoreState {
+	switch state := m.StoreState(id); {
+	case !alive || state == 0:
+		return admin.StoreDown
+	case state == cluster.StoreFenced:
+		return admin.StoreFenced
+	default:
+		return admin.StoreUp
+	}
+}
+
+func role(s metadata.Status, id layout.NodeID) admin.Role {
+	i := slices.IndexFunc(s.Servers, func(server metadata.Server) bool { return server.Node == id })
+	switch {
+	case i < 0:
+		return admin.RoleUnknown
+	case s.Leader == id:
+		return admin.RoleLeader
+	case s.Servers[i].Voter:
+		return admin.RoleVoter
+	default:
+		return admin.RoleNonvoter
+	}
+}
+
+// askStatus fills in what only the node itself knows; a node that does not
+// answer leaves the gaps.
+func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
+	s := cl.Try(ctx, node.ID)
+	for i := range node.Stores { // gossip can still call the drives of a hung or restarting node up
+		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0 && s.FreeBytes == 0)
+	}
+	if s == nil {
+		return
+	}
+	node.AppliedIndex, node.Version, node.Damage, node.Fault, node.Room = &s.AppliedIndex, s.Version, s.Damage, s.Fault, s.Room
+	if ahead := cl.open.Clock.Ahead(s.Clock); !s.Clock.IsZero() && ahead.Abs() > clock.Tolerance {
+		node.ClockAheadSeconds = ahead.Seconds()
+	}
+	for _, id := range s.SlowPeers {
+		node.SlowPeers = append(node.SlowPeers, cl.open.View.Ref(id))
+	}
+	slices.SortFunc(node.SlowPeers, func(a, b admin.NodeRef) int { return cmp.Compare(a.Name, b.Name) })
+	cl.hardware.Store(node.ID, s.Hardware)
+	node.Outdated, node.Queue = s.Outdated, s.Queue
+	node.OverdueTasks = s.OverdueTasks
+	node.UntrustedProxies = s.UntrustedProxies
+	node.RestoreHold, node.GCPausedUntil, node.MissingKeys = s.RestoreHold, s.GCPausedUntil, s.MissingKeys
+	node.Mirror, node.MirrorFault = s.Mirror, s.MirrorFault
+	node.OtherHistory = s.OtherHistory
+	node.Provisioning = s.Provisioning
+	node.Certificate, node.Backup = s.Certificate, s.Backup
+	node.Heal, node.Scrub, node.Lifecycle = &s.Heal, &s.Scrub, &s.Lifecycle
+	node.StallSeconds, node.Alone, node.CutOff = s.StallSeconds, s.Alone, s.CutOff
+	node.Freed = &admin.Amount{Chunks: int(s.FreedChunks), Bytes: s.FreedBytes}
+	node.Addresses.Gossip = calls.WithPort(node.Addresses.Peer, s.GossipPort)
+	node.Addresses.S3 = reachableAt(s.S3Listen, node.Addresses.Peer)
+	if len(s.Stores) == 0 && s.FreeBytes == 0 {
+		s.FreeBytes = -1 // it starts, or waits for a newer program, and has not looked
+	}
+	for i := range node.Stores {
+		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = s.FreeBytes, node.Freed, node.Scrub
+	}
+	for _, told := range s.Stores {
+		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == told.ID })
+		if i < 0 {
+			if told.Fault != "" { // else this node has not heard of it yet
+				node.Refused = append(node.Refused, admin.RefusedDir{Dir: told.Dir, Fault: told.Fault})
+			}
+			continue
+		}
+		x := &node.Stores[i]
+		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
+		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
+		x.UncompactedBytes = told.UncompactedBytes
+		if told.MissingSeconds > 0 { // its free space is that of the file system below the mount point
+			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
+		} else {
+			x.CapacityBytes = max(cmp.Or(told.CapacityBytes, x.CapacityBytes), x.FreeBytes)
+		}
+		// Gossip may not know yet that the drive is missing.
+		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
+	}
+}
+
+// reachableAt returns the address of a listener. If it listens on all interfaces, the host is that of peerAddr.
+func reachableAt(listener, peerAddr string) string {
+	if at, err := netip.ParseAddrPort(listener); err == nil && at.Addr().IsUnspecified() {
+		return calls.WithPort(peerAddr, int(at.Port()))
+	}
+	return listener
+}
+
+// addHardware adds what a node has last reported.
+func (cl *Cluster) addHardware(node *admin.Node) {
+	reported, _ := cl.hardware.Load(node.ID)
+	h, _ := reported.(drives.Hardware)
+	node.Host, node.DataVolume = h.Host, h.Data
+	for _, d := range h.Drives {
+		if i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == d.ID }); i >= 0 {
+			node.Stores[i].Volume = d.DriveVolume
+		}
+	}
+}
+
+// MembersAndNodes lists the members, and the nodes from which their state was taken.
+func (cl *Cluster) MembersAndNodes(ctx context.Context) (admin.MemberList, []admin.Node, error) {
+	m, err := cl.open.Member.List(ctx)
+	if err != nil {
+		return admin.MemberList{}, nil, err
+	}
+	nodes := cl.Nodes(ctx)
+	list := admin.MemberList{Version: m.Version, Settled: m.Settled, Removed: []admin.NodeRef{}}
+	for _, node := range m.Removed {
+		list.Removed = append(list.Removed, cl.open.View.Ref(node))
+	}
+	leader := cl.open.Registry.Status().Leader
+	for _, member := range m.Members {
+		entry := admin.Member{NodeRef: cl.open.View.Ref(member.Node), Role: admin.RoleNonvoter, Wish: member.Wish.String()}
+		switch {
+		case member.Node == leader:
+			entry.Role = admin.RoleLeader
+		case member.Voter:
+			entry.Role = admin.RoleVoter
+		}
+		if i := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID == member.Node }); i >= 0 {
+			entry.Alive, entry.AppliedIndex = nodes[i].Alive, nodes[i].AppliedIndex
+		}
+		list.Members = append(list.Members, entry)
+	}
+	return list, nodes, nil
+}

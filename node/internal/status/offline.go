@@ -1,0 +1,57 @@
+package status
+
+import (
+	"context"
+	"slices"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/datadir"
+	"github.com/partstore/partstore/node/internal/calls"
+)
+
+// witnesses is how many other nodes are asked where they last saw the offline nodes.
+const witnesses = 3
+
+// LastSeen returns the latest record of each offline node. While a member of the registry is
+// down it also asks a few other nodes, because this one may have been offline or not yet joined.
+func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
+	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, false
+	for _, node := range cl.open.View.Nodes() {
+		if _, alive := cl.cfg.Calls.Gossip.Member(node.ID); !alive {
+			anyDown = true
+		} else if node.ID != cl.cfg.Self && len(ask) <= witnesses {
+			ask = append(ask, node)
+		}
+	}
+	if !anyDown {
+		ask = ask[:1]
+	}
+	answers, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
+	latest := map[layout.NodeID]datadir.Peer{}
+	for _, p := range slices.Concat(answers...) {
+		if other, found := latest[p.Node]; !found || p.Seen.After(other.Seen) {
+			if p.Drives == nil {
+				p.Drives = other.Drives
+			}
+			latest[p.Node] = p
+		}
+	}
+	return latest
+}
+
+// Locate adds to a node that is down where it was last seen.
+func Locate(node *admin.Node, last datadir.Peer) {
+	if node.Alive {
+		return
+	}
+	node.LastAddress, node.LastSeen = last.Addr, last.Seen
+	if last.Drives == nil {
+		return
+	}
+	for _, d := range *last.Drives {
+		if i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == d.ID }); i >= 0 {
+			node.Stores[i].Dir = d.Dir
+		}
+	}
+}

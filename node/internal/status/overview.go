@@ -1,0 +1,165 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/census"
+	"github.com/partstore/partstore/node/internal/plan"
+	"github.com/partstore/partstore/node/traffic"
+)
+
+// nodeFigures is what a node adds to an overview, besides its status. Nodes ask each other for
+// that all the time, and for this only while somebody looks.
+type nodeFigures struct {
+	Node    layout.NodeID   `json:"node"` // earlier releases omit it
+	Minutes traffic.Minutes `json:"minutes"`
+	Heal    census.Progress `json:"heal"`
+	Chunks  int64           `json:"chunk_bytes"` // on its stores
+}
+
+func (cl *Cluster) HandleFigures(context.Context, layout.NodeID, struct{}) (nodeFigures, error) {
+	cl.open.Census.Watched()
+	heal, _ := cl.open.Census.Backlog()
+	f := nodeFigures{Node: cl.cfg.Self, Minutes: cl.cfg.Instruments.Hour.Minutes(), Heal: heal}
+	for _, s := range cl.open.Drives.List() {
+		f.Chunks += s.Usage().LiveBytes
+	}
+	return f, nil
+}
+
+// Overview returns the figures of the status page and of the console's overview.
+func (cl *Cluster) Overview(ctx context.Context) (look admin.Look) {
+	var figures []nodeFigures
+	var asked sync.WaitGroup
+	asked.Go(func() { // who is silent shows in Nodes
+		figures, _ = calls.Question[struct{}, nodeFigures]{Service: calls.Figures, Local: cl.HandleFigures, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, cl.open.View.Nodes(), struct{}{})
+	})
+	asked.Go(func() { look.Stored = cl.totalUsage(ctx) })
+	topology, _ := cl.open.Registry.LocalTopology()
+	look.Nodes = cl.nodesIn(ctx, topology)
+	asked.Wait()
+	look.Status = cl.status(topology, look.Nodes)
+	look.S3URL = cl.s3Endpoint()
+	var chunks int64
+	for _, f := range figures {
+		chunks += f.Chunks
+		for i, m := range f.Minutes {
+			look.Minutes[i].Merge(m)
+		}
+	}
+	look.Growth = cl.growth(look.Status.Scheme, chunks)
+	for _, w := range []admin.Work{cl.healing(ctx, topology, look.Nodes, figures), cl.reencoding(look.Status.Scheme)} {
+		if w.Left > 0 || w.Kind == "move" {
+			look.Work = append(look.Work, w)
+		}
+	}
+	return look
+}
+
+// s3Endpoint returns the URL at which clients reach this node's S3 API, or "" if that is off.
+func (cl *Cluster) s3Endpoint() string {
+	host, port, err := net.SplitHostPort(cl.cfg.Servers.Addrs().S3)
+	if err != nil {
+		return ""
+	}
+	if cl.open.S3URL != "" {
+		return cl.open.S3URL
+	}
+	if self, ok := cl.cfg.Calls.Gossip.Member(cl.cfg.Self); ok && net.ParseIP(host).IsUnspecified() {
+		host = self.Host
+	}
+	if cl.cfg.Servers.Certificate() != nil {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
+}
+
+// totalUsage adds up the counters of the buckets. It returns nil if the registry does not respond soon.
+func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
+	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
+	defer cancel()
+	buckets, err := cl.open.Registry.Usages(ctx)
+	if err != nil {
+		return nil
+	}
+	var all admin.Stored
+	for _, b := range buckets {
+		all.Objects += b.Objects
+		all.Bytes += b.Bytes
+		all.NoncurrentObjects += b.NoncurrentObjects
+		all.NoncurrentBytes += b.NoncurrentBytes
+		all.UploadBytes += b.UploadBytes
+	}
+	return &all
+}
+
+// growth expects new objects to take as many bytes of chunks as those there are: between one
+// copy, and one more for each parity chunk, as small ones do.
+func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
+	u := cl.usage.Load()
+	if u == nil || len(*u) == 0 {
+		return admin.Growth{}
+	}
+	overhead := float64(chunkBytes) / float64(max(1, (*u)[len(*u)-1].Bytes))
+	return u.growth(min(max(overhead, 1), float64(scheme.Parity+1)))
+}
+
+// healing is what the healers of all nodes have to do, including the moves that have not begun.
+func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []admin.Node, figures []nodeFigures) admin.Work {
+	policy, _ := cl.open.Registry.RepairPolicy() // without it, the settings apply
+	w := admin.Work{Kind: "heal", What: "healing", Unit: "bytes", Paused: policy.Paused}
+	fleet, measured := plan.Fleet(t, nodes, cl.open.Census.Tallies()), map[layout.NodeID]float64{}
+	for _, f := range figures {
+		w.Done, measured[f.Node] = w.Done+f.Heal.Done, f.Heal.Rate
+		// A node to which nothing is moving knows better what it lacks. Any of its drives can stand for it.
+		i := slices.IndexFunc(nodes, func(node admin.Node) bool { return node.ID == f.Node && len(node.Stores) > 0 })
+		if i < 0 {
+			w.Left += f.Heal.Left
+		} else if stores := nodes[i].Stores; !slices.ContainsFunc(stores, func(s admin.Store) bool { return s.Arriving > 0 }) && f.Heal.Left > 0 {
+			fleet.Pending[stores[0].ID] = f.Heal.Left
+		}
+	}
+	forecast := cl.forecast(fleet, t)
+	w.Left += forecast.Bytes()
+	for _, s := range forecast.Waiting {
+		w.Left += fleet.Bytes[s.Group][s.Slot]
+	}
+	if len(forecast.Steps)+len(forecast.Waiting) > 0 || slices.ContainsFunc(plan.NeededGroups(t), layout.Group.AnyUnsettled) {
+		w.Kind, w.What = "move", "moving slots to other drives"
+	}
+	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // slots that fit nowhere have no end
+		speed := cl.open.Load.Speed(ctx, policy, max(cl.open.View.Current().Holding(), 1))
+		speed.Measured = measured
+		w.SecondsLeft = new(forecast.Seconds(speed))
+	}
+	return w
+}
+
+// reencoding is what a change of scheme has to do.
+func (cl *Cluster) reencoding(to layout.Scheme) admin.Work {
+	_, p := cl.open.Census.Backlog()
+	return withEnd(admin.Work{
+		Kind: "scheme", What: fmt.Sprintf("re-encoding as %s", to), Unit: "bytes", Done: p.Done, Left: p.Left,
+		Paused: cl.healingPaused() || cl.open.Background.SchemePaused(layout.StandardClass),
+	}, p.Pace())
+}
+
+func (cl *Cluster) healingPaused() bool {
+	policy, err := cl.open.Registry.RepairPolicy()
+	return err == nil && policy.Paused
+}
+
+func withEnd(w admin.Work, pace float64) admin.Work {
+	if pace > 0 && !w.Paused {
+		w.SecondsLeft = new(float64(w.Left) / pace)
+	}
+	return w
+}

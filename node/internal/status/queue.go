@@ -1,0 +1,39 @@
+package status
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/partstore/partstore/node/admin"
+	"github.com/partstore/partstore/node/shares"
+)
+
+// queues are where requests wait, by what they wait for.
+func (rp *Reporter) queues() map[string]func() shares.QueueStats {
+	return map[string]func() shares.QueueStats{"memory": rp.cfg.Memory.Stats, "turn": rp.cfg.Engine.TurnStats}
+}
+
+// queueStatus describes the requests that wait on this node.
+func (rp *Reporter) queueStatus() (q admin.Queue) {
+	for _, stats := range rp.queues() {
+		s := stats()
+		q.Add(admin.Queue{Waiting: s.Waiting, LongestSeconds: s.Longest.Seconds(), Refused: s.Refused})
+	}
+	return q
+}
+
+func (m *metrics) queues(rp *Reporter) {
+	for name, stats := range rp.queues() {
+		labels := prometheus.Labels{"for": name}
+		gauge := func(name, help string, value func() float64) {
+			m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, value))
+		}
+		counter := func(name, help string, value func() float64) {
+			m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help, ConstLabels: labels}, value))
+		}
+		gauge("partstore_queue_requests", "Requests that are waiting for memory, or for a turn to write.", func() float64 { return float64(stats().Waiting) })
+		gauge("partstore_queue_longest_wait_seconds", "How long the oldest request in the queue has waited.", func() float64 { return stats().Longest.Seconds() })
+		counter("partstore_queue_waits_total", "Waits in the queue that have ended. A request can wait several times.", func() float64 { return float64(stats().Waits) })
+		counter("partstore_queue_wait_seconds_total", "Total time of the waits that have ended.", func() float64 { return stats().Waited.Seconds() })
+		counter("partstore_queue_refused_total", "Requests that the queue refused with status 503.", func() float64 { return float64(stats().Refused) })
+	}
+}

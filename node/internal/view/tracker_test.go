@@ -1,0 +1,33 @@
+package view
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/partstore/partstore/chunkstore"
+	"github.com/partstore/partstore/node/cluster"
+)
+
+// TestWhatAFailedWriteSaysOfAStore: one that is full, or fenced, is there.
+func TestWhatAFailedWriteSaysOfAStore(t *testing.T) {
+	const gone = cluster.StoreState(0)
+	for _, tc := range []struct {
+		announced cluster.StoreState
+		err       error
+		want      cluster.StoreState
+	}{
+		{cluster.StoreWritable, nil, cluster.StoreWritable},
+		{cluster.StoreFull, nil, cluster.StoreFull},
+		{cluster.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFull), cluster.StoreFull},
+		{cluster.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFenced), cluster.StoreFenced},
+		{cluster.StoreWritable, chunkstore.ErrUnavailable, gone},
+		{cluster.StoreFull, errors.New("slow"), gone},
+		{gone, nil, gone},
+		{gone, chunkstore.ErrFull, gone},
+	} {
+		if got := observedState(tc.announced, tc.err); got != tc.want {
+			t.Errorf("announced %s, %v: %s, want %s", tc.announced, tc.err, got, tc.want)
+		}
+	}
+}

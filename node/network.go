@@ -1,0 +1,85 @@
+package node
+
+import (
+	"github.com/partstore/partstore/internal/layout"
+	"github.com/partstore/partstore/node/cluster"
+	"github.com/partstore/partstore/node/internal/calls"
+	"github.com/partstore/partstore/node/internal/membership"
+	"github.com/partstore/partstore/node/internal/servers"
+	"github.com/partstore/partstore/node/peer"
+)
+
+// Addrs are the addresses a node is bound to, host:port.
+type Addrs struct {
+	Client, Peer, Gossip, Admin string
+	S3, Console, Website        string // "" if it is off
+}
+
+// Addrs returns the addresses that the node is bound to.
+func (n *Node) Addrs() Addrs {
+	a := n.servers.Addrs()
+	return Addrs{
+		Client: a.Client, Peer: a.Peer, Gossip: calls.WithPort(a.Peer, n.gossip.Port()), Admin: a.Admin,
+		S3: a.S3, Console: a.Console, Website: a.Website,
+	}
+}
+
+// openNetwork binds all ports, and creates gossip and the client of the peer protocol.
+func (n *Node) openNetwork() error {
+	cfg, id := n.cfg, n.dir.Identity()
+	certificate, err := cfg.loadCertificate()
+	if err != nil {
+		return err
+	}
+	n.servers, err = servers.Listen(servers.Config{
+		ClientListen: cfg.ClientListen, PeerListen: cfg.PeerListen, AdminListen: cfg.AdminListen, S3Listen: cfg.S3Listen, WebsiteListen: cfg.WebsiteListen,
+		Advertise: cfg.Advertise, Certificate: certificate, ReloadCertificate: cfg.ClientCertificate == nil,
+		Proxies: n.proxies, StallTimeout: cfg.StallTimeout, MinIOPaths: n.minioPaths(), Load: &n.load, Now: cfg.Now, Logger: n.log,
+	})
+	if err != nil {
+		return err
+	}
+	n.onClose(closePeers, n.servers.CloseListeners)
+
+	ports := n.servers.Ports()
+	n.gossip, err = cluster.Open(cluster.Config{
+		Self: cluster.Member{
+			ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Host: n.servers.AdvertisedHost(),
+			Cluster: id.Cluster, Formed: id.Formed, TLS: cfg.peerTLS(), Predecessor: id.Predecessor(),
+			ClientPort: ports.Client, PeerPort: ports.Peer, AdminPort: ports.Admin,
+		},
+		Listen: cfg.GossipListen, Seeds: cfg.Seeds, Known: n.dir.KnownAddrs, LastAddr: id.Gossip, Secret: cfg.ClusterSecret,
+		ProbeTimeout: cfg.GossipProbeTimeout, Reachable: cfg.GossipReachable, Logger: n.log.With("component", "gossip"),
+	})
+	if err != nil {
+		return err
+	}
+	n.onClose(closeRequests, n.gossip.Close)
+
+	peers, err := peer.NewClient(peer.ClientConfig{
+		Self: n.id, Cluster: n.dir.Cluster, Secret: cfg.ClusterSecret, TLS: cfg.peerTLS(), Logger: n.log,
+		Resolve: func(node layout.NodeID) (string, bool) { return membership.PeerAddr(n.gossip, node) },
+		Numeric: n.gossip.Numeric, Dial: cfg.DialPeer, Observe: n.instruments.PeerObserver(),
+	})
+	if err != nil {
+		return err
+	}
+	n.onClose(closePeers, peers.Close)
+	n.calls = &calls.Client{Self: n.id, Peers: peers, Gossip: n.gossip}
+	return n.servers.ListenConsole(cfg.ConsoleListen, cfg.autoConsoleListen())
+}
+
+func (n *Node) openPeerServer() (err error) {
+	n.services.Set(n.startingServices())
+	n.peerServer, err = peer.NewServer(peer.ServerConfig{
+		Self: n.id, Cluster: n.dir.Cluster, Secret: n.cfg.ClusterSecret, TLS: n.cfg.peerTLS(), Logger: n.log,
+		Stores:         n.drives.Served,
+		Calls:          n.services.Handlers(),
+		FormationCalls: map[string]peer.Handler{calls.Form: calls.Handler(n.agent.HandleForm)},
+		Invited:        n.agent.HandleInvited,
+	})
+	if err == nil {
+		n.onClose(closePeers, n.peerServer.Close)
+	}
+	return err
+}

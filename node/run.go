@@ -1,0 +1,136 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/partstore/partstore/internal/version"
+	"github.com/partstore/partstore/metadata"
+	"github.com/partstore/partstore/node/doctor"
+	"github.com/partstore/partstore/node/internal/background"
+	"github.com/partstore/partstore/node/internal/clock"
+)
+
+// Run serves until ctx is canceled or a component fails. It then shuts down, and waits for every
+// goroutine that it started. It returns nil after a clean shutdown. The error wraps
+// metadata.ErrDamaged or metadata.ErrEarlierCopy if the node's registry was unusable, or
+// metadata.ErrDiskFault if its drive failed. The node can then be opened again; see Serve.
+func (n *Node) Run(ctx context.Context) error {
+	// The workers outlive ctx, because the requests in flight need them during the shutdown.
+	working, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer stop(nil)
+	n.mu.Lock()
+	n.fail = stop
+	n.mu.Unlock()
+	w := &workers{ctx: working, fail: stop}
+
+	n.startListening(w)
+	registry, err := n.start(ctx, w)
+	if err == nil {
+		select {
+		case <-ctx.Done():
+			n.core.Load().drain()
+		case err = <-n.reopen:
+			n.core.Load().drain()
+		case <-working.Done():
+			err = context.Cause(working)
+		}
+	}
+	if ctx.Err() != nil {
+		n.gossip.AnnounceStop() // drain has done this, unless the node was still starting
+		err = nil
+	}
+	if failed := n.agent.RecordFailure(registry, err); failed != nil {
+		err = errors.Join(err, failed)
+	}
+	stop(nil)
+	err = errors.Join(err, n.Close())
+	w.running.Wait()
+	return err
+}
+
+// startListening starts what runs before the node knows its cluster.
+func (n *Node) startListening(w *workers) {
+	n.log.Info("starting Partstore", slices.Concat([]any{"version", version.String()}, n.servers.LogAttrs(),
+		[]any{"peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir})...)
+	w.spawn("peer listener", func(context.Context) error { return n.peerServer.Serve(n.servers.PeerListener()) })
+	n.servers.Start(w.spawn)
+	if n.accessLog != nil {
+		w.spawn("access log", func(ctx context.Context) error { return n.accessLog.Run(ctx, n.cfg.AccessLogPath) })
+	}
+	w.spawn("gossip", n.gossip.Run)
+	w.spawn("data directory", n.dir.Watch)
+	w.spawn("identity", n.agent.WatchDuplicates)
+}
+
+// start takes the node from finding its cluster to being registered in it. It returns the registry
+// if it has opened that, even with an error.
+func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(w.ctx, func() { cancel(context.Cause(w.ctx)) })()
+
+	if n.dir.Identity().Formed {
+		w.spawn("formation", n.agent.CheckForeignCluster)
+	} else if err := n.agent.FindCluster(ctx); err != nil {
+		return nil, err
+	}
+	w.spawn("other clusters", n.agent.LogForeignClusters)
+	n.dir.LeaveTrace()
+
+	clusterClock, suspects := clock.New(n.cfg.Now), background.NewSuspects(n.drives)
+	registry, err := n.openStorage(ctx, clusterClock, suspects)
+	if err != nil {
+		return registry, n.agent.AwaitRepair(ctx, err, func() { w.spawn("stores", n.drives.Announce) })
+	}
+
+	c := n.newCore(registry, clusterClock, suspects, w.fail)
+	c.activate()
+	if err := c.startWorkers(ctx, w); err != nil {
+		return registry, err
+	}
+	return registry, c.member.Register(ctx)
+}
+
+// openStorage opens the drives and then the registry. It returns the registry if it has opened that,
+// even with an error.
+func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspects *background.Suspects) (*metadata.Raft, error) {
+	id := n.dir.Identity()
+	tooOld := id.CheckVersion()
+	if err := n.drives.OpenAll(id); err != nil {
+		return nil, errors.Join(tooOld, err)
+	}
+	n.onClose(closeData, n.drives.Close)
+	n.onClose(closeData, n.engine.Close)
+	if tooOld != nil {
+		return nil, tooOld // other nodes can read the drives, and the registry is untouched
+	}
+	registry, err := n.agent.OpenRegistry(ctx, metadata.Config{
+		Archive: true, Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, TrustClock: n.cfg.TrustClock,
+		SnapshotEntries: uint64(n.cfg.SnapshotEntries), TrailingEntries: uint64(n.cfg.SnapshotEntries) * 5 / 4,
+		CacheBytes: n.cfg.registryCache(doctor.Memory()), Mirrors: n.drives.Mirrors(n.mirrorStalled),
+		Now: clusterClock.Now, Busy: n.busy, Displaced: suspects.Displaced, Observe: n.instruments.RegistryObserver(), Logger: n.log,
+	}, n.peerServer.RaftListener(), n.drives.FirstDrive())
+	if registry != nil {
+		n.onClose(closeData, registry.Close)
+		if n.cfg.TrustClock && id.Version > metadata.Version1 && id.Version < metadata.Version8 {
+			n.log.Warn("trust_clock takes effect only after a finished upgrade; see partctl upgrade status")
+		}
+	}
+	return registry, err
+}
+
+// mirrorStalled is called by the registry when the drive of its mirror does not respond. While the
+// registry opens, there are no uploads yet that should avoid that drive.
+func (n *Node) mirrorStalled(dir string, err error) {
+	if c := n.core.Load(); c != nil {
+		c.driveManager.MirrorStalled(dir, err)
+	}
+}
+
+// busyTransfers is how many transfers can keep a node's CPUs or drives from serving the registry in time.
+const busyTransfers = 24
+
+// busy counts no request that waits for the registry, so that the loss of quorum does not look like load.
+func (n *Node) busy() bool { return n.engine.Writes()+n.peerServer.Transfers() >= busyTransfers }
