@@ -85,3 +85,30 @@ func TestNothingRunsBeforeMain(t *testing.T) {
 		}
 	}
 }
+
+// oldTerms maps words that only released names may contain to the terms of the manual.
+var oldTerms = map[string]string{
+	"judge": "evaluate", "wish": "desired role", "duty": "drive state", "pledge": "minimum version", "patience": "timeout",
+	"margin": "fault tolerance", "mend": "repair", "mends": "repairs", "room": "free space",
+}
+
+var wordOfName = regexp.MustCompile(`[A-Z]?[a-z]+`)
+
+// Exported names are left to TestReleasedAPIIsKept, because released ones must stay.
+func TestNamesUseTheTermsOfTheManual(t *testing.T) {
+	for _, s := range sources(t) {
+		names := []string{s.path}
+		for n := range ast.Preorder(s.file) {
+			if id, ok := n.(*ast.Ident); ok && !id.IsExported() {
+				names = append(names, id.Name)
+			}
+		}
+		for _, name := range names {
+			for _, word := range wordOfName.FindAllString(name, -1) {
+				if term := oldTerms[strings.ToLower(word)]; term != "" {
+					t.Errorf("%s: %q in %s; use %q", s.path, word, name, term)
+				}
+			}
+		}
+	}
+}
