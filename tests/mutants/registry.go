@@ -34,7 +34,7 @@ var registryMutants = []mutant{
 	}, {
 		name: "a new leader skips its fence", file: "metadata/leader.go",
 		old:   "if _, err := r.proposeBatch(txn.CommandBatch{}); err != nil || r.raft.CurrentTerm() != term {",
-		new:   "if r.raft.CurrentTerm() != term {",
+		new:   "if _ = (txn.CommandBatch{}); r.raft.CurrentTerm() != term {",
 		tests: "TestALeaderBeforeItsFenceAnswersNothing",
 	}, {
 		name: "the read index is not confirmed", file: "metadata/readindex.go",
