@@ -68,7 +68,7 @@ func (r *Raft) logFollows(index uint64) error {
 	log := r.journal.Log
 	first, last, removed := log.First(), log.Last(), log.Removed()
 	if index < removed || last > index && first > index+1 {
-		return disk.Damagef("snapshot", "no snapshot covers the gap between entry %d and the start of the log at %d; %d snapshots were removed", index, first, removed)
+		return disk.Damagef("snapshot", "no snapshot covers the gap between entry %d and the start of the log at %d; the entries up to %d were removed", index, first, removed)
 	}
 	if claim := r.snapshots.HighestIndex(); max(last, r.fsm.machine.Position().Index) < claim {
 		return disk.Damagef("snapshot", "it had entry %d, but the log and the rows end earlier", claim)

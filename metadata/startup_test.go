@@ -99,10 +99,14 @@ func TestStartWithDamagedSnapshots(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if err := c.tryStart(n); !errors.Is(err, tc.want) {
+			err := c.tryStart(n)
+			if !errors.Is(err, tc.want) {
 				t.Fatalf("Open = %v, want %v", err, tc.want)
 			}
 			if tc.want != nil {
+				if !strings.Contains(err.Error(), "the entries up to ") {
+					t.Errorf("the error does not say which entries are gone: %v", err)
+				}
 				return
 			}
 			for _, ref := range refs {
