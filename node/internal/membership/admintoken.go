@@ -8,22 +8,25 @@ import (
 	"github.com/partstore/partstore/node/internal/probe"
 )
 
-// ownToken is the bearer token that the node makes for its operator API.
+// adminToken caches the bearer token that the node generates for its admin API.
 type ownToken struct {
 	mu    sync.Mutex
-	token string // "" until it was needed
+	token string // guarded by mu; empty until AdminToken has loaded or created it
 }
 
-// AdminToken returns the node's own token, and its file. There is none before the node
-// has a cluster: until then nothing is written to the data directory, and there is
-// nothing to protect.
+// AdminToken returns the node's generated admin API token and the path of the file that holds it. It creates the
+// token if necessary.
+//
+// Both results are empty if the file cannot be read or created, or if the node has no cluster yet. A node without
+// a cluster has no data to protect, and avoids writing to its data directory, whose drive may not be mounted.
 func (d *Dir) AdminToken() (token, file string) {
 	d.token.mu.Lock()
 	defer d.token.mu.Unlock()
 	path, err := filepath.Abs(filepath.Join(d.cfg.Path, datadir.TokenName))
 	if err == nil && d.token.token == "" && d.Identity().Formed {
 		d.token.token, err = datadir.Token(d.cfg.Path)
-		// If the mirror's drive hangs or sleeps, the copy finishes in the background.
+		// Copy the token file to the mirror of the data directory, which is on another drive. Result waits only
+		// briefly, so if that drive hangs or is spun down, the copy finishes in the background.
 		_, _ = new(probe.Probe[struct{}]).Start(func() (struct{}, error) {
 			d.cfg.Mirror()
 			return struct{}{}, nil

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/internal/events"
 )
 
-// Config is what an Agent needs.
+// Config holds the dependencies and settings of an Agent.
 type Config struct {
 	Dir    *Dir
 	Calls  *calls.Client
@@ -21,19 +21,20 @@ type Config struct {
 	Now    func() time.Time
 	Logger *slog.Logger
 
-	// Reopen makes the node shut down with the given reason, so that it is opened again.
+	// Reopen shuts the node down with the given reason. The node is then opened again in the same process.
 	Reopen func(reason error)
 
 	Zone            string
 	Seeds           []string
 	BootstrapExpect int
 	OutGrace        time.Duration
-	DriveDirs       []string // the directories of the additional drives
-	BackupDir       string   // empty if the settings name none
+	DriveDirs       []string // the directories of the drives outside the data directory
+	BackupDir       string   // the directory for registry backups; empty if none is configured
 
-	// Secrets are what a node with a join token receives.
+	// Secrets are the cluster's secrets, which are sent to a node that presents a join token.
 	Secrets datadir.Secrets
-	// PrivateSecret says that this node generates the cluster secret, so no other node has it yet.
+	// PrivateSecret is true if the node has neither seeds nor a configured cluster secret. It then generates the
+	// secret itself, so no other node has it before the cluster is bootstrapped.
 	PrivateSecret bool
 
 	Advertise      string
@@ -41,14 +42,14 @@ type Config struct {
 	PeerOnLoopback bool
 }
 
-// Agent represents a node toward its cluster for as long as the node runs, with or without a usable
-// registry. It is safe for concurrent use.
+// Agent finds the node's cluster, opens the registry and handles the membership requests of other nodes. It exists
+// for as long as the node runs, even if the registry is not usable. It is safe for concurrent use.
 type Agent struct {
 	cfg       Config
 	formation *formation
-	run       layout.RequestID // identifies this process
+	run       layout.RequestID // a random ID that distinguishes this process from a duplicate of the node
 
-	// member is set by Member.Activate. The requests of other nodes can arrive before that.
+	// member is nil until Member.Activate is called. Requests from other nodes can arrive before then.
 	member atomic.Pointer[Member]
 
 	outdated    atomic.Pointer[string] // why the registry needs a newer release, or nil
@@ -57,7 +58,7 @@ type Agent struct {
 	diverged    divergedNodes
 }
 
-// NewAgent returns the Agent of a node. It contacts no other node yet.
+// NewAgent returns the Agent for a node. It does not contact other nodes.
 func NewAgent(cfg Config) *Agent {
 	a, dir, id := &Agent{cfg: cfg, run: layout.NewRequestID()}, cfg.Dir, cfg.Dir.Identity()
 	a.formation = &formation{
@@ -76,8 +77,8 @@ func NewAgent(cfg Config) *Agent {
 	return a
 }
 
-// FindCluster bootstraps or joins a cluster, and returns once the node belongs to one. A node whose
-// release is too old for its data directory waits until ctx ends.
+// FindCluster bootstraps or joins a cluster, and returns once the node belongs to it. If this release is too old
+// for the data directory, FindCluster blocks until ctx ends.
 func (a *Agent) FindCluster(ctx context.Context) error {
 	if err := a.cfg.Dir.Identity().CheckVersion(); err != nil {
 		return a.awaitUpgrade(ctx, err)
@@ -88,17 +89,18 @@ func (a *Agent) FindCluster(ctx context.Context) error {
 	return nil
 }
 
-// CheckForeignCluster returns an error if a node that has just restarted finds itself among the nodes
-// of another cluster. It returns nil once that is ruled out.
+// CheckForeignCluster watches gossip for a short time after a restart. It returns an error if the node's cluster
+// has been replaced by a restored cluster, or if the node sees only members of another cluster.
 func (a *Agent) CheckForeignCluster(ctx context.Context) error {
 	return a.formation.checkForeignCluster(ctx)
 }
 
-// LogForeignClusters warns about nodes of other clusters until ctx ends.
+// LogForeignClusters periodically logs a warning if gossip shows nodes of another cluster. It runs until ctx ends.
 func (a *Agent) LogForeignClusters(ctx context.Context) error {
 	return a.formation.logForeignClusters(ctx)
 }
 
+// callFormation sends req to the node at addr, whose HandleForm serves it.
 func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest) (formReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, formationTimeout)
 	defer cancel()
@@ -107,10 +109,11 @@ func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest)
 	})
 }
 
-// formationTimeout bounds one formation call.
+// formationTimeout is the timeout for one formRequest.
 const formationTimeout = 3 * time.Second
 
-// HandleForm answers other nodes' formRequests.
+// HandleForm handles a bootstrap, join or other membership request from the node with the ID from. The kinds of
+// request are defined in protocol.go.
 func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequest) (formReply, error) {
 	member := a.member.Load()
 	switch {
@@ -128,14 +131,15 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 	case req.Kind != formJoin && req.Kind != formOwners:
 		return formReply{}, fmt.Errorf("formation request of unknown kind %q", req.Kind)
 	case member == nil:
-		return formReply{}, nil // not yet
+		return formReply{}, nil // the registry is not open yet; the caller will retry
 	case req.Kind == formOwners:
 		owners, err := member.findOwners(ctx, req.Drives)
 		return formReply{Owners: owners}, err
 	case req.Name != "":
 		return member.checkName(ctx, req.Name, req.Node)
 	case req.New:
-		_, err := member.registry.Members(ctx) // the cluster of this node works, and is no remnant
+		// Accept the new node only if this cluster has a quorum, which the linearizable read proves.
+		_, err := member.registry.Members(ctx)
 		return formReply{Accepted: err == nil, Cluster: a.cfg.Dir.Cluster()}, err
 	}
 	return member.addMember(ctx, req.Node, max(1, req.Generation))

@@ -13,67 +13,66 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// Formation brings a node into exactly one cluster, whatever the order of
-// starts, restarts and messages.
+// formation is the state machine that brings a node into exactly one cluster, regardless of the order of starts,
+// restarts and messages.
 //
-// A node without a cluster joins one that exists if gossip shows any (join.go). If
-// none does, it founds one with others only where somebody wanted that: settings
-// say with how many, or name no other node to ask, or an operator says so. Any
-// other node waits. So does one whose directory was a node's before: its drive may
-// not be mounted.
+// If gossip shows an existing cluster, a node without a cluster joins it (see join.go). Otherwise the node
+// bootstraps a new cluster, but only if bootstrap_expect is set, no seeds are configured, or an operator requests
+// it. In all other cases it waits. Unless an operator intervenes, it also waits if its empty data directory shows
+// signs of previous use, because the directory's drive may not be mounted.
 //
-// Once enough nodes are there, one of them, the one with the lowest ID if it can,
-// proposes a fresh cluster ID and asks the others to promise. A promise is on disk
-// before it is given, and a node promises to one proposal only. The proposer alone
-// decides that the cluster exists (Formed), once as many nodes as expected, itself
-// included, have promised; only then does it bootstrap Raft, with the first
-// voters among them. Two clusters would need two sets of so many
-// nodes without a common member.
+// Once the expected number of nodes is online, one node, normally the one with the lowest ID, proposes a new
+// cluster ID. It asks the other nodes to promise to join that cluster. A node saves its promise before it
+// responds, and is bound to only one proposal at a time. Only the proposer decides that the cluster exists
+// (Identity.Formed), when the expected number of nodes, including itself, have promised. It then bootstraps Raft,
+// and chooses the first voters from those nodes. Two clusters could therefore form only from two disjoint sets
+// that each have the expected number of nodes.
 //
-// Two proposers may meet when nodes saw different members. Then the one with
-// the higher ID gives up its proposal, on disk, before it promises to the
-// lower; and nodes that promised to the one given up are free again. Nobody
-// else may free a node: a proposer that is merely silent may have formed its
-// cluster.
+// Nodes with different views of gossip can make competing proposals. The proposer with the higher ID then durably
+// withdraws its proposal, and promises to join the other. This releases the nodes that had promised to join the
+// withdrawn proposal. Nothing else releases a node from its promise, because a proposer that does not respond may
+// already have formed its cluster.
 type formation struct {
-	*identityStore // its mutex also guards manual and waits
+	*identityStore // its mutex also guards manual and waiting
 
 	self          layout.NodeID
 	name          string
-	expect        int           // nodes that found a cluster together; 0: this one joins, and founds none
-	seeds         []string      // whom it waits for; without any it is alone unless others call
-	privateSecret bool          // nobody else has the cluster secret, for this node made it
-	hostNamed     bool          // name is the host name by default, and so provisional; see name.go
-	before        string        // who was in the directory before, for people; "" if nobody was
-	grace         time.Duration // how long a node of the same name may be away
+	expect        int           // how many nodes bootstrap together; 0 if this node only joins
+	seeds         []string      // the configured addresses of other nodes
+	privateSecret bool          // this node generated the cluster secret, so no other node has it
+	hostNamed     bool          // name is the default, and may have to change; see nodename.go
+	before        string        // a message that describes previous use of the data directory, or ""
+	grace         time.Duration // how long to wait for an offline node of the same name; see join.go
 	gossip        gossip
 	call          func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log           *slog.Logger
 
-	// Of a node that has lost its data directory; see reclaim.go.
+	// These fields let a node that has lost its data directory recover its identity from its drives. See
+	// lostdatadir.go.
 	dataDir   string
 	drives    []datadir.UsedDrive
-	nameIsSet bool // by the setting "name"
+	nameIsSet bool // name comes from the "name" setting
 
-	// Of run alone:
+	// Only the goroutine that calls run uses these fields.
 	began     time.Time
-	turns     int       // since enough nodes are there, without a proposal
-	knownFrom time.Time // since when a node of the same name is known to be away
+	turns     int       // rounds in which this node was ready to propose; see mayPropose
+	knownFrom time.Time // when a member first reported an offline node of the same name
 
-	manual bool // an operator wants the nodes that are there to found a cluster
+	manual bool // an operator has requested a bootstrap with the nodes that are online
 	waits  wait
 }
 
-// gossip is what formation needs of node/cluster.
+// gossip is the part of cluster.Cluster that formation uses. Members returns the online nodes, including this
+// node, sorted by ID.
 type gossip interface {
 	Members() []cluster.Member
 	Changed() <-chan struct{}
 }
 
-// formationRound is how often a node without a cluster looks around.
+// formationRound is the longest pause between two calls to step. Each call is one round.
 const formationRound = 200 * time.Millisecond
 
-// run returns when the node's cluster exists and the node belongs to it.
+// run calls step until the node belongs to a formed cluster, a step fails, or ctx ends.
 func (f *formation) run(ctx context.Context) error {
 	f.began = time.Now()
 	tick := time.NewTicker(formationRound)
@@ -94,6 +93,7 @@ func (f *formation) run(ctx context.Context) error {
 	}
 }
 
+// step runs one round of the state machine. members are the nodes that gossip shows as online.
 func (f *formation) step(ctx context.Context, members []cluster.Member) error {
 	id := f.Identity()
 	switch {
@@ -108,7 +108,8 @@ func (f *formation) step(ctx context.Context, members []cluster.Member) error {
 	}
 }
 
-// findCluster joins a cluster that exists, or proposes one.
+// findCluster is the step for a node that has made no promise. It joins an existing cluster, proposes a new
+// cluster, or waits.
 func (f *formation) findCluster(ctx context.Context, members []cluster.Member) error {
 	var formed []cluster.Member
 	promised := false
@@ -119,7 +120,9 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 		}
 	}
 	switch twin := f.sameName(members); {
-	case len(f.drives) > 0 && len(formed) > 0: // a sameName is probably this node before it failed
+	// A node with used drives ignores a running node of the same name here. That gossip entry is probably left
+	// over from this node's previous run.
+	case len(f.drives) > 0 && len(formed) > 0:
 		return f.joinOne(ctx, formed)
 	case twin != nil && f.hostNamed:
 		return f.rename()
@@ -135,19 +138,20 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 	return nil
 }
 
-// Pauses before a node proposes a cluster. They only keep proposals from crossing.
+// These delays apply before a node proposes a cluster. They make competing proposals less likely, but are not
+// needed for safety.
 const (
-	// aloneFor is how long a node without seeds listens for others that have it for
-	// theirs; they call every two seconds.
+	// seedlessDelay is how long a node without seeds waits to be contacted by nodes that have it as their seed.
+	// Those nodes try every two seconds.
 	aloneFor = 2500 * time.Millisecond
-	// turnRounds is how many rounds a node leaves to each one before it in the order
-	// of IDs, which may be one that proposes nothing.
+	// turnRounds is how many rounds a node waits for each online node with a lower ID. The wait is limited because
+	// those nodes may never propose a cluster.
 	turnRounds = 10
 )
 
-// mayPropose reports whether it is for this node to propose a cluster of members.
+// mayPropose reports whether this node should now propose a cluster that consists of members.
 func (f *formation) mayPropose(members []cluster.Member) bool {
-	called := len(f.seeds) == 0 && !f.privateSecret // others may have this node for their seed
+	called := len(f.seeds) == 0 && !f.privateSecret
 	switch because := f.whyNotBootstrap(); {
 	case f.isManual():
 		return true
@@ -165,7 +169,8 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 	return f.turns > before*turnRounds
 }
 
-// whyNotBootstrap says why this node founds no cluster unless an operator says so; "" if it does.
+// whyNotBootstrap returns the reason why this node takes part in a bootstrap only at an operator's request. It
+// returns "" if the node may bootstrap automatically.
 func (f *formation) whyNotBootstrap() string {
 	switch {
 	case len(f.drives) > 0 && f.privateSecret:
@@ -178,7 +183,8 @@ func (f *formation) whyNotBootstrap() string {
 	return ""
 }
 
-// sameName returns a running node of the same name that was first.
+// sameName returns another running node that has this node's name and takes precedence, because it already belongs
+// to a cluster or has a lower ID. It returns nil if there is none.
 func (f *formation) sameName(members []cluster.Member) *cluster.Member {
 	for _, m := range members {
 		if f.name != "" && m.Name == f.name && m.ID != f.self && (m.Formed || CompareNodes(m.ID, f.self) < 0) {
@@ -197,8 +203,8 @@ func names(members []cluster.Member) string {
 	return strings.Join(all, ", ")
 }
 
-// collectPromises asks every visible node that is in no cluster, and forms the
-// cluster when enough have promised.
+// collectPromises is the step for a proposer. It asks every online node for a promise, and forms the cluster when
+// enough nodes have promised. It withdraws the proposal if it sees an existing cluster.
 func (f *formation) collectPromises(ctx context.Context, proposal layout.ClusterID, members []cluster.Member) error {
 	manual := f.isManual()
 	req := formRequest{Kind: formPromise, Node: f.self, Cluster: proposal, ByHand: manual}
@@ -220,7 +226,7 @@ func (f *formation) collectPromises(ctx context.Context, proposal layout.Cluster
 	}
 	enough := f.expect
 	if manual {
-		enough = len(members) // none may be about to form another
+		enough = len(members) // a node that has not promised might form another cluster
 	}
 	if enough == 0 || len(promised) < enough {
 		f.wait("bootstrapping a cluster: %d of %d nodes have agreed", len(promised), max(enough, len(members)))
@@ -231,8 +237,9 @@ func (f *formation) collectPromises(ctx context.Context, proposal layout.Cluster
 	return f.change(proposal, func(id *datadir.Identity) { id.Formed, id.Promised = true, promised })
 }
 
-// ask returns whether m promised. A node bound to another proposal points to
-// its proposer, which is asked to give it up; then m is asked again.
+// ask asks m for a promise, and reports whether m gave it. If m is bound to a competing proposal, ask sends the
+// request to that proposal's proposer, which may withdraw it. ask then tries m once more, with the withdrawn
+// proposal listed in req.
 func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest, members []cluster.Member) bool {
 	for range 2 {
 		reply, err := f.call(ctx, m.PeerAddr(), *req)
@@ -262,8 +269,9 @@ func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest,
 	return false
 }
 
-// awaitFormed waits for the cluster the node promised to be part of. If its
-// proposer has moved on, it asks to be released.
+// awaitFormed is the step for a node that has promised to join another node's proposal. It checks whether that
+// cluster has formed. If gossip shows that the proposer no longer has that cluster ID, awaitFormed asks the
+// proposer whether it withdrew the proposal, and if so clears the promise.
 func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, members []cluster.Member) error {
 	f.wait("waiting for node %s to finish bootstrapping the cluster", promised.Proposer)
 	for _, m := range members {
@@ -283,7 +291,8 @@ func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, 
 	return nil
 }
 
-// change changes the identity unless the node is bound elsewhere by now.
+// change applies change to the identity and saves it. It does nothing if the node's cluster ID is no longer from,
+// or if the cluster has formed. The ID can differ because promise runs concurrently.
 func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -293,14 +302,16 @@ func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)
 	return f.set(change)
 }
 
-// released answers which proposals of this node are given up.
+// released handles a formRelease request. The reply lists the proposals that this node has withdrawn.
 func (f *formation) released() formReply {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return formReply{Released: f.id.Released}
 }
 
-// promise answers another node's proposal.
+// promise handles a formPromise request. The node accepts if it has already made this promise, if it has made no
+// promise and may bootstrap, or if the proposal that it is bound to was withdrawn. A proposer withdraws its own
+// proposal and accepts if the requester has a lower ID.
 func (f *formation) promise(req formRequest) (formReply, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -329,12 +340,14 @@ func (f *formation) promise(req formRequest) (formReply, error) {
 	return formReply{Accepted: true, Cluster: req.Cluster, Released: f.id.Released}, nil
 }
 
+// refusal returns a reply that names the cluster or proposal to which the node is bound. The caller must hold
+// f.mu.
 func (f *formation) refusal() formReply {
 	return formReply{Cluster: f.id.Cluster, Proposer: f.id.Proposer, Formed: f.id.Formed}
 }
 
-// firstVoters are the nodes that vote when the cluster is born: 5, or 3 of up
-// to 4 nodes, 1 of up to 2.
+// firstVoters returns the initial Raft voters of a new cluster: one voter for 1 or 2 nodes, three for 3 or 4
+// nodes, and five for more.
 func firstVoters(nodes []layout.NodeID) []layout.NodeID {
 	switch n := len(nodes); {
 	case n >= 5:
@@ -346,19 +359,20 @@ func firstVoters(nodes []layout.NodeID) []layout.NodeID {
 	}
 }
 
+// CompareNodes compares two node IDs bytewise, and returns -1, 0 or +1.
 func CompareNodes(a, b layout.NodeID) int { return strings.Compare(string(a[:]), string(b[:])) }
 
-// wait is what a node without a cluster waits for.
+// wait describes what a starting node is waiting for. Agent.WhyStarting reports it.
 type wait struct {
 	text  string
 	since time.Time
-	space bool // it has a cluster, and waits for free space
+	space bool // the node has a cluster, and is waiting for free space
 }
 
-// waitLasts is how long a wait is not worth a line in the log.
+// waitLogDelay is how long a node must wait for the same reason before it logs a warning.
 const waitLasts = 2 * time.Second
 
-// wait notes what the node waits for.
+// wait records why the node cannot join a cluster yet. It does not block.
 func (f *formation) wait(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	f.mu.Lock()

@@ -16,12 +16,12 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// formWorld is a set of nodes that form a cluster over a network that loses
-// calls and shows each of them a different set of members.
+// formWorld simulates nodes that bootstrap a cluster. Its network loses messages, and gossip shows each node a
+// different subset of the nodes.
 type formWorld struct {
 	rnd   *rand.Rand
 	nodes []*formNode
-	calm  bool // from now on everything works
+	calm  bool // if true, no messages are lost and gossip shows all running nodes
 }
 
 type formNode struct {
@@ -31,9 +31,9 @@ type formNode struct {
 	up    bool
 	seen  []cluster.Member
 
-	before string // whose the directory was
+	before string // copied to formation.previousUse
 	grace  time.Duration
-	missed layout.NodeID // whom the cluster misses under the name that asks to join
+	missed layout.NodeID // if not zero, this node replies to every name check that the name belongs to this offline node
 }
 
 var errLost = errors.New("lost")
@@ -48,7 +48,7 @@ func newFormWorld(rnd *rand.Rand, n, expect int) *formWorld {
 	return w
 }
 
-// start makes a node of what is on its disk, as after a crash.
+// start creates the node's formation from its saved identity, as a restart after a crash would.
 func (n *formNode) start(expect int) {
 	n.up = true
 	n.f = &formation{
@@ -66,7 +66,7 @@ func (n *formNode) member() cluster.Member {
 	return cluster.Member{ID: n.disk.Node, Name: n.disk.Name, Cluster: n.disk.Cluster, Formed: n.disk.Formed, Host: n.disk.Node.String()}
 }
 
-// call reaches a node by the ID in its address; a request or its answer may be lost.
+// call delivers req to the node at addr. The request or the response may be lost.
 func (n *formNode) call(_ context.Context, addr string, req formRequest) (formReply, error) {
 	w := n.world
 	if w.lossy() {
@@ -97,7 +97,8 @@ func (n *formNode) call(_ context.Context, addr string, req formRequest) (formRe
 
 func (w *formWorld) lossy() bool { return !w.calm && w.rnd.IntN(5) == 0 }
 
-// look shows a node itself and the others, or some of them.
+// refreshMembers updates the node's view of gossip. The node sees itself and the other running nodes, but may miss
+// some if the network is unreliable.
 func (n *formNode) look() {
 	n.seen = nil
 	for _, o := range n.world.nodes {
@@ -118,9 +119,8 @@ func (w *formWorld) clusters() map[layout.ClusterID]int {
 	return formed
 }
 
-// TestFormationMakesOneCluster runs formations with lost messages, crashes and
-// partial sight. At no moment may two clusters exist; when everything works at
-// last, all nodes must end up in one.
+// TestFormationMakesOneCluster simulates bootstraps with lost messages, crashes and incomplete gossip. Two
+// clusters must never exist at the same time. Once the faults stop, all nodes must join the same cluster.
 func TestFormationMakesOneCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")

@@ -13,25 +13,27 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// DirConfig says which data directory to open.
+// DirConfig holds the arguments of OpenDir.
 type DirConfig struct {
 	Path string
-	Lock *os.File // the caller's lock on Path
-	Name string   // the setting "name"; may be empty
+	Lock *os.File // the lock on Path, which the caller holds
+	Name string   // the "name" setting; may be empty
 
-	// Standalone says that the settings name no other nodes.
+	// Standalone is true if the node's configuration refers to no other nodes.
 	Standalone bool
-	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. It is like
-	// Standalone, but ignores the seeds that were saved when the node joined.
+	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. The caller computes it in
+	// the same way as Standalone, but ignores the seeds that the node saved when it joined.
 	ForgetDeleted bool
-	// Temporary says that Path is deleted when the process ends, so no marker is written outside it.
+	// Temporary is true if Path is deleted when the process ends. The node then writes no trace file (see
+	// unmounted.go) outside Path.
 	Temporary bool
-	// NewSecrets, unless nil, are saved together with the first change of the identity.
+	// NewSecrets, if not nil, are saved just before the identity is first saved.
 	NewSecrets *datadir.Secrets
 
-	// Mirror is called after a file in the directory has changed, before anything relies on the change.
+	// Mirror copies the directory's files to its mirror on another drive. It is called after a file has changed,
+	// and before anything relies on the change.
 	Mirror func()
-	// Announce tells the other nodes about an identity that has just been saved.
+	// Announce publishes a newly saved identity to the other nodes.
 	Announce func(datadir.Identity) error
 	Logger   *slog.Logger
 }
@@ -43,16 +45,17 @@ type Dir struct {
 	cfg       DirConfig
 	log       *slog.Logger
 	self      layout.NodeID // the node's ID when the directory was opened
-	hostNamed bool          // the node is named after its host by default
+	hostNamed bool          // the node has the default name, which is derived from the host name
 
 	fresh      atomic.Bool                    // node.json has not been written yet
-	secrets    *datadir.Secrets               // not saved yet, or nil; guarded by mu
+	secrets    *datadir.Secrets               // DirConfig.NewSecrets until they are saved, then nil; guarded by identityStore.mu
 	knownPeers atomic.Pointer[[]datadir.Peer] // the other members, including offline ones
-	tracing    sync.Mutex                     // orders the writes of the marker file
+	tracing    sync.Mutex                     // serializes writes of the trace file
 	token      ownToken
 }
 
-// OpenDir reads the node's identity. For a new node, it makes one without saving it.
+// OpenDir reads the node's identity from node.json. For a new node, it generates an identity but does not save it
+// yet.
 func OpenDir(cfg DirConfig) (*Dir, error) {
 	d := &Dir{cfg: cfg, log: cfg.Logger, secrets: cfg.NewSecrets}
 	if err := d.forgetDeleted(); err != nil {
@@ -72,7 +75,8 @@ func OpenDir(cfg DirConfig) (*Dir, error) {
 	return d, nil
 }
 
-// saveIdentity makes an identity durable, then announces it.
+// saveIdentity writes id to node.json durably, and then announces it. It fails if another file system has been
+// mounted over the directory. The caller must hold d.mu.
 func (d *Dir) saveIdentity(id datadir.Identity) error {
 	if err := datadir.Covered(d.cfg.Path, d.cfg.Lock, d.fresh.Load()); err != nil {
 		return err
@@ -89,14 +93,15 @@ func (d *Dir) saveIdentity(id datadir.Identity) error {
 	}
 	d.cfg.Mirror()
 	if id.Node != d.self {
-		return nil // it is announced when the node is opened again
+		// The node has recovered its former ID (see lostdatadir.go), and announces it after it is reopened.
+		return nil
 	}
 	return d.cfg.Announce(id)
 }
 
-// ChangeSecrets changes what the data directory keeps.
+// ChangeSecrets applies change to the secrets that are stored in the data directory, and saves the result.
 func (d *Dir) ChangeSecrets(change func(*datadir.Secrets)) error {
-	d.mu.Lock() // as saveIdentity is called
+	d.mu.Lock() // saveIdentity also writes the secrets under this lock
 	defer d.mu.Unlock()
 	kept, err := datadir.LoadSecrets(d.cfg.Path)
 	if err != nil {
@@ -110,11 +115,12 @@ func (d *Dir) ChangeSecrets(change func(*datadir.Secrets)) error {
 	return nil
 }
 
-// dirInterval is how often a node looks whether its data directory is still there.
+// dirInterval is how often Watch checks the data directory.
 const dirInterval = 500 * time.Millisecond
 
-// Watch ends the node if a drive was mounted over its data directory. Opened
-// again, it uses what is there.
+// Watch runs until ctx ends. It returns an error if the path of the data directory now leads to a different
+// directory, usually because a drive was mounted over it. The node then shuts down, and uses the new directory
+// when it is reopened.
 func (d *Dir) Watch(ctx context.Context) error {
 	return tick.Every(ctx, dirInterval, func() error {
 		return datadir.Covered(d.cfg.Path, d.cfg.Lock, d.fresh.Load())

@@ -15,27 +15,30 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// A node that stands aside with another history tells the others. While they know of
-// it, they cannot know what is absent: it may have the record. So they answer 503
-// instead of "not found", and delete no chunks for want of a record.
+// Two copies of the registry have diverged if each has changes that the other lacks. A node that finds its copy
+// diverged is quarantined (see quarantine.go), and keeps reporting this to the other nodes. They can then no
+// longer be sure that a record does not exist, because the quarantined copy may have it. They therefore respond
+// with 503 instead of "not found", and do not delete chunks that seem to have no record.
 //
-// It is kept in memory. A node that starts while the one that stands aside is down
-// does not know.
+// The reports are kept only in memory. A node that starts while the quarantined node is down does not learn about
+// the divergence.
 
-// divergedNodes are the registries that have another history, by their nodes.
+// divergedNodes records the other nodes that have reported a diverged registry. For each node, it holds the
+// generation, the number that identifies that node's copy of the registry.
 type divergedNodes struct {
 	mu sync.Mutex
 	of map[layout.NodeID]metadata.Generation
 }
 
-// divergedInterval is how often a node says that it stands aside.
+// divergedInterval is how often a quarantined node repeats its report.
 const divergedInterval = time.Second
 
+// divergedNotice is the report that a quarantined node sends to the other nodes.
 type divergedNotice struct {
-	Generation metadata.Generation `json:"generation"` // of the registry
+	Generation metadata.Generation `json:"generation"` // the generation of the diverged copy
 }
 
-// announceDiverged tells all others, until ctx ends.
+// announceDiverged repeatedly reports to the other members that this node's registry has diverged, until ctx ends.
 func (a *Agent) announceDiverged(ctx context.Context) {
 	word := divergedNotice{a.cfg.Dir.Identity().CurrentGeneration()}
 	for {
@@ -55,6 +58,7 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 	}
 }
 
+// HandleDiverged records another node's report that its registry has diverged.
 func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, word divergedNotice) (struct{}, error) {
 	a.diverged.mu.Lock()
 	defer a.diverged.mu.Unlock()
@@ -68,9 +72,9 @@ func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, word diver
 	return struct{}{}, nil
 }
 
-// Diverged returns an error while this node stands aside, or another has records that this
-// registry may lack. That ends when the registry no longer has that generation of the node as a member: an
-// operator gave its copy up, or removed it.
+// Diverged returns an error that wraps metadata.ErrOtherHistory if this node is quarantined, or if another member
+// has reported a diverged registry. A report expires when the reported generation of that node leaves the Raft
+// configuration, which happens after an operator discards the diverged copy or removes the node.
 func (mb *Member) Diverged() error {
 	if why := mb.Quarantined(); why != "" {
 		return fmt.Errorf("%w: %s", metadata.ErrOtherHistory, why)

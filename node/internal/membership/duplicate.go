@@ -9,18 +9,20 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// A data directory that was copied may be started twice. Then two processes are the
-// same node, and gossip finds it at two addresses. The one that the registry knew
-// last ends; so does one that it does not know yet, if it knows the other. The other
-// takes a new incarnation, for the registry holds its attempts for those of a process
-// that is gone.
+// If a data directory is copied and both copies are started, two processes have the same node ID, and gossip sees
+// that ID at two addresses.
+//
+// Each process registers when it starts, and gets a higher incarnation number than any earlier process of the
+// node. The process that registered later shuts down. So does a process that has not registered yet, if the other
+// process has. If both had registered, the surviving process registers again. Otherwise the registry would reject
+// its uploads, because their incarnation is no longer the node's latest.
 
-// processReply says which of the processes that are the same node answers.
+// processReply is the response to a formDuplicate request. It identifies the responding process.
 type processReply struct {
-	Run         layout.RequestID   `json:"run"` // of the process
+	Run         layout.RequestID   `json:"run"` // a random ID that is unique to the process
 	Node        layout.NodeID      `json:"node"`
 	Name        string             `json:"name"`
-	Incarnation layout.Incarnation `json:"incarnation"` // its first; 0 if the registry has not given one yet
+	Incarnation layout.Incarnation `json:"incarnation"` // the first incarnation of the process; 0 if it has not registered yet
 }
 
 func (a *Agent) processReply() *processReply {
@@ -31,7 +33,8 @@ func (a *Agent) processReply() *processReply {
 	return reply
 }
 
-// WatchDuplicates ends the node if another process is the same node and was first.
+// WatchDuplicates runs until ctx ends. It returns an error, which shuts the node down, if another process with the
+// same node ID registered first.
 func (a *Agent) WatchDuplicates(ctx context.Context) error {
 	for {
 		select {
@@ -45,8 +48,9 @@ func (a *Agent) WatchDuplicates(ctx context.Context) error {
 	}
 }
 
-// checkDuplicate asks whoever gossip says is this node. It may be nobody: the node may have
-// moved, and gossip not know yet; or the node itself, which has two addresses.
+// checkDuplicate contacts m, which gossip reports with this node's ID at another address, and decides which
+// process must shut down. The report can be a false alarm: gossip may still have this node's previous address, or
+// this process may be reachable at two addresses.
 func (a *Agent) checkDuplicate(ctx context.Context, m cluster.Member) error {
 	reply, err := a.callFormation(ctx, m.PeerAddr(), formRequest{Kind: formDuplicate, Node: a.cfg.Dir.self})
 	own, other := a.processReply(), reply.Process
@@ -58,10 +62,10 @@ func (a *Agent) checkDuplicate(ctx context.Context, m cluster.Member) error {
 	case own.Incarnation != 0:
 		a.cfg.Logger.Error("another process was started from a copy of this node's data directory; stop it and empty that copy", "addr", m.PeerAddr())
 		if other.Incarnation != 0 {
-			return a.member.Load().takeIncarnation(ctx) // a node that has registered is a member
+			return a.member.Load().takeIncarnation(ctx) // member is set, because this process has registered
 		}
 	}
-	return nil // gossip will tell again
+	return nil // gossip reports the duplicate again if it keeps running
 }
 
 var errDuplicate = errors.New("the data directory is a copy of a running node's; empty it to create a new node")

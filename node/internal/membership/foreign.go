@@ -11,15 +11,18 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// foreignGrace is how long a starting node that sees only members of another
-// cluster waits for one of its own before it refuses to start.
+// foreignGrace is how long a starting node may see only members of another (foreign) cluster before it shuts down.
 const foreignGrace = 5 * time.Second
 
-// checkForeignCluster returns an error if a node that has just started sees members of
-// a successor of its cluster, or members of another cluster and, for
-// foreignGrace, none of its own: its directory is of another time, or has been
-// put in the wrong place. It returns nil once that is ruled out; what a running
-// node sees later is somebody else's mistake.
+// checkForeignCluster watches gossip just after a node has restarted, and returns an error in two cases:
+//
+//   - It sees a member of a cluster that was restored from this node's cluster. The data directory is then out of
+//     date.
+//   - For longer than foreignGrace, it sees members of another cluster and no members of its own. The data
+//     directory is then probably on the wrong machine.
+//
+// It returns nil if neither happens within the first seconds. A foreign node that appears later is assumed to be
+// the misconfigured node, and does not stop this one.
 func (f *formation) checkForeignCluster(ctx context.Context) error {
 	tick := time.NewTicker(formationRound)
 	defer tick.Stop()
@@ -48,11 +51,11 @@ func (f *formation) checkForeignCluster(ctx context.Context) error {
 	}
 }
 
-// foreignInterval is how often a node looks whether its gossip reaches another cluster.
+// foreignInterval is how often a running node checks gossip for members of another cluster.
 const foreignInterval = time.Minute
 
-// logForeignClusters logs that members of another cluster are seen. They have no part in
-// this one, but somebody may take the two for one.
+// logForeignClusters periodically logs a warning while gossip shows a member of another cluster. Such nodes do not
+// affect this cluster, but an operator may believe that the two clusters are one.
 func (f *formation) logForeignClusters(ctx context.Context) error {
 	return tick.Every(ctx, foreignInterval, func() error {
 		if _, m := f.countMembers(); m != nil {
@@ -62,8 +65,8 @@ func (f *formation) logForeignClusters(ctx context.Context) error {
 	})
 }
 
-// countMembers counts the other visible members of the node's own cluster and
-// returns one of another cluster, of a successor if there is one.
+// countMembers returns the number of other nodes of this cluster that gossip shows, and one node of another
+// cluster, or nil if there is none. It prefers a node whose cluster was restored from this cluster.
 func (f *formation) countMembers() (own int, foreign *cluster.Member) {
 	mine := f.Cluster()
 	for _, m := range f.gossip.Members() {
@@ -78,6 +81,7 @@ func (f *formation) countMembers() (own int, foreign *cluster.Member) {
 	return own, foreign
 }
 
+// adoptHint tells the operator how to move this node from its cluster to the restored cluster.
 func adoptHint(from, to layout.ClusterID) string {
 	return fmt.Sprintf("run \"partctl registry adopt\" with %s and %s to move this node to the restored cluster", from, to)
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Opening a store or the registry writes a few files. A node that starts on a full volume
-// waits until there is free space, and is then opened again; see Serve.
+// Opening a drive or the registry writes a few files, so a node cannot start on a full volume. It waits until
+// there is free space, and node.Serve then reopens it.
 
 const (
-	// startSpace is the free space that a start waits for, in bytes.
+	// startSpace is the free space, in bytes, that a starting node waits for.
 	startSpace = 4 << 20
-	// spaceInterval is how often it checks.
+	// spaceInterval is how often the node checks for free space.
 	spaceInterval = 500 * time.Millisecond
 )
 
-// awaitFreeSpace returns full, the error of a start, once the data directory has free space.
-// Meanwhile the admin API says what the node waits for.
+// awaitFreeSpace waits until the volume of the data directory is no longer full. It then returns full, the error
+// that made the start fail, so that the node is reopened. During the wait, the admin API reports the full volume.
 func (a *Agent) awaitFreeSpace(ctx context.Context, full error) error {
 	for {
 		err := TrySpace(a.cfg.Dir.cfg.Path)
@@ -43,18 +43,19 @@ func (a *Agent) awaitFreeSpace(ctx context.Context, full error) error {
 	}
 }
 
+// VolumeIsFull returns the message that tells an operator that the volume of the data directory is full.
 func (a *Agent) VolumeIsFull() string {
 	return fmt.Sprintf("the volume of %s is full; free some space there, and the node continues automatically", a.cfg.Dir.cfg.Path)
 }
 
-// TrySpace writes startSpace bytes in a directory. Statistics of the file system would miss
-// quotas and a lack of inodes.
+// TrySpace checks that dir has free space, by writing startSpace bytes to a temporary file. File system statistics
+// would not reveal an exceeded quota or a lack of inodes.
 func TrySpace(dir string) error {
 	f, err := os.CreateTemp(dir, "space-*.tmp")
 	if err != nil {
 		return err
 	}
-	if err = os.Remove(f.Name()); err == nil { // first, so that a crash leaves nothing
+	if err = os.Remove(f.Name()); err == nil { // unlink before writing, so that a crash leaves no large file behind
 		_, err = f.Write(make([]byte, startSpace))
 	}
 	return errors.Join(err, f.Sync(), f.Close())

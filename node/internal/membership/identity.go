@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// identityStore holds the contents of node.json. A change is durable before any caller can see it.
+// identityStore holds the node's identity, which is the contents of node.json. A change is durable before any
+// caller can see it.
 type identityStore struct {
 	save func(datadir.Identity) error
 
@@ -22,7 +23,8 @@ func (s *identityStore) Identity() datadir.Identity {
 	return s.id
 }
 
-// Cluster is the cluster the node belongs to, zero until it is formed.
+// Cluster returns the ID of the node's cluster. It returns the zero ID if the node has no cluster, or has only
+// promised to join a cluster that is still being bootstrapped.
 func (s *identityStore) Cluster() layout.ClusterID {
 	if id := s.Identity(); id.Formed {
 		return id.Cluster
@@ -30,7 +32,8 @@ func (s *identityStore) Cluster() layout.ClusterID {
 	return layout.ClusterID{}
 }
 
-// set changes the identity, on disk first.
+// set applies change to a copy of the identity and saves the copy. The identity in memory changes only if the save
+// succeeds. The caller must hold s.mu.
 func (s *identityStore) set(change func(*datadir.Identity)) error {
 	next := s.id
 	change(&next)
@@ -41,7 +44,7 @@ func (s *identityStore) set(change func(*datadir.Identity)) error {
 	return nil
 }
 
-// Update is set for those who do not hold mu.
+// Update applies change to the identity and saves it. It is like set, but acquires s.mu.
 func (s *identityStore) Update(change func(*datadir.Identity)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,14 +17,18 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// A machine joins with one command: a token lets it ask any member for the secrets of the
-// cluster and the way to the others. After that it is a node as any other, which was told
-// all this by settings.
+// A join token (an invitation) lets a machine join the cluster with one command. The machine presents the token to
+// any member, and receives the cluster's secrets and the addresses of the other nodes. It then starts like a node
+// that has those values in its configuration.
+//
+// This file creates tokens and serves the requests that present them. The joining machine's side is in
+// jointoken.go.
 
-// InvitationLifetime is how long the token holds that a new cluster shows.
+// InvitationLifetime is the lifetime of the join token that a node prints when it starts a new cluster.
 const InvitationLifetime = 24 * time.Hour
 
-// Invite implements admin.Service.
+// Invite creates a join token for the admin API. The result also says whether this node's key-encryption keys come
+// from its settings rather than from its data directory.
 func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invitation, error) {
 	if err := mb.registry.Require(metadata.Version3); err != nil {
 		return admin.Invitation{}, err
@@ -38,6 +42,7 @@ func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 	return i, nil
 }
 
+// NewInvitation creates a join token that expires after lifetime. It fails unless peer_tls is on.
 func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) {
 	if !a.cfg.PeerTLS && a.cfg.PeerOnLoopback {
 		return admin.Invitation{}, fmt.Errorf(`%w: joining with a token needs peer_tls and a peer_listen address that the new node can reach. `+
@@ -51,30 +56,30 @@ func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) 
 	return admin.Invitation{Address: strings.TrimSuffix(self.PeerAddr(), ":"+defaultPeerPort), Token: i.String(), Until: i.Until().UTC()}, err
 }
 
-// tokenRequest is what somebody says who was invited.
+// tokenRequest is the request that a joining machine sends with its token.
 type tokenRequest struct {
-	// Elsewhere says that the node is not where it tells others to reach it, as seen
-	// from there.
+	// Elsewhere is true if the joining machine could not reach this node at the address that this node advertises.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 }
 
-// joinDetails is what a guest gets.
+// joinDetails is the response to a tokenRequest.
 type joinDetails struct {
-	datadir.Secrets // with the gossip addresses of the other nodes
+	datadir.Secrets // Seeds holds the gossip addresses of the other members
 
-	Cluster layout.ClusterID `json:"cluster,omitzero"` // older releases leave it out
+	Cluster layout.ClusterID `json:"cluster,omitzero"` // zero if the responding node runs an older release
 	Node    layout.NodeID    `json:"node"`
-	Peer    string           `json:"peer"`        // where others reach the node that answers
-	Gossip  int              `json:"gossip_port"` // at the host at which the guest has reached it
+	Peer    string           `json:"peer"`        // the peer address that the responding node advertises
+	Gossip  int              `json:"gossip_port"` // the responding node's gossip port
 }
 
-// Codes of refusals.
+// These are the error codes with which HandleInvited refuses a request.
 const (
-	refusalLate = "ended" // the invitation
-	refusalWait = "wait"  // and ask again
+	refusalLate = "ended" // the token has expired
+	refusalWait = "wait"  // the caller should try again
 )
 
-// HandleInvited answers a guest.
+// HandleInvited serves a machine that has presented a valid join token, which expires at until. b is a
+// tokenRequest, and the result is a joinDetails, both encoded as JSON.
 func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([]byte, error) {
 	var g tokenRequest
 	if err := json.Unmarshal(b, &g); err != nil {
@@ -89,7 +94,7 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	}
 	err := member.registry.Require(metadata.Version3)
 	if err == nil {
-		_, err = member.registry.Members(ctx) // a remnant lets nobody in
+		_, err = member.registry.Members(ctx) // a linearizable read, so a node without quorum refuses
 	}
 	if err == nil && g.Elsewhere {
 		err = member.moveTo(ctx)
@@ -107,9 +112,12 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	return json.Marshal(h)
 }
 
-// moveTo has a node that is alone tell others the address at which a guest has reached
-// it, if it took another for its own: it started before its network, or has several. For
-// that it is opened again, and returns an error.
+// adoptContactedAddress changes the node's advertised address to the local address on which the current request
+// arrived. The node may have detected the wrong address if it started before its network was up, or if it has
+// several networks.
+//
+// It does nothing unless the node is the only member and the advertise setting is empty. If it changes the
+// address, it reopens the node and returns an error that wraps ErrMoved. The joining machine then tries again.
 func (mb *Member) moveTo(ctx context.Context) error {
 	addr, _ := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	self, _ := mb.cfg.Calls.Gossip.Member(mb.cfg.Dir.self)
@@ -124,4 +132,5 @@ func (mb *Member) moveTo(ctx context.Context) error {
 	return err
 }
 
+// ErrMoved reports that the node has saved a new address, and must be reopened to advertise it.
 var ErrMoved = errors.New("the node's address has changed")

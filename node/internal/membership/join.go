@@ -14,13 +14,17 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// A new node joins a cluster in two steps. First it asks whether its name is free.
-// If there was a node of that name whose data is still needed, the new one is more
-// likely that one without its drive: it waits for OutGrace, unless an operator
-// gives the old store up, and writes nothing meanwhile. Then it keeps its identity and
-// asks to be let in.
+// A new node joins a cluster in two steps.
+//
+// First, it asks a member whether its name is free. If an offline node has that name and holds data that is still
+// needed, the "new" node is probably that same node, started without its drive mounted. It then writes nothing,
+// and waits until the out_grace period has passed or an operator marks the old drives dead.
+//
+// Second, it saves its identity and asks to join. This gives it the cluster ID. Member.Join adds it to the Raft
+// configuration later, when its registry is open.
 
-// joinOne joins the cluster of the formed members.
+// joinOne makes one attempt to join the cluster of the nodes in formed, which must not be empty. If the node has
+// to wait, joinOne records the reason and returns nil.
 func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error {
 	for _, m := range formed[1:] {
 		if m.Cluster != formed[0].Cluster {
@@ -55,7 +59,8 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 	return nil
 }
 
-// requestJoin asks a member to let this node in, if its name is free.
+// requestJoin performs both steps with the member m. If the name check fails, it returns the reply to that check.
+// It skips the check once the node has waited f.grace for an offline node of the same name.
 func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formReply, error) {
 	if f.knownFrom.IsZero() || time.Since(f.knownFrom) < f.grace {
 		reply, err := f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, Name: f.name, Generation: 1})
@@ -66,14 +71,17 @@ func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formRepl
 			return reply, err
 		}
 	}
-	// From here on the others may know the node, so it must keep its ID.
+	// The other nodes may remember this node's ID from now on, so the ID must survive a restart. An empty change
+	// saves the identity.
 	if err := f.change(layout.ClusterID{}, func(*datadir.Identity) {}); err != nil {
 		return formReply{}, err
 	}
 	return f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, New: true, Generation: f.Identity().CurrentGeneration()})
 }
 
-// checkName answers whether a new node may have a name.
+// checkName handles the name check of a joining node. It sets Known in the reply if another node with that name
+// still has a needed drive, and Free otherwise. It also sets Taken with Free if the registry lists any other node
+// with that name.
 func (mb *Member) checkName(ctx context.Context, name string, asks layout.NodeID) (formReply, error) {
 	t, err := mb.registry.Topology(ctx)
 	if err != nil {
@@ -92,7 +100,8 @@ func (mb *Member) checkName(ctx context.Context, name string, asks layout.NodeID
 	return formReply{Free: true, Taken: nameTaken(t, name, asks)}, nil
 }
 
-// missed reports whether a store of a node is in use, or has what others still need.
+// hasNeededDrive reports whether node has a drive that is in service or draining, or a drive that is marked out
+// but whose data has not all been moved to other drives.
 func missed(t metadata.Topology, slots map[layout.StoreID]plan.SlotCount, node layout.NodeID) bool {
 	return slices.ContainsFunc(t.Stores, func(s metadata.Store) bool {
 		if s.Node != node {

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// add adds a node that starts with an empty directory.
+// add starts a node with an empty data directory in the simulation. formWorld is defined in bootstrap_test.go.
 func (w *formWorld) add(name string, expect int, before string) *formNode {
 	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, before: before, grace: time.Minute}
 	w.nodes = append(w.nodes, n)
@@ -25,7 +25,8 @@ func (w *formWorld) add(name string, expect int, before string) *formNode {
 	return n
 }
 
-// steps has all nodes look around and act, some rounds in turn.
+// steps runs the given number of rounds. In each round, every running node refreshes its view of gossip and takes
+// one step.
 func (w *formWorld) steps(t *testing.T, rounds int) {
 	t.Helper()
 	for range rounds {
@@ -47,8 +48,8 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 	tests := []struct {
 		name   string
 		expect []int
-		before string // of the first node
-		says   string // the first node, of what it waits for
+		before string // the evidence of previous use that the first node finds
+		says   string // part of the reason that the first node gives for waiting
 	}{
 		{"one with seeds", []int{0}, "", "waiting to join a cluster at others"},
 		{"several with seeds", []int{0, 0, 0}, "", "waiting to join a cluster at others"},
@@ -71,7 +72,8 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 			if got := w.nodes[0].f.waits.text; !strings.Contains(got, tc.says) {
 				t.Errorf("node1 %s; want %q", got, tc.says)
 			}
-			// An operator's word makes one cluster of all that are there.
+			// A manual bootstrap forms one cluster from all online nodes, but is refused if a node has already
+			// proposed a cluster.
 			first := w.nodes[0]
 			first.look()
 			err := first.f.requestBootstrap(first.seen, false)
@@ -95,9 +97,10 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 	}
 }
 
-// Those that only join have no part in founding, and do not keep others from it.
+// A node that is configured only to join takes no part in a bootstrap, and does not prevent the other nodes from
+// bootstrapping.
 func TestOthersFoundWhatANodeJoins(t *testing.T) {
-	for range 20 { // IDs are random, and the lowest proposes
+	for range 20 { // repeat, because the random node IDs determine which node proposes
 		w := calmWorld(t)
 		for _, name := range []string{"node1", "node2", "node3"} {
 			w.add(name, 3, "")
@@ -127,7 +130,8 @@ func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
 	})
 }
 
-// An emptied node of a name that is missed may be one without its drive.
+// A new node must wait if it has the name of an offline node that holds needed data, because it may be that node
+// with its drive unmounted.
 func TestAKnownNameWaits(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		w := calmWorld(t)
@@ -135,7 +139,7 @@ func TestAKnownNameWaits(t *testing.T) {
 		w.steps(t, 3)
 		member.missed = layout.NewNodeID()
 		back := w.add("node4", 0, "node4 was here")
-		back.disk.Version = 1 // which is kept with the identity only
+		back.disk.Version = 1 // saving the identity would overwrite this value
 		fresh := back.disk
 		for range 50 {
 			w.steps(t, 1)
@@ -156,13 +160,13 @@ func TestAKnownNameWaits(t *testing.T) {
 			t.Error("it did not join after the grace period")
 		}
 
-		back.missed = member.missed // they have one registry
+		back.missed = member.missed // both members share one registry, so they give the same reply
 		other := w.add("node5", 0, "")
 		w.steps(t, 2)
 		if other.disk.Formed {
 			t.Error("another joined while its name was missed")
 		}
-		member.missed, back.missed = layout.NodeID{}, layout.NodeID{} // an operator gave the store up
+		member.missed, back.missed = layout.NodeID{}, layout.NodeID{} // an operator marked the old drive dead
 		w.steps(t, 2)
 		if !other.disk.Formed {
 			t.Error("it did not join once its name was free")
@@ -189,8 +193,8 @@ func TestTwoClustersAreToldApart(t *testing.T) {
 	}
 }
 
-// TestAnyOrderMakesOneCluster starts nodes of every kind, and empties, adds and
-// stops some, before, while and after a cluster is founded. There must never be two.
+// TestAnyOrderMakesOneCluster randomly starts, stops and wipes nodes before, during and after a bootstrap. Some
+// nodes may bootstrap, and the others only join. Two clusters must never exist at the same time.
 func TestAnyOrderMakesOneCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -201,13 +205,13 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 		w := newFormWorld(rnd, 0, 0)
 		names := []string{"node1", "node2", "node3", "node4", "node5", "node6"}
 		expect := 2 + rnd.IntN(3)
-		settings := func(name string) int { // of the first nodes; others are added later
+		settings := func(name string) int { // returns bootstrap_expect, which only the first nodes set
 			if slices.Index(names, name) < expect {
 				return expect
 			}
 			return 0
 		}
-		had := map[string]string{} // traces
+		had := map[string]string{} // simulates the trace files, which survive a wipe; keyed by node name
 		for step := range 150 {
 			name := names[rnd.IntN(len(names))]
 			i := slices.IndexFunc(w.nodes, func(n *formNode) bool { return n.disk.Name == name })
@@ -223,7 +227,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 			case 0:
 				n.up = false
 				continue
-			case 1: // emptied, or its drive is not there
+			case 1: // the data directory is wiped, or its drive is not mounted
 				n.up = false
 				n.disk, n.before = datadir.Identity{Node: layout.NewNodeID(), Name: name}, had[name]
 				continue

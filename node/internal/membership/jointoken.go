@@ -18,8 +18,12 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Accept asks the node at an address, which may be a URL, for what a token lets it give
-// away: see Config.Invitation.
+// Accept is the joining machine's side of a join token; invite.go has the cluster's side. It presents token to the
+// node at address, which may be a URL. It returns the cluster's secrets and seeds, for use as
+// node.Config.Invitation.
+//
+// Accept retries for up to acceptTimeout if the node asks it to wait. If the node is not reachable at the address
+// that it advertises, Accept tells the node so, and the node may restart with a corrected address.
 func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error) {
 	addr, err := parsePeer(address)
 	if err != nil {
@@ -31,7 +35,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	var told error // to wait, and why
+	var told error // the last refusalWait error, or nil if there was none
 	for elsewhere := false; ; {
 		h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 		remote := (*peer.RemoteError)(nil)
@@ -57,9 +61,9 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 }
 
-// InvitingCluster asks the node at an address which cluster a join token is for. A restored cluster
-// has the secret of the original, so IssuedToken cannot tell the two apart. The ID is zero if that
-// node runs an older release.
+// InvitingCluster presents a join token to the node at address, and returns the ID of that node's cluster. The ID
+// is zero if the node runs an older release. The token alone does not identify the cluster, because a cluster that
+// was restored from a backup has the same secret as the original.
 func InvitingCluster(ctx context.Context, address, token string) (layout.ClusterID, error) {
 	addr, errAddr := parsePeer(address)
 	i, errToken := peer.ParseInvitation(token)
@@ -75,9 +79,10 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 	return h.Cluster, nil
 }
 
-// acceptTimeout bounds the whole of it.
+// acceptTimeout is the timeout for a call to Accept or InvitingCluster, including retries.
 const acceptTimeout = 20 * time.Second
 
+// explainRefusal converts an error from presenting a join token into a message for the operator.
 func explainRefusal(err error) error {
 	var remote *peer.RemoteError
 	switch {
@@ -91,7 +96,9 @@ func explainRefusal(err error) error {
 	return err
 }
 
-// reach makes sure that the node is also reached where it tells others that it is.
+// checkAdvertisedAddress checks that the node that responded at addr is also reachable at h.Peer, the address that
+// it advertises to other nodes. It sends a formDuplicate request, because the reply contains the responder's node
+// ID.
 func (h joinDetails) reach(ctx context.Context, addr string) error {
 	if h.Peer == addr {
 		return nil
@@ -104,7 +111,7 @@ func (h joinDetails) reach(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = peers.Close() }() // never fails
+	defer func() { _ = peers.Close() }() // Close never fails
 	reply, err := calls.JSON[formRequest, formReply](ctx, formRequest{Kind: formDuplicate, Node: self}, func(ctx context.Context, b []byte) ([]byte, error) {
 		return peers.CallAddr(ctx, h.Peer, calls.Form, b)
 	})
@@ -114,11 +121,12 @@ func (h joinDetails) reach(ctx context.Context, addr string) error {
 	if err == nil {
 		err = errors.New("a different node responds at that address")
 	}
-	host, _, _ := net.SplitHostPort(addr) // it was dialled
+	host, _, _ := net.SplitHostPort(addr) // addr is valid, because it has been dialed
 	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, h.Peer, err, host)
 }
 
-// parsePeer reads the address of a peer listener, which people also write as a URL.
+// parsePeer converts the address of a node's peer listener to host:port form. The address may omit the port, and
+// may be written as a URL.
 func parsePeer(address string) (string, error) {
 	if _, rest, ok := strings.Cut(address, "://"); ok {
 		address = strings.TrimSuffix(rest, "/")
@@ -134,5 +142,5 @@ func parsePeer(address string) (string, error) {
 	return net.JoinHostPort(u.Hostname(), port), nil
 }
 
-// defaultPeerPort is that of Config.PeerListen.
+// defaultPeerPort is the port in the default value of the peer_listen setting.
 const defaultPeerPort = "7071"

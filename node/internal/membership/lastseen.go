@@ -12,22 +12,25 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// Every node remembers the address, drives and last-seen time of the others in peers.json, so
-// that an operator can locate a node that is down.
+// Every node stores the address, drives and last-seen time of each other node in peers.json, so that an operator
+// can locate a node that is down. This file has the helpers for drives and last-seen times. KeepPeers, in
+// peers.go, is the loop that calls them.
 
 const (
-	// seenInterval is how often the last-seen times of running nodes are saved. The time of a
-	// node that goes down is saved at once.
+	// seenInterval is how often the last-seen times of running nodes are saved. When a node goes down, its
+	// last-seen time is saved immediately.
 	seenInterval = 5 * time.Minute
-	// drivesAsked is how many nodes are asked for their drives in one peersInterval.
+	// maxDriveQueries is the maximum number of nodes that one call to learnDrives asks for their drives.
 	drivesAsked = 16
 )
 
-// DriveLister asks a node for its drives. It returns nil if the node does not respond or has not opened them.
+// DriveLister asks a node for its drives. It returns nil if the node does not respond or has not opened its drives
+// yet.
 type DriveLister func(context.Context, layout.NodeID) *[]datadir.PeerDrive
 
-// learnDrives fills in the drives of running peers. It asks a peer once after either node has
-// started, and again when its number of drives changes; asked has that number for each peer.
+// learnDrives sets the Drives field of the running nodes in peers. It asks a peer once after this node or the peer
+// has started, and again whenever gossip shows a different number of drives for the peer. asked is kept between
+// calls, and holds the number of drives that each peer had when it last responded.
 func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked map[layout.NodeID]int, drivesOf DriveLister) {
 	var due []*datadir.Peer
 	var announced []int
@@ -45,7 +48,8 @@ func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked m
 	}
 }
 
-// storedPeers returns peers without the fields that the cluster version does not allow on disk.
+// storedPeers returns peers in the form in which they may be saved. Before cluster version 7, the format of
+// peers.json has no last-seen times or drives.
 func (mb *Member) storedPeers(peers []datadir.Peer) []datadir.Peer {
 	if mb.registry.Version() >= metadata.Version7 {
 		return peers
@@ -57,8 +61,9 @@ func (mb *Member) storedPeers(peers []datadir.Peer) []datadir.Peer {
 	return peers
 }
 
-// samePeers reports whether peers need not be saved again. If they were saved recently, a later
-// last-seen time of a running node is no reason to.
+// samePeers reports whether now equals saved, so that peers.json need not be written. If recently is true, the
+// file was written less than seenInterval ago, and samePeers ignores changes to the last-seen times of running
+// nodes.
 func (mb *Member) samePeers(now, saved []datadir.Peer, recently bool) bool {
 	return slices.EqualFunc(now, saved, func(a, b datadir.Peer) bool {
 		if _, alive := mb.cfg.Calls.Gossip.Member(a.Node); alive && recently && !b.Seen.IsZero() {
@@ -68,7 +73,8 @@ func (mb *Member) samePeers(now, saved []datadir.Peer, recently bool) bool {
 	})
 }
 
-// HandleOffline returns the known peers that are down.
+// HandleOffline returns the known peers that gossip does not show as alive. Other nodes call it to report on
+// offline nodes.
 func (a *Agent) HandleOffline(context.Context, layout.NodeID, struct{}) (offline []datadir.Peer, _ error) {
 	if known := a.cfg.Dir.knownPeers.Load(); known != nil {
 		for _, p := range *known {

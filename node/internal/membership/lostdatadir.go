@@ -15,23 +15,28 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// A node with an empty data directory and used drives has lost that directory. It never joins as
-// a new node. It asks the cluster which node the drives belong to, saves that identity with the
-// next generation of the registry, and is opened again. From there it is like a node that
-// discarded a damaged registry (rejoin.go): it joins without a vote and resyncs.
+// If a node's data directory is empty but its other drives have been used, the node has lost its data directory.
+// Such a node never joins as a new node. Instead it reclaims its identity: it asks the cluster which node owns the
+// drives, saves that node's identity, and is reopened.
 //
-// Saving node.json is the only step, so a crash leaves either no identity or a complete one.
+// The saved identity has the next generation, the number that identifies a node's copy of the registry. The node
+// therefore continues as if it had discarded a damaged registry (see rejoin.go): it joins as a non-voter and
+// resyncs.
+//
+// The only write is that of node.json, so a crash leaves either no identity or a complete one.
 
-// ErrReclaimed ends a node that must be opened again to use the identity of its drives.
+// ErrReclaimed reports that the node has recovered its identity from its drives, and must be reopened to use it.
 var ErrReclaimed = errors.New("the node recovered its identity from its drives")
 
-// ownersReply answers formOwners.
+// ownersReply is the response to a formOwners request. Besides the owners of the drives, it has the cluster
+// version, and the IDs of the clusters from which this cluster was restored (Predecessors).
 type ownersReply struct {
 	Owners       []driveOwner       `json:"owners,omitempty"`
 	Version      metadata.Version   `json:"version"`
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
 
-	// The holds of the member that replies. The asking node has lost its own.
+	// RestoreHold and GCPausedUntil stop a node from deleting chunks. They are stored in node.json, which the
+	// requesting node has lost, so it copies them from the responding member.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 }
@@ -40,8 +45,8 @@ type ownersReply struct {
 type driveOwner struct {
 	Node       layout.NodeID        `json:"node"`
 	Name       string               `json:"name"`
-	Generation metadata.Generation  `json:"generation"` // the latest that is known
-	Drives     []datadir.KnownStore `json:"drives"`     // all of them, without directories
+	Generation metadata.Generation  `json:"generation"` // the owner's generation in the Raft configuration, or 1
+	Drives     []datadir.KnownStore `json:"drives"`     // all of the owner's drives; their Dir fields are empty
 	Removed    bool                 `json:"removed,omitempty"`
 	Online     bool                 `json:"online,omitempty"`
 }
@@ -50,7 +55,7 @@ func (o driveOwner) has(store layout.StoreID) bool {
 	return slices.ContainsFunc(o.Drives, func(k datadir.KnownStore) bool { return k.Store == store })
 }
 
-// findOwners answers formOwners. Its reads are linearizable, so it needs a quorum.
+// findOwners handles a formOwners request. Its reads are linearizable, so it needs a quorum.
 func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*ownersReply, error) {
 	t, err := mb.registry.Topology(ctx)
 	if err != nil {
@@ -83,7 +88,8 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 	return reply, nil
 }
 
-// reclaim takes the identity of the node that f.drives belong to, or says why it waits.
+// reclaim saves the identity of the node that owns f.drives, and returns ErrReclaimed. If that is not possible
+// yet, it records the reason and returns nil.
 func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error {
 	id, err := f.identityOfDrives(ctx, formed)
 	if err != nil {
@@ -98,6 +104,8 @@ func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error 
 	return ErrReclaimed
 }
 
+// identityOfDrives asks the nodes in formed which node owns f.drives, and returns the identity that this process
+// must save to become that node.
 func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Member) (id datadir.Identity, err error) {
 	if err := datadir.CheckMounted(f.dataDir); err != nil {
 		return id, err
@@ -106,7 +114,8 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	if err != nil {
 		return id, err
 	}
-	// A restored cluster and its original know the same drives, so the label must match too.
+	// A restored cluster and its original have the same drive IDs in their registries. Use only the drives that
+	// are labeled with the ID of this cluster, or of a cluster from which it was restored.
 	drives := slices.DeleteFunc(slices.Clone(f.drives), func(d datadir.UsedDrive) bool {
 		return d.Cluster != formed[0].Cluster && !slices.Contains(reply.Predecessors, d.Cluster)
 	})
@@ -127,8 +136,9 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	return id, id.CheckVersion()
 }
 
-// askOwners asks every member, because holds and predecessors are not in the registry: a member
-// that joined after a restore knows neither.
+// askOwners sends a formOwners request to every node in formed, and merges the replies. One reply is not enough,
+// because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry. A member
+// that joined after a restore does not have them.
 func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}
 	for _, d := range f.drives {
@@ -157,7 +167,8 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 	return all, nil
 }
 
-// chooseOwner returns the one node that drives belong to, if this process may become it.
+// chooseOwner returns the candidate that owns drives. It returns an error unless there is exactly one such node
+// and this process may take over its identity.
 func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDrive) (owner driveOwner, err error) {
 	var found []string
 	for _, o := range candidates {

@@ -16,7 +16,8 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// reclaimWorld is node "a" with an empty data directory and one of its two drives, and one member.
+// reclaimWorld simulates node "a", which has lost its data directory and still has one of its two drives. It can
+// reach one member of its cluster, which responds with reply and err.
 type reclaimWorld struct {
 	formation
 	member cluster.Member
@@ -80,7 +81,8 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 	}
 }
 
-// The settings ask for a new cluster, and there is no trace file, as in a container.
+// A node with used drives must refuse to bootstrap even if its settings allow a bootstrap. The drives are the only
+// evidence of previous use here: there is no trace file outside the data directory, as is usual in a container.
 func TestUsedDrivesPreventABootstrap(t *testing.T) {
 	n := &Agent{cfg: Config{Dir: &Dir{cfg: DirConfig{Path: t.TempDir()}}}, formation: &newReclaimWorld(t).formation}
 	n.formation.before = n.previousUse()

@@ -12,7 +12,9 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// FoundCluster implements admin.Service.
+// FoundCluster implements "partctl cluster bootstrap". It bootstraps a new cluster from all nodes that are online,
+// and waits until the cluster has formed. With dryRun, it only checks that a bootstrap is allowed, and lists the
+// nodes.
 func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, error) {
 	f, members := a.formation, a.cfg.Calls.Gossip.Members()
 	founding := admin.Founding{Before: f.before}
@@ -33,15 +35,15 @@ func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, 
 	return founding, nil
 }
 
-// bootstrapTimeout is how long an operator waits for a cluster that was wanted.
+// bootstrapTimeout is how long FoundCluster waits for the cluster to form.
 const bootstrapTimeout = 20 * time.Second
 
-// requestBootstrap has the node propose a cluster to all that are there, unless there is
-// one, or may be.
+// requestBootstrap sets f.manual, which makes formation.run propose a cluster to all online nodes. It refuses if
+// any of members already belongs to a cluster, or is bound to another node's proposal.
 func (f *formation) requestBootstrap(members []cluster.Member, dryRun bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	proposed := layout.ClusterID{} // by this node
+	proposed := layout.ClusterID{} // this node's own proposal, if it has one
 	if f.id.Proposer == f.self {
 		proposed = f.id.Cluster
 	}

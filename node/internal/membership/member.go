@@ -15,33 +15,36 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Member is the part of membership that needs an open registry. It is safe for concurrent use.
+// Member provides the membership operations that need an open registry, such as joining the Raft configuration and
+// registering the node. It is safe for concurrent use.
 type Member struct {
 	*Agent
 	registry *metadata.Raft
 	attempts *object.Attempts
 	drives   func(context.Context) ([]metadata.Store, error)
 
-	registered atomic.Uint32 // the first incarnation of this process, or 0
+	registered atomic.Uint32 // the first incarnation of this process, or 0; see takeIncarnation
 }
 
-// NewMember returns the Member for a registry that OpenRegistry has opened. When the node registers,
-// the Member calls drives for the drives to register, and passes the new incarnation to attempts.
+// NewMember returns the Member for a registry that OpenRegistry has opened. When the node registers itself, the
+// Member calls drives to list the drives to register, and passes the node's new incarnation number to attempts.
 func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, drives func(context.Context) ([]metadata.Store, error)) *Member {
 	return &Member{Agent: a, registry: registry, attempts: attempts, drives: drives}
 }
 
-// Activate makes the Agent answer the requests that need the registry, such as those of joining nodes.
+// Activate lets the Agent serve the requests that need the registry, such as join requests.
 func (mb *Member) Activate() { mb.member.Store(mb) }
 
-// takeIncarnation registers this start of the node and its stores, however long
-// that takes, once the node's registry has caught up. Until then the node coordinates no PUT.
+// takeIncarnation records this start of the node and its drives in the registry, and obtains a new incarnation: a
+// number that makes the IDs of this process's upload attempts unique. The node cannot coordinate a PUT until then.
+// takeIncarnation retries for as long as the registry is unavailable.
 func (mb *Member) takeIncarnation(ctx context.Context) error {
 	start := metadata.StartNode{Request: layout.NewRequestID(), Node: mb.cfg.Dir.self, Name: mb.formation.name, Zone: mb.cfg.Zone}
 	for {
-		// A node with drives that count has a copy of the registry that does.
+		// This linearizable read waits until the local registry has caught up. A node therefore has a current copy
+		// of the registry before its drives are registered.
 		_, err := mb.registry.Members(ctx)
-		if err == nil && start.Stores == nil { // a repeated request must not change
+		if err == nil && start.Stores == nil { // a retry must send the same request
 			start.Stores, err = mb.drives(ctx)
 		}
 		var inc layout.Incarnation
@@ -63,11 +66,12 @@ func (mb *Member) takeIncarnation(ctx context.Context) error {
 	}
 }
 
-// Join makes sure that Raft's configuration has this node: a node
-// that joins a cluster, or was not among its first voters, asks to be added. A
-// node that an operator removed stays as it is, and serves its chunks.
+// Join makes sure that this node is in the Raft configuration. A node that is new, was not among the first voters,
+// or has discarded its registry asks to be added. If an operator has removed the node, the requests are refused
+// until ctx ends, and the node continues to serve its chunks.
 func (mb *Member) Join(ctx context.Context) error {
-	// Not only in the log of a leader that is lost by now.
+	// An accepted request is not enough, because the leader may fail before the change is replicated. Wait until
+	// the change appears in the local Raft configuration.
 	added := func(bool) bool { return mb.isMember() }
 	if !mb.isMember() && !mb.joinAs(ctx, mb.cfg.Dir.Identity().CurrentGeneration(), added) {
 		return nil
@@ -75,8 +79,9 @@ func (mb *Member) Join(ctx context.Context) error {
 	return mb.finishRejoin(ctx)
 }
 
-// joinAs asks for this node to be added as a generation until it is, which added says
-// when it has heard whether somebody accepted. It returns false if ctx ends before.
+// joinAs repeatedly asks the cluster to add this node with the given generation, the number that identifies the
+// node's copy of the registry. After each successful call to askToJoin, it calls added with the result, and
+// returns true if added does. It returns false if ctx ends first.
 func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, added func(accepted bool) bool) bool {
 	for removed := false; ; {
 		accepted, err := a.askToJoin(ctx, generation)
@@ -95,8 +100,8 @@ func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, adde
 	}
 }
 
-// askToJoin asks members of the cluster, until one has seen to it, to add this
-// node as a generation.
+// askToJoin asks the other members in turn to add this node with the given generation, and stops at the first
+// member that accepts. It returns metadata.ErrRemoved if an operator has removed the node.
 func (a *Agent) askToJoin(ctx context.Context, generation metadata.Generation) (accepted bool, err error) {
 	var errs []error
 	for _, m := range a.cfg.Calls.Gossip.Members() {
@@ -116,6 +121,7 @@ func (a *Agent) askToJoin(ctx context.Context, generation metadata.Generation) (
 	return false, errors.Join(errs...)
 }
 
+// isMember reports whether the local Raft configuration contains this node with its current generation.
 func (mb *Member) isMember() bool {
 	generation := mb.cfg.Dir.Identity().CurrentGeneration()
 	return slices.ContainsFunc(mb.registry.Status().Servers, func(s metadata.Server) bool {
@@ -129,7 +135,7 @@ func (mb *Member) IsAlone() bool {
 	return len(servers) == 1 && servers[0].Node == mb.cfg.Dir.self
 }
 
-// addMember answers another node's formJoin.
+// addMember handles a formJoin request by adding the node to the Raft configuration.
 func (mb *Member) addMember(ctx context.Context, node layout.NodeID, generation metadata.Generation) (formReply, error) {
 	err := mb.registry.AddMember(ctx, node, generation)
 	if errors.Is(err, metadata.ErrRemoved) {
@@ -138,10 +144,10 @@ func (mb *Member) addMember(ctx context.Context, node layout.NodeID, generation 
 	return formReply{Accepted: err == nil, Cluster: mb.cfg.Dir.Cluster()}, err
 }
 
-// List asks the own registry, and where that cannot tell, because the node
-// has left it, another node's.
+// List returns the members of the registry. It asks the other nodes if this node is no longer a member, or if the
+// local registry is unavailable.
 func (mb *Member) List(ctx context.Context) (m metadata.Members, err error) {
-	if mb.isMember() { // as far as it knows
+	if mb.isMember() { // according to the local copy, which may be out of date
 		own, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 		defer cancel()
 		m, err = mb.registry.Members(own)
@@ -162,6 +168,7 @@ func (mb *Member) List(ctx context.Context) (m metadata.Members, err error) {
 	return m, fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)
 }
 
+// HandleMembers returns the members of the registry to another node, which asks for them in List.
 func (mb *Member) HandleMembers(ctx context.Context, _ layout.NodeID, _ struct{}) (metadata.Members, error) {
 	return mb.registry.Members(ctx)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// A node minVersions only what its program knows, to its own cluster, and nothing new while
-// an operator holds the version.
+// A node accepts a minimum version only from its own cluster, and only if its release supports that version. While
+// an operator has set an upgrade hold, the node refuses versions that the cluster has not reached yet.
 func TestWhichMinimumVersionsANodeAccepts(t *testing.T) {
 	own, other := layout.ClusterID{1}, layout.ClusterID{2}
 	ask := formRequest{Kind: formMinVersion, Cluster: own, Version: metadata.Version2}

@@ -17,25 +17,29 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// A new node without the setting "name" is named after its host. That name is provisional until
-// the node has registered: if another node has it, the node appends the start of its own ID, saves
-// the result and is opened again. It checks gossip, asks the member that lets it join, and
-// checks the registry before and after it registers. Of two nodes that register one name at
-// the same time, at least the later one sees the other.
+// A new node without a "name" setting is named after its host. That name is provisional until the node has
+// registered in the registry. If another node has the same name, the new node appends the first digits of its ID,
+// saves the new name and is reopened.
+//
+// The node checks for a conflict in gossip, in the reply to its join request, and in the registry both before and
+// after it registers. If two nodes register the same name concurrently, the last check ensures that at least the
+// later node sees the conflict.
 
-// ErrRenamed ends a node that must be opened again to use its new name.
+// ErrRenamed reports that the node has saved a new name, and must be reopened to use it.
 var ErrRenamed = errors.New("the node was renamed")
 
-// nameSuffix is how many digits of its ID make a node's name unique.
+// nameSuffix is how many digits of the node ID are appended to make a name unique.
 const nameSuffix = 8
 
 var (
 	usableHost = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]*$`)
-	// These identify no machine: localhost, the start of an IP address, a container ID.
+	// uselessHost matches names that do not identify a machine: localhost, the first number of an IP address, and
+	// container IDs.
 	uselessHost = regexp.MustCompile(`^((ip6-)?localhost[46]?|[0-9]+|[0-9a-f]{12})$`)
 )
 
-// nameOfHost returns the node name for a host name, or "" if it would not identify a machine.
+// nameOfHost derives a node name from a host name, short enough for rename to append its suffix. It returns "" if
+// the result would be invalid or would not identify a machine.
 func nameOfHost(host string) string {
 	name, _, _ := strings.Cut(strings.ToLower(host), ".")
 	if !usableHost.MatchString(name) || uselessHost.MatchString(name) {
@@ -44,10 +48,11 @@ func nameOfHost(host string) string {
 	return name[:min(len(name), cluster.MaxNameLength-1-nameSuffix)]
 }
 
-// nameAfterHost names a new node after its host, and reports whether the node has that name
-// by default. A node in the directory of an earlier one keeps the name of that one.
+// nameAfterHost sets id.Name from the host name if the node is new and has no configured name. It reports whether
+// the node has this default name. It leaves id.Name unchanged if a trace file (see unmounted.go) shows that
+// another node used the directory before, because the new node inherits that node's name.
 func (d *Dir) nameAfterHost(id *datadir.Identity) bool {
-	host, _ := os.Hostname() // "" if it fails
+	host, _ := os.Hostname() // host is empty after an error
 	name := nameOfHost(host)
 	if d.cfg.Name != "" || name == "" {
 		return false
@@ -76,12 +81,14 @@ func (f *formation) rename() error {
 	return ErrRenamed
 }
 
-// nameTaken reports whether the registry knows another node of a name, even a removed one.
+// nameTaken reports whether the registry lists a node other than self with the given name, even a node that has
+// been removed.
 func nameTaken(t metadata.Topology, name string, self layout.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.Name == name && m.ID != self })
 }
 
-// Register is takeIncarnation, but gives up a provisional name that is taken.
+// Register records this start of the node in the registry, after which the node can accept uploads. If the node's
+// provisional name turns out to be taken, Register saves a unique name and returns ErrRenamed.
 func (mb *Member) Register(ctx context.Context) error {
 	known := func(t metadata.Topology) bool {
 		return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == mb.cfg.Dir.self })
@@ -92,7 +99,7 @@ func (mb *Member) Register(ctx context.Context) error {
 	switch t, err := mb.awaitTopology(ctx); {
 	case err != nil:
 		return err
-	case known(t): // the local copy was resyncing
+	case known(t): // the node has registered before, but the local copy had not caught up
 		return mb.takeIncarnation(ctx)
 	case nameTaken(t, mb.formation.name, mb.cfg.Dir.self):
 		return mb.formation.rename()
@@ -107,7 +114,8 @@ func (mb *Member) Register(ctx context.Context) error {
 	return err
 }
 
-// awaitTopology reads the current topology as soon as the registry is available.
+// awaitTopology returns the cluster's nodes and drives from a linearizable read. It retries while the registry is
+// unavailable.
 func (mb *Member) awaitTopology(ctx context.Context) (metadata.Topology, error) {
 	for {
 		t, err := mb.registry.Topology(ctx)

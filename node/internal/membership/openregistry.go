@@ -14,12 +14,13 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// OpenRegistry opens the node's copy of the registry. It first creates an empty copy for a new node or
-// a new generation, or rebuilds a damaged one. On the node that proposed the cluster, it also bootstraps Raft.
+// OpenRegistry opens the node's copy of the registry. It first creates an empty copy if the node is new or has
+// discarded its previous copy, or rebuilds a copy that is damaged. On the node that proposed the cluster, it also
+// bootstraps Raft.
 //
-// It fills in the fields of cfg that follow from the node's identity. firstDrive is the drive that a
-// new node has created in its data directory, or zero. The caller must close the registry if it is not
-// nil, even if there is an error.
+// OpenRegistry fills in the fields of cfg that depend on the node's identity. incoming accepts Raft connections
+// from other nodes. firstDrive is the ID of the drive that a new node has created in its data directory, or zero.
+// If the returned registry is not nil, the caller must close it, even if there is an error.
 func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming net.Listener, firstDrive layout.StoreID) (*metadata.Raft, error) {
 	id, versions := a.cfg.Dir.Identity(), &minVersions{agent: a}
 	cfg.Dir, cfg.Existing = filepath.Join(a.cfg.Dir.cfg.Path, datadir.RegistryDir), true
@@ -47,8 +48,9 @@ func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming 
 	return registry, a.cfg.Dir.Update(func(id *datadir.Identity) { id.Bootstrapped = true })
 }
 
-// RecordFailure records in node.json what the next start must do with the registry, after the node has
-// ended with err: rebuild it, or discard it. registry is nil if it was never opened.
+// RecordFailure is called when the node stops with err. If err means that the registry is damaged or stale,
+// RecordFailure records in node.json that the next start must rebuild or discard it. registry is nil if it was
+// never opened.
 func (a *Agent) RecordFailure(registry *metadata.Raft, err error) error {
 	switch {
 	case a.keepsDamaged(registry, err):
@@ -59,11 +61,14 @@ func (a *Agent) RecordFailure(registry *metadata.Raft, err error) error {
 	return nil
 }
 
-// RunRegistry runs the registry. After a fault of its disk, the node stays as
-// it is, without a registry but with its store, until the disk is well; after an
-// entry that it cannot read, until it is upgraded; with another history than
-// the others, until an operator decides; and with an earlier copy, until the others
-// fill another.
+// RunRegistry runs the registry until ctx ends or the registry fails. After the following failures, it does not
+// return at once, so that the node keeps serving its chunks without a registry:
+//
+//   - If this release cannot read a log entry, the node waits to be upgraded.
+//   - If this copy and the other nodes' copies have diverged, the node waits for an operator.
+//   - If this copy is stale (it lacks changes that the node had acknowledged), the node waits until the cluster
+//     allows it to resync.
+//   - If the registry's disk fails, the node waits until the disk works again.
 func (mb *Member) RunRegistry(ctx context.Context) error {
 	err := mb.registry.Run(ctx)
 	if errors.Is(err, metadata.ErrNewer) {
@@ -85,23 +90,24 @@ func (mb *Member) RunRegistry(ctx context.Context) error {
 	return mb.awaitDisk(ctx, err)
 }
 
-// raftStreams carries Raft over the peer listener.
+// raftStreams is the transport for Raft connections, which use the node-to-node (peer) protocol.
 type raftStreams struct {
 	net.Listener
 	client *peer.Client
 }
 
 func (s raftStreams) Dial(node layout.NodeID, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout) // Raft has no context to give
+	ctx, cancel := context.WithTimeout(context.Background(), timeout) // the Raft library passes no context
 	defer cancel()
 	return s.client.DialRaft(ctx, node)
 }
 
-// registryPeers is the client with which the registry reaches other nodes.
+// registryPeers returns the client that the registry uses to call other nodes.
 func (a *Agent) registryPeers() *peer.Client { return a.cfg.Calls.Peers.WithResolve(a.resolveMember) }
 
-// resolveMember finds the address of a node for the registry, which must not wait for gossip:
-// not at a start, when it asks whether it is a stale copy, and not after a partition.
+// resolveMember returns the address of a node, for calls made by the registry. It falls back to the addresses
+// saved in peers.json, because the registry must not wait for gossip to discover the node. This matters after a
+// network partition, and at startup, when the registry asks the other nodes whether its copy is stale.
 func (a *Agent) resolveMember(id layout.NodeID) (string, bool) {
 	if addr, ok := PeerAddr(a.cfg.Calls.Gossip, id); ok {
 		return addr, true

@@ -12,12 +12,12 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// peersInterval is how often the node looks where the others are.
+// peersInterval is how often KeepPeers updates the list of peers.
 const peersInterval = time.Second
 
-// KeepPeers writes down where the other members of the cluster are, for
-// operators who need them while this node does not run. A failure is no reason
-// to stop: it is tried again with the next change.
+// KeepPeers keeps the addresses and drives of the other members up to date in peers.json, until ctx ends.
+// Operators need the file while this node is stopped, and the node uses it to find the other members after a
+// restart. If a write fails, KeepPeers logs the error and writes the file again after the next change.
 func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 	known, err := datadir.LoadPeers(mb.cfg.Dir.cfg.Path)
 	if err != nil {
@@ -39,7 +39,7 @@ func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 			}
 			mb.cfg.Dir.cfg.Mirror()
 			if len(now) == 0 || len(saved) == 0 {
-				mb.cfg.Dir.LeaveTrace() // it says whether the node is alone
+				mb.cfg.Dir.LeaveTrace() // the trace file records whether the node has peers
 			}
 			saved, savedAt = now, time.Now()
 		}
@@ -50,7 +50,7 @@ func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 	}
 }
 
-// loadPeers reads where the other members were when the node last ran.
+// loadPeers reads the list of peers that KeepPeers saved during the node's previous run.
 func (d *Dir) loadPeers() {
 	peers, err := datadir.LoadPeers(d.cfg.Path)
 	if err != nil {
@@ -59,7 +59,7 @@ func (d *Dir) loadPeers() {
 	d.knownPeers.Store(&peers)
 }
 
-// KnownAddrs are the gossip addresses at which the other members were seen last.
+// KnownAddrs returns the last known gossip addresses of the other members.
 func (d *Dir) KnownAddrs() (addrs []string) {
 	if known := d.knownPeers.Load(); known != nil {
 		for _, p := range *known {
@@ -71,8 +71,8 @@ func (d *Dir) KnownAddrs() (addrs []string) {
 	return addrs
 }
 
-// KnownPeers returns the other members as they were last seen, including those that are offline.
-// The caller must not change the result.
+// KnownPeers returns the other members as they were last seen, including members that are offline. The caller must
+// not modify the result.
 func (d *Dir) KnownPeers() []datadir.Peer {
 	if known := d.knownPeers.Load(); known != nil {
 		return *known
@@ -80,7 +80,7 @@ func (d *Dir) KnownPeers() []datadir.Peer {
 	return nil
 }
 
-// rememberAddress writes down where others reach this node, for its next start.
+// rememberAddress saves this node's gossip address in node.json. The next start uses it if DNS is down.
 func (mb *Member) rememberAddress() {
 	own := mb.cfg.Calls.Gossip.Addr(mb.cfg.Dir.self)
 	if own == "" || own == mb.cfg.Dir.Identity().Gossip {
@@ -91,8 +91,8 @@ func (mb *Member) rememberAddress() {
 	}
 }
 
-// updatePeers returns the known peers that are still in the registry, with the
-// addresses of those that gossip sees.
+// updatePeers returns the new list of peers, sorted by ID. It contains the members that gossip shows as alive,
+// with their current addresses, and the offline peers in known that are still in the registry.
 func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
 	topology, _ := mb.registry.LocalTopology()
 	now, drives := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]*[]datadir.PeerDrive{}
@@ -114,8 +114,8 @@ func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
 	return slices.CompactFunc(peers, func(a, b datadir.Peer) bool { return a.Node == b.Node })
 }
 
-// PeerAddr finds the address of a node. One that gossip takes for dead may be
-// needed and alive: it is asked where it was last.
+// PeerAddr returns the last known peer address of a node, and reports whether there is one. It returns the address
+// even if gossip considers the node dead, because gossip can be wrong.
 func PeerAddr(gossip *cluster.Cluster, id layout.NodeID) (string, bool) {
 	m, ok := gossip.LastSeen(id)
 	return m.PeerAddr(), ok

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// A node that gossip takes for dead is still found: that it is dead is a hint.
+// PeerAddr still returns the address of a node that gossip considers dead, because gossip can be wrong.
 func TestANodeThatSeemsDeadIsFoundWhereItWas(t *testing.T) {
 	gossip := func(seeds ...string) (*cluster.Cluster, layout.NodeID) {
 		id := layout.NewNodeID()
@@ -50,7 +50,7 @@ func TestANodeThatSeemsDeadIsFoundWhereItWas(t *testing.T) {
 		}
 	}
 	await(true)
-	if err := other.Close(); err != nil { // no goodbye
+	if err := other.Close(); err != nil { // stops without announcing it, like a crash
 		t.Fatal(err)
 	}
 	await(false)

@@ -16,15 +16,16 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// A node gives up a damaged registry only if other voters can refill it (see rejoin.go). The only
-// voter rebuilds it from what is intact, if that provably loses nothing. Otherwise it leaves the
-// files as they are, and waits for an operator to run "partctl registry recover".
+// This file handles a damaged copy of the registry. A node discards such a copy only if it can resync from other
+// voters (see rejoin.go). If the node is the only voter, it rebuilds the registry from intact files, mirrors and
+// backups, provided that this provably loses nothing. Otherwise it leaves the files untouched, and waits for an
+// operator to run "partctl registry recover".
 
-// errUnusable reports a damaged registry that the node can neither rebuild nor give up.
+// errUnusable reports a damaged registry that the node can neither rebuild nor discard.
 var errUnusable = errors.New("the registry is damaged and cannot be rebuilt automatically")
 
-// openOrRebuild opens the node's registry, and rebuilds it first if it is damaged. It returns
-// metadata.ErrDamaged if the copy is to be given up.
+// openOrRebuild opens the node's registry. If markUnusable has marked the registry, openOrRebuild first rebuilds
+// it. An error that wraps metadata.ErrDamaged but not errRebuild means that the node should discard its copy.
 func (a *Agent) openOrRebuild(ctx context.Context, cfg metadata.Config, incoming net.Listener) (*metadata.Raft, error) {
 	if why := a.cfg.Dir.Identity().Unusable; why != "" {
 		if err := a.rebuildRegistry(ctx, cfg, why); err != nil {
@@ -41,16 +42,18 @@ func (a *Agent) openOrRebuild(ctx context.Context, cfg metadata.Config, incoming
 	case lost:
 		err = fmt.Errorf("%w: if its drive is mounted, recover it from a backup: %s", err, a.recoverCommandLine())
 	case errors.Is(err, metadata.ErrDamaged):
-		// The registry has closed its listener, so the rebuild follows when the node is opened again.
+		// metadata.Open has closed the Raft listener, so it cannot be called again. The rebuild happens after the
+		// node is reopened.
 		err = errors.Join(err, errRebuild)
 	}
 	return registry, err
 }
 
-// errRebuild marks damage after which the node tries a rebuild before it gives up its copy.
+// errRebuild marks an error after which the node tries to rebuild its registry before it considers discarding it.
 var errRebuild = errors.New("the node will rebuild it or resync it from other nodes")
 
-// keepsDamaged reports whether the node keeps a registry that ended with err, to rebuild it.
+// keepsDamaged reports whether the node should keep a registry that failed with err, and try to rebuild it. That
+// is the case if the damage was found while opening the registry, or if there is no other voter.
 func (a *Agent) keepsDamaged(registry *metadata.Raft, err error) bool {
 	if errors.Is(err, errRebuild) {
 		return true
@@ -59,23 +62,25 @@ func (a *Agent) keepsDamaged(registry *metadata.Raft, err error) bool {
 		!slices.ContainsFunc(registry.Status().Servers, func(s metadata.Server) bool { return s.Voter && s.Node != a.cfg.Dir.self })
 }
 
-// markUnusable records durably that the registry must not be opened as it is.
+// markUnusable records in node.json that the registry must be rebuilt or recovered before it is opened again.
 func (a *Agent) markUnusable(reason error) error {
 	why, _, _ := strings.Cut(reason.Error(), "\n")
 	return a.cfg.Dir.Update(func(id *datadir.Identity) { id.Unusable = why })
 }
 
-// rebuildRegistry replaces a registry that was found damaged for the given reason.
+// rebuildRegistry rebuilds the damaged registry; why describes the damage. It returns metadata.ErrDamaged if the
+// node should instead discard its copy and resync from other nodes. It returns errUnusable if a rebuild might lose
+// data.
 func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why string) (err error) {
 	dir, id := a.cfg.Dir.cfg.Path, a.cfg.Dir.Identity()
-	if id.Damage != "" { // it was being refilled, and so is not the last copy
+	if id.Damage != "" { // this copy was still resyncing, so it is not the only copy
 		return fmt.Errorf("%w: %s", metadata.ErrDamaged, why)
 	}
 	if err := datadir.FinishRebuild(dir); err != nil {
 		return err
 	}
 	sources := datadir.SalvageSources(dir, id, a.cfg.BackupDir)
-	sources.Mirrors = cfg.Mirrors.Dirs() // drives may have changed places
+	sources.Mirrors = cfg.Mirrors.Dirs() // the drives may be mounted at other paths than node.json records
 	s, err := metadata.Salvage(ctx, cfg, sources)
 	if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrInvalid) {
 		return fmt.Errorf("%w: %s; nothing intact was found", errUnusable, why)
@@ -102,9 +107,12 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 	return a.cfg.Dir.Update(func(id *datadir.Identity) { id.Unusable = "" })
 }
 
-// awaitRecovery keeps a node with an unusable registry running, so that health can say what to do.
-// What is left of the registry may be too old to name the other voters. So the node asks to be
-// refilled, and gives up its copy if a leader agrees.
+// awaitRecovery keeps a node with an unusable registry running, so that "partctl health" can tell the operator
+// what to do.
+//
+// The node may only appear to be the only voter, because the intact part of its registry can be too old to list
+// the other voters. It therefore keeps asking to rejoin with a new, empty copy. If a leader agrees, awaitRecovery
+// returns metadata.ErrDamaged, which makes the node discard the damaged copy.
 func (a *Agent) awaitRecovery(ctx context.Context, why error) error {
 	text := why.Error()
 	a.unusable.Store(&text)
@@ -123,7 +131,8 @@ func (a *Agent) needsRecovery() error {
 	return nil
 }
 
-// recoverCommand is the command that recovers this node's copy of the registry.
+// recoverCommand returns the command and arguments with which an operator recovers this node's copy of the
+// registry.
 func (a *Agent) recoverCommand() []string {
 	abs := func(path string) string {
 		if full, err := filepath.Abs(path); err == nil {
@@ -140,7 +149,8 @@ func (a *Agent) recoverCommand() []string {
 
 func (a *Agent) recoverCommandLine() string { return terminal.Command(a.recoverCommand()) }
 
-// UnusableStatus is the status of a node that waits in awaitRecovery, and nil for any other.
+// UnusableStatus returns the status that the admin API reports while the node waits in awaitRecovery. At other
+// times it returns nil.
 func (a *Agent) UnusableStatus() *admin.Status {
 	why := a.unusable.Load()
 	if why == nil {
@@ -153,14 +163,14 @@ func (a *Agent) UnusableStatus() *admin.Status {
 	}
 }
 
-// Recovery says how to recover a registry that has no leader because its only voter has no usable
-// copy, and is nil otherwise.
+// Recovery returns recovery instructions if the registry has no leader because its only voter has no usable copy.
+// Otherwise it returns nil. s and nodes are the status of the cluster and of its nodes.
 func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	if s.Leader != nil {
 		return nil
 	}
 	if damage := a.cfg.Dir.Identity().Damage; damage != "" && len(s.Voters) == 0 && !a.hasPeers() {
-		// An earlier release gave up the only copy.
+		// The node discarded the only copy of the registry, which older releases could do.
 		return &admin.Recovery{Node: s.Node, Reason: damage, Command: a.recoverCommand()}
 	}
 	for _, node := range nodes {
@@ -176,7 +186,8 @@ func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	return nil
 }
 
-// hasPeers reports whether the data directory names other nodes.
+// hasPeers reports whether peers.json lists other nodes. If the file cannot be read, hasPeers assumes that it
+// does.
 func (a *Agent) hasPeers() bool {
 	peers, err := datadir.LoadPeers(a.cfg.Dir.cfg.Path)
 	return err != nil || len(peers) > 0

@@ -13,34 +13,32 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// A registry that is found damaged is given up, unless the node is the only voter (see
-// rebuild.go). The node goes on with an empty one of its next generation, which the others
-// fill. No operator is asked:
+// A node automatically discards a damaged or stale copy of the registry, unless it is the only voter (see
+// rebuild.go). It then rejoins the cluster with an empty copy, and resyncs from the other nodes. Each copy is
+// identified by a number, its generation. The steps are:
 //
-//  1. node.json names the next generation, and why
-//  2. registry/ becomes registry-quarantined-<generation>, for a look
-//  3. an empty registry/ is formatted
-//  4. node.json says that it is there
-//  5. it is opened, and the node asks to be let in, as a new one would
-//  6. once it has caught up, node.json forgets the reason, and of the
-//     directories that were moved aside only the newest stays
+//   1. Record the next generation and the reason in node.json.
+//   2. Rename registry/ to registry-quarantined-<generation>, so that an operator can inspect it.
+//   3. Create an empty registry/.
+//   4. Record in node.json that the new registry exists.
+//   5. Open the new registry and ask to join, like a new node.
+//   6. After catching up, clear the reason in node.json, and delete all quarantined directories except the newest.
 //
-// A crash may come after any of them: before 1 the damage is found again, and
-// from there on each step shows whether it was done. The first step alone
-// decides, so a generation that was given up is never opened again.
+// The node can crash at any point. After a crash before step 1, it detects the damage again. After a later crash,
+// the files show which steps are complete. Step 1 is the commit point, so a discarded generation is never opened
+// again.
 //
-// A fault of the disk is no damage, and does not give a copy up: what fails on
-// one disk may fail on all at once, and a majority that gave up its copies would
-// be the end of the registry. See awaitDisk.
+// An I/O error from the disk does not count as damage, and does not discard the copy (see awaitDisk). The same
+// fault could hit all nodes at once, and the registry would be lost if a majority discarded their copies.
 
-// discardRegistry decides that the registry of this generation is not opened
-// again. The registry is out of service, and the node ends.
+// discardRegistry performs step 1, after which the current copy is never opened again. It is called while the node
+// shuts down. registry is nil if it was never opened.
 func (a *Agent) discardRegistry(registry *metadata.Raft, reason error) error {
 	f := a.formation
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.id.Made() {
-		return nil // there is none yet
+		return nil // the current generation has no registry to discard yet
 	}
 	next := f.id.CurrentGeneration() + 1
 	if registry != nil {
@@ -55,14 +53,16 @@ func (a *Agent) discardRegistry(registry *metadata.Raft, reason error) error {
 	return nil
 }
 
-// EndsGeneration reports whether what ended a registry ends its generation.
+// EndsGeneration reports whether err means that the node's copy of the registry is damaged or stale, and cannot be
+// used again as it is.
 func EndsGeneration(err error) bool {
 	return errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrEarlierCopy)
 }
 
-// makeRegistry makes sure that a node that was started before still has its
-// registry, and makes an empty one, durably, for a new node or a new generation.
-// First is the store in the data directory if the node is new.
+// makeRegistry durably creates an empty registry for a new node or a new generation (steps 2 to 4). It does
+// nothing if node.json says that the registry was already created, so a registry that has gone missing is never
+// silently replaced. firstDrive is the ID of the drive in the data directory, which is recorded in node.json if
+// the node is new.
 func (a *Agent) makeRegistry(cfg metadata.Config, first layout.StoreID) error {
 	f := a.formation
 	f.mu.Lock()
@@ -83,14 +83,14 @@ func (a *Agent) makeRegistry(cfg metadata.Config, first layout.StoreID) error {
 	})
 }
 
-// finishRejoin waits until a registry that took the place of a damaged one has
-// all there is, and then lets go of what is left of earlier ones.
+// finishRejoin performs step 6 if the node has discarded a registry. It returns nil if ctx ends before the new
+// registry has caught up.
 func (mb *Member) finishRejoin(ctx context.Context) error {
 	if mb.cfg.Dir.Identity().Damage == "" {
 		return nil
 	}
 	for {
-		if _, err := mb.registry.Topology(ctx); err == nil { // it is there once the node has caught up
+		if _, err := mb.registry.Topology(ctx); err == nil { // a linearizable read succeeds only after catching up
 			break
 		}
 		if tick.Sleep(ctx, calls.StartRetry) != nil {
@@ -104,11 +104,13 @@ func (mb *Member) finishRejoin(ctx context.Context) error {
 	return datadir.SweepQuarantined(mb.cfg.Dir.cfg.Path)
 }
 
-// The pause before a node that gave up its registry starts again: short, as it
-// happens once in the life of a drive, and longer if it happens again at once.
+// These constants limit the pause before a node is reopened after a failure, such as a discarded registry. The
+// pause starts at RejoinPause, which is short because such failures are rare. It doubles with each consecutive
+// failure, up to MaxRejoinPause.
 const (
 	RejoinPause    = 100 * time.Millisecond
 	MaxRejoinPause = time.Minute
-	// MaxFaultPause replaces MaxRejoinPause after a fault that an operator may repair at any time.
+	// MaxFaultPause is the limit instead of MaxRejoinPause after a fault that an operator may fix at any moment,
+	// such as a disk error.
 	MaxFaultPause = 2 * time.Second
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// rejoiner is the part of a node that replaces its registry, in a directory.
+// rejoiner returns a minimal Agent that can discard and create a registry in the data directory dir.
 func rejoiner(t *testing.T, dir string) *Agent {
 	t.Helper()
 	id, err := datadir.Load(dir, "n")
@@ -36,10 +36,9 @@ func (a *Agent) testRegistry() metadata.Config {
 	}
 }
 
-// Property: a crash after any step of the way from a damaged registry to an
-// empty one of the next generation leaves a directory from which the next start
-// finds the end of it: the old files aside, whole, and an empty registry that
-// belongs to the next generation.
+// This test crashes after each step of replacing a damaged registry (see rejoin.go), and checks that the next
+// start completes the replacement. The old files must be intact in a quarantine directory, and the new registry
+// must be empty and have the next generation.
 func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
 	store := layout.NewStoreID()
 	mark := func(t *testing.T, dir string) {
@@ -59,7 +58,7 @@ func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
 				t.Fatal(err)
 			}
 		},
-		func(t *testing.T, a *Agent) { // the first file of the new one
+		func(t *testing.T, a *Agent) { // a partly created registry, with only its first file
 			if err := os.Mkdir(filepath.Join(a.cfg.Dir.cfg.Path, datadir.RegistryDir), 0o700); err != nil {
 				t.Fatal(err)
 			}
@@ -86,7 +85,7 @@ func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
 		for _, step := range steps[:crash] {
 			step(t, a)
 		}
-		a = rejoiner(t, dir) // after the crash
+		a = rejoiner(t, dir) // restart after the crash
 		if crash == 0 {
 			if id := a.formation.Identity(); id.CurrentGeneration() != 1 || !id.Made() {
 				t.Errorf("before the first step: %+v", id)
@@ -109,7 +108,7 @@ func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
 		if err := metadata.Format(a.testRegistry()); err != nil {
 			t.Errorf("crash after step %d: the new registry: %v", crash, err)
 		}
-		// A second time around, and the sweep after it.
+		// Discard the registry a second time. The sweep must keep only the newest quarantine directory.
 		if err := a.discardRegistry(nil, errors.New("again")); err != nil {
 			t.Fatal(err)
 		}
@@ -123,7 +122,7 @@ func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
 	}
 }
 
-// Property: a registry that an operator emptied or removed is not replaced.
+// If a registry directory was emptied or removed, opening it fails instead of creating a new registry.
 func TestALostRegistryIsRefused(t *testing.T) {
 	for name, lose := range map[string]func(path string) error{
 		"removed": os.RemoveAll,
@@ -143,7 +142,7 @@ func TestALostRegistryIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg.Peers, cfg.Raft = peer.Registry{}, raftStreams{Listener: l} // Open closes it
+		cfg.Peers, cfg.Raft = peer.Registry{}, raftStreams{Listener: l} // Open closes the listener
 		r, err := metadata.Open(cfg)
 		if !errors.Is(err, metadata.ErrLost) {
 			t.Errorf("%s: Open = %v, want ErrLost", name, err)

@@ -10,12 +10,14 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// A data directory that is empty may be a new node's, or the mount point of a drive
-// that is away. What a node leaves outside its drive tells them apart where no
-// other node can.
+// An empty data directory may belong to a new node, or it may be the mount point of a drive that is not mounted.
+// If there is no other node to ask, the node needs local evidence to tell these cases apart. Each node therefore
+// writes a trace file, a small marker with its identity, outside its data directory. See "Trace files" in
+// node/datadir/DESIGN.md.
 
-// previousUse says why an empty data directory may not be a new node's; "" if nothing
-// speaks against that. It asks for a drive in the end.
+// previousUse describes any evidence that the empty data directory belonged to a node before, or returns "" if
+// there is none. whyNotBootstrap appends ": is its drive mounted?" to the text, which is why one message ends in
+// "If not".
 func (a *Agent) previousUse() string {
 	t, found, err := datadir.FindTrace(a.cfg.Dir.cfg.Path)
 	m, errMirror := datadir.FindMirror(a.cfg.DriveDirs)
@@ -33,7 +35,9 @@ func (a *Agent) previousUse() string {
 		return fmt.Sprintf("a node of cluster %s has stored data in %s", drives[0].Cluster, drives[0].Dir)
 	}
 	if !a.cfg.PrivateSecret {
-		return "" // somebody wrote settings for it
+		// The node has a configured cluster secret or seeds. Assume that an operator set it up deliberately,
+		// and skip the remaining checks.
+		return ""
 	}
 	if at := datadir.Unmounted(a.cfg.Dir.cfg.Path); at != "" {
 		return fmt.Sprintf("/etc/fstab lists %s as a mount point", at)
@@ -45,7 +49,8 @@ func (a *Agent) previousUse() string {
 	return ""
 }
 
-// forgetDeleted lets a single node start over after its data directory was deleted.
+// forgetDeleted removes the trace file of a standalone node whose data directory was deleted, so that the node can
+// bootstrap a new cluster.
 func (d *Dir) forgetDeleted() error {
 	if !d.cfg.ForgetDeleted {
 		return nil
@@ -57,12 +62,14 @@ func (d *Dir) forgetDeleted() error {
 	return err
 }
 
+// LeaveTrace is like WriteTrace, but logs an error instead of returning it.
 func (d *Dir) LeaveTrace() {
 	if err := d.WriteTrace(); err != nil {
 		d.log.Info("cannot write a marker outside the data directory; if its drive is not mounted at a later start, this node will look new", "err", err)
 	}
 }
 
+// WriteTrace writes the node's trace file. It does nothing if the data directory is temporary.
 func (d *Dir) WriteTrace() error {
 	if d.cfg.Temporary {
 		return nil

@@ -13,9 +13,12 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// AwaitRepair is called when the drives or the registry could not be opened because of err. If an
-// operator or another node can remove the cause, the node stays up meanwhile, so that the admin API
-// can say what to do. AwaitRepair returns the error with which the node then ends.
+// AwaitRepair is called when the drives or the registry could not be opened because of err. If an operator or
+// another node can remove the cause, AwaitRepair blocks and keeps the node running, so that the admin API can
+// report what to do. It returns the error with which the node should then shut down.
+//
+// If the drives are open and only the registry is unusable, AwaitRepair first calls announceDrives, so that other
+// nodes can still read chunks from this node.
 func (a *Agent) AwaitRepair(ctx context.Context, err error, announceDrives func()) error {
 	switch {
 	case vfs.IsFull(err):
@@ -35,7 +38,8 @@ func (a *Agent) AwaitRepair(ctx context.Context, err error, announceDrives func(
 	return err
 }
 
-// WhyStarting returns what a node without an open registry is waiting for. It never returns nil.
+// WhyStarting returns an error that describes what a node without an open registry is waiting for. It never
+// returns nil.
 func (a *Agent) WhyStarting() error {
 	if err := errors.Join(a.tooOld(), a.needsRecovery()); err != nil {
 		return err
@@ -48,7 +52,7 @@ func (a *Agent) WhyStarting() error {
 	return calls.ErrStarting
 }
 
-// tooOld returns an error if the node waits for a newer program.
+// tooOld returns an error if the node is waiting to be upgraded to a newer release.
 func (a *Agent) tooOld() error {
 	if why := a.outdated.Load(); why != nil {
 		return fmt.Errorf("%w: upgrade this node: %s", metadata.ErrUnavailable, *why)
@@ -56,7 +60,8 @@ func (a *Agent) tooOld() error {
 	return nil
 }
 
-// OutOfService returns an error if the node is quarantined or waits for a newer release.
+// OutOfService returns an error if the node is quarantined because its registry has diverged, or is waiting to be
+// upgraded.
 func (a *Agent) OutOfService() error {
 	if why := a.Quarantined(); why != "" {
 		return fmt.Errorf("node is quarantined: %s", why)
@@ -64,7 +69,7 @@ func (a *Agent) OutOfService() error {
 	return a.tooOld()
 }
 
-// Outdated returns why the registry needs a newer release, or "".
+// Outdated returns the reason why the registry needs a newer release, or "" if it does not.
 func (a *Agent) Outdated() string {
 	if why := a.outdated.Load(); why != nil {
 		return *why
@@ -72,7 +77,8 @@ func (a *Agent) Outdated() string {
 	return ""
 }
 
-// Damage returns why the node's copy of the registry is unusable or is resyncing, or "".
+// Damage returns the reason why the node's copy of the registry is unusable, or was discarded and is still
+// resyncing. It returns "" if neither is the case.
 func (a *Agent) Damage() string {
 	if why := a.unusable.Load(); why != nil {
 		return *why
@@ -80,8 +86,8 @@ func (a *Agent) Damage() string {
 	return a.cfg.Dir.Identity().Damage
 }
 
-// awaitUpgrade keeps a node as it is whose program is too old for its registry: its
-// stores are served, and its copy is left to the program that can read it.
+// awaitUpgrade records that this release is too old for the node's registry, and blocks until ctx ends. Meanwhile
+// the node serves chunks from any open drives, and leaves the registry untouched for a newer release.
 func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 	text := reason.Error()
 	a.outdated.Store(&text)
@@ -90,8 +96,9 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 	return context.Cause(ctx)
 }
 
-// awaitDisk returns fault once the disk takes writes again; then the copy can be
-// opened anew. If something of it cannot be read, it returns ErrDamaged.
+// awaitDisk waits until the registry's disk accepts writes again. It then returns fault, the original disk error,
+// so that the node is reopened. If the disk accepts writes but a file of the registry stays unreadable, awaitDisk
+// returns an error that wraps metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
 	for pause := RejoinPause; ; pause = min(2*pause, MaxFaultPause) {
@@ -112,6 +119,6 @@ func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	}
 }
 
-// maxUnreadable is how many times in succession a file must be unreadable on a
-// disk that takes writes.
+// maxUnreadable is how many consecutive checks must find an unreadable file on a writable disk before awaitDisk
+// treats the registry as damaged.
 const maxUnreadable = 3
