@@ -9,7 +9,7 @@ import (
 )
 
 // adminToken caches the bearer token that the node generates for its admin API.
-type ownToken struct {
+type adminToken struct {
 	mu    sync.Mutex
 	token string // guarded by mu; empty until AdminToken has loaded or created it
 }

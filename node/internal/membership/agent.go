@@ -72,7 +72,7 @@ func NewAgent(cfg Config) *Agent {
 	}
 	if id.Cluster.IsZero() {
 		a.formation.drives = datadir.FindUsedDrives(dir.cfg.Path, cfg.DriveDirs)
-		a.formation.before = a.previousUse()
+		a.formation.previousUse = a.previousUse()
 	}
 	return a
 }

@@ -41,7 +41,7 @@ type formation struct {
 	seeds         []string      // the configured addresses of other nodes
 	privateSecret bool          // this node generated the cluster secret, so no other node has it
 	hostNamed     bool          // name is the default, and may have to change; see nodename.go
-	before        string        // a message that describes previous use of the data directory, or ""
+	previousUse   string        // a message that describes previous use of the data directory, or ""
 	grace         time.Duration // how long to wait for an offline node of the same name; see join.go
 	gossip        gossip
 	call          func(ctx context.Context, addr string, req formRequest) (formReply, error)
@@ -54,12 +54,12 @@ type formation struct {
 	nameIsSet bool // name comes from the "name" setting
 
 	// Only the goroutine that calls run uses these fields.
-	began     time.Time
-	turns     int       // rounds in which this node was ready to propose; see mayPropose
-	knownFrom time.Time // when a member first reported an offline node of the same name
+	began             time.Time
+	readyRounds       int       // rounds in which this node was ready to propose; see mayPropose
+	nameConflictSince time.Time // when a member first reported an offline node of the same name
 
-	manual bool // an operator has requested a bootstrap with the nodes that are online
-	waits  wait
+	manual  bool // an operator has requested a bootstrap with the nodes that are online
+	waiting wait
 }
 
 // gossip is the part of cluster.Cluster that formation uses. Members returns the online nodes, including this
@@ -119,15 +119,15 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 			formed = append(formed, m)
 		}
 	}
-	switch twin := f.sameName(members); {
+	switch namesake := f.sameName(members); {
 	// A node with used drives ignores a running node of the same name here. That gossip entry is probably left
 	// over from this node's previous run.
 	case len(f.drives) > 0 && len(formed) > 0:
 		return f.joinOne(ctx, formed)
-	case twin != nil && f.hostNamed:
+	case namesake != nil && f.hostNamed:
 		return f.rename()
-	case twin != nil:
-		f.wait("node %s already runs at %s with ID %s; give this node a different name", twin.Name, twin.PeerAddr(), twin.ID)
+	case namesake != nil:
+		f.wait("node %s already runs at %s with ID %s; give this node a different name", namesake.Name, namesake.PeerAddr(), namesake.ID)
 	case len(formed) > 0:
 		return f.joinOne(ctx, formed)
 	case !f.mayPropose(members) || promised && !f.isManual():
@@ -143,7 +143,7 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 const (
 	// seedlessDelay is how long a node without seeds waits to be contacted by nodes that have it as their seed.
 	// Those nodes try every two seconds.
-	aloneFor = 2500 * time.Millisecond
+	seedlessDelay = 2500 * time.Millisecond
 	// turnRounds is how many rounds a node waits for each online node with a lower ID. The wait is limited because
 	// those nodes may never propose a cluster.
 	turnRounds = 10
@@ -151,7 +151,7 @@ const (
 
 // mayPropose reports whether this node should now propose a cluster that consists of members.
 func (f *formation) mayPropose(members []cluster.Member) bool {
-	called := len(f.seeds) == 0 && !f.privateSecret
+	mayBeSeed := len(f.seeds) == 0 && !f.privateSecret
 	switch because := f.whyNotBootstrap(); {
 	case f.isManual():
 		return true
@@ -161,12 +161,12 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 	case len(members) < f.expect:
 		f.wait("waiting for %d nodes to bootstrap a cluster; online so far: %s", f.expect, names(members))
 		return false
-	case called && time.Since(f.began) < aloneFor:
+	case mayBeSeed && time.Since(f.began) < seedlessDelay:
 		return false
 	}
-	f.turns++
-	before := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == f.self })
-	return f.turns > before*turnRounds
+	f.readyRounds++
+	lowerIDs := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == f.self })
+	return f.readyRounds > lowerIDs*turnRounds
 }
 
 // whyNotBootstrap returns the reason why this node takes part in a bootstrap only at an operator's request. It
@@ -174,9 +174,9 @@ func (f *formation) mayPropose(members []cluster.Member) bool {
 func (f *formation) whyNotBootstrap() string {
 	switch {
 	case len(f.drives) > 0 && f.privateSecret:
-		return f.before + ": is its drive mounted? If the cluster has other nodes, rejoin it with \"partd join\", which keeps the drives. To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
-	case f.before != "":
-		return f.before + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
+		return f.previousUse + ": is its drive mounted? If the cluster has other nodes, rejoin it with \"partd join\", which keeps the drives. To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
+	case f.previousUse != "":
+		return f.previousUse + ": is its drive mounted? To start a new, empty cluster instead, run: partctl cluster bootstrap --yes"
 	case f.expect == 0:
 		return fmt.Sprintf("waiting to join a cluster at %s. To start a new cluster instead, set bootstrap_expect or run: partctl cluster bootstrap", strings.Join(f.seeds, ", "))
 	}
@@ -370,17 +370,17 @@ type wait struct {
 }
 
 // waitLogDelay is how long a node must wait for the same reason before it logs a warning.
-const waitLasts = 2 * time.Second
+const waitLogDelay = 2 * time.Second
 
 // wait records why the node cannot join a cluster yet. It does not block.
 func (f *formation) wait(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.waits.text != text {
-		f.waits = wait{text: text, since: time.Now()}
+	if f.waiting.text != text {
+		f.waiting = wait{text: text, since: time.Now()}
 	}
-	if time.Since(f.waits.since) >= waitLasts {
+	if time.Since(f.waiting.since) >= waitLogDelay {
 		f.log.Warn("this node has not joined a cluster yet", "because", text)
 	}
 }

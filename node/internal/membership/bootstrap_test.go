@@ -19,9 +19,9 @@ import (
 // formWorld simulates nodes that bootstrap a cluster. Its network loses messages, and gossip shows each node a
 // different subset of the nodes.
 type formWorld struct {
-	rnd   *rand.Rand
-	nodes []*formNode
-	calm  bool // if true, no messages are lost and gossip shows all running nodes
+	rnd      *rand.Rand
+	nodes    []*formNode
+	reliable bool // if true, no messages are lost and gossip shows all running nodes
 }
 
 type formNode struct {
@@ -31,9 +31,9 @@ type formNode struct {
 	up    bool
 	seen  []cluster.Member
 
-	before string // copied to formation.previousUse
-	grace  time.Duration
-	missed layout.NodeID // if not zero, this node replies to every name check that the name belongs to this offline node
+	previousUse     string // copied to formation.previousUse
+	grace           time.Duration
+	offlineNamesake layout.NodeID // if not zero, this node replies to every name check that the name belongs to this offline node
 }
 
 var errLost = errors.New("lost")
@@ -52,7 +52,7 @@ func newFormWorld(rnd *rand.Rand, n, expect int) *formWorld {
 func (n *formNode) start(expect int) {
 	n.up = true
 	n.f = &formation{
-		self: n.disk.Node, name: n.disk.Name, expect: expect, seeds: []string{"others"}, before: n.before, grace: n.grace, gossip: n, log: slog.New(slog.DiscardHandler),
+		self: n.disk.Node, name: n.disk.Name, expect: expect, seeds: []string{"others"}, previousUse: n.previousUse, grace: n.grace, gossip: n, log: slog.New(slog.DiscardHandler),
 		identityStore: &identityStore{id: n.disk, save: func(id datadir.Identity) error { n.disk = id; return nil }},
 		call:          n.call,
 	}
@@ -85,7 +85,7 @@ func (n *formNode) call(_ context.Context, addr string, req formRequest) (formRe
 	case req.Kind == formRelease:
 		reply = to.f.released()
 	case to.disk.Formed && req.Name != "":
-		reply = formReply{Free: to.missed.IsZero(), Known: to.missed}
+		reply = formReply{Free: to.offlineNamesake.IsZero(), Known: to.offlineNamesake}
 	case to.disk.Formed:
 		reply = formReply{Accepted: true, Cluster: to.disk.Cluster}
 	}
@@ -95,11 +95,11 @@ func (n *formNode) call(_ context.Context, addr string, req formRequest) (formRe
 	return reply, err
 }
 
-func (w *formWorld) lossy() bool { return !w.calm && w.rnd.IntN(5) == 0 }
+func (w *formWorld) lossy() bool { return !w.reliable && w.rnd.IntN(5) == 0 }
 
 // refreshMembers updates the node's view of gossip. The node sees itself and the other running nodes, but may miss
 // some if the network is unreliable.
-func (n *formNode) look() {
+func (n *formNode) refreshMembers() {
 	n.seen = nil
 	for _, o := range n.world.nodes {
 		if o == n || o.up && !n.world.lossy() {
@@ -130,19 +130,19 @@ func TestFormationMakesOneCluster(t *testing.T) {
 		n := 1 + rnd.IntN(9)
 		expect := n/2 + 1 + rnd.IntN(n-n/2)
 		w := newFormWorld(rnd, n, expect)
-		for step := 0; step < 60 || len(w.clusters()) == 0 && step < 2000 || !w.calm; step++ {
+		for step := 0; step < 60 || len(w.clusters()) == 0 && step < 2000 || !w.reliable; step++ {
 			if step > 40 {
-				w.calm = true
+				w.reliable = true
 			}
 			node := w.nodes[rnd.IntN(n)]
 			switch {
 			case !node.up:
 				node.start(expect)
-			case !w.calm && rnd.IntN(12) == 0:
+			case !w.reliable && rnd.IntN(12) == 0:
 				node.up = false
 				continue
 			}
-			node.look()
+			node.refreshMembers()
 			if err := node.f.step(t.Context(), node.seen); err != nil {
 				t.Fatalf("run %d: %v", run, err)
 			}
@@ -155,7 +155,7 @@ func TestFormationMakesOneCluster(t *testing.T) {
 				if !node.up {
 					node.start(expect)
 				}
-				node.look()
+				node.refreshMembers()
 				if err := node.f.step(t.Context(), node.seen); err != nil {
 					t.Fatalf("run %d: %v", run, err)
 				}
@@ -169,12 +169,12 @@ func TestFormationMakesOneCluster(t *testing.T) {
 
 func TestFormationWaitsForTheExpectedNodes(t *testing.T) {
 	w := newFormWorld(testrand.New(t), 6, 6)
-	w.calm = true
+	w.reliable = true
 	w.nodes[3].up = false
 	for range 20 {
 		for _, n := range w.nodes {
 			if n.up {
-				n.look()
+				n.refreshMembers()
 				if err := n.f.step(t.Context(), n.seen); err != nil {
 					t.Fatal(err)
 				}
@@ -186,20 +186,20 @@ func TestFormationWaitsForTheExpectedNodes(t *testing.T) {
 	}
 }
 
-func TestWatchForeignRefusesAnotherClustersDirectory(t *testing.T) {
+func TestCheckForeignClusterRefusesAnotherClustersDirectory(t *testing.T) {
 	own, other := layout.NewClusterID(), layout.NewClusterID()
 	tests := []struct {
 		name string
 		seen []cluster.Member
 		want error
 	}{
-		{"one of its own", []cluster.Member{{ID: layout.NewNodeID(), Cluster: own, Formed: true}, {ID: layout.NewNodeID(), Cluster: other, Formed: true}}, nil},
-		{"one of its own, and a successor", []cluster.Member{
+		{"a member of its own cluster", []cluster.Member{{ID: layout.NewNodeID(), Cluster: own, Formed: true}, {ID: layout.NewNodeID(), Cluster: other, Formed: true}}, nil},
+		{"members of its own and of a restored cluster", []cluster.Member{
 			{ID: layout.NewNodeID(), Cluster: own, Formed: true},
 			{ID: layout.NewNodeID(), Cluster: other, Formed: true, Predecessor: own},
 			{ID: layout.NewNodeID(), Cluster: layout.NewClusterID(), Formed: true},
 		}, errClusterRestored},
-		{"only others", []cluster.Member{{ID: layout.NewNodeID(), Cluster: other, Formed: true}}, errForeignCluster},
+		{"only members of another cluster", []cluster.Member{{ID: layout.NewNodeID(), Cluster: other, Formed: true}}, errForeignCluster},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
@@ -210,7 +210,7 @@ func TestWatchForeignRefusesAnotherClustersDirectory(t *testing.T) {
 					identityStore: &identityStore{id: datadir.Identity{Node: self, Cluster: own, Formed: true}},
 				}
 				if err := f.checkForeignCluster(t.Context()); !errors.Is(err, tc.want) {
-					t.Errorf("watchForeign = %v, want %v", err, tc.want)
+					t.Errorf("checkForeignCluster = %v, want %v", err, tc.want)
 				}
 			})
 		})

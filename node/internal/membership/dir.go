@@ -50,8 +50,8 @@ type Dir struct {
 	fresh      atomic.Bool                    // node.json has not been written yet
 	secrets    *datadir.Secrets               // DirConfig.NewSecrets until they are saved, then nil; guarded by identityStore.mu
 	knownPeers atomic.Pointer[[]datadir.Peer] // the other members, including offline ones
-	tracing    sync.Mutex                     // serializes writes of the trace file
-	token      ownToken
+	traceMu    sync.Mutex                     // serializes writes of the trace file
+	token      adminToken
 }
 
 // OpenDir reads the node's identity from node.json. For a new node, it generates an identity but does not save it

@@ -26,8 +26,8 @@ import (
 // divergedNodes records the other nodes that have reported a diverged registry. For each node, it holds the
 // generation, the number that identifies that node's copy of the registry.
 type divergedNodes struct {
-	mu sync.Mutex
-	of map[layout.NodeID]metadata.Generation
+	mu          sync.Mutex
+	generations map[layout.NodeID]metadata.Generation
 }
 
 // divergedInterval is how often a quarantined node repeats its report.
@@ -40,7 +40,7 @@ type divergedNotice struct {
 
 // announceDiverged repeatedly reports to the other members that this node's registry has diverged, until ctx ends.
 func (a *Agent) announceDiverged(ctx context.Context) {
-	word := divergedNotice{a.cfg.Dir.Identity().CurrentGeneration()}
+	notice := divergedNotice{a.cfg.Dir.Identity().CurrentGeneration()}
 	for {
 		fanout.Each(a.cfg.Calls.Gossip.Members(), func(_ int, m cluster.Member) {
 			if m.ID == a.cfg.Dir.self || m.Cluster != a.cfg.Dir.Cluster() {
@@ -48,7 +48,7 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 			}
 			ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 			defer cancel()
-			if _, err := calls.Ask[struct{}](ctx, a.cfg.Calls, m.ID, calls.Diverged, word); err != nil {
+			if _, err := calls.Ask[struct{}](ctx, a.cfg.Calls, m.ID, calls.Diverged, notice); err != nil {
 				a.cfg.Logger.Debug("cannot report the diverged registry to a node", "peer", m.Name, "err", err)
 			}
 		})
@@ -59,16 +59,16 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 }
 
 // HandleDiverged records another node's report that its registry has diverged.
-func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, word divergedNotice) (struct{}, error) {
+func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, notice divergedNotice) (struct{}, error) {
 	a.diverged.mu.Lock()
 	defer a.diverged.mu.Unlock()
-	if a.diverged.of == nil {
-		a.diverged.of = map[layout.NodeID]metadata.Generation{}
+	if a.diverged.generations == nil {
+		a.diverged.generations = map[layout.NodeID]metadata.Generation{}
 	}
-	if a.diverged.of[from] != word.Generation {
+	if a.diverged.generations[from] != notice.Generation {
 		a.cfg.Logger.Error("a node's registry has diverged; until you choose which copy to keep, requests for missing objects get 503 and no chunks are deleted", "peer", from)
 	}
-	a.diverged.of[from] = word.Generation
+	a.diverged.generations[from] = notice.Generation
 	return struct{}{}, nil
 }
 
@@ -81,15 +81,15 @@ func (mb *Member) Diverged() error {
 	}
 	mb.diverged.mu.Lock()
 	defer mb.diverged.mu.Unlock()
-	if len(mb.diverged.of) == 0 {
+	if len(mb.diverged.generations) == 0 {
 		return nil
 	}
 	servers := mb.registry.Status().Servers
-	for node, generation := range mb.diverged.of {
+	for node, generation := range mb.diverged.generations {
 		if slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == node && s.Generation == generation }) {
 			return fmt.Errorf("%w: on node %s", metadata.ErrOtherHistory, node)
 		}
-		delete(mb.diverged.of, node)
+		delete(mb.diverged.generations, node)
 	}
 	return nil
 }

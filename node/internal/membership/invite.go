@@ -74,19 +74,19 @@ type joinDetails struct {
 
 // These are the error codes with which HandleInvited refuses a request.
 const (
-	refusalLate = "ended" // the token has expired
-	refusalWait = "wait"  // the caller should try again
+	refusalExpired = "ended" // the token has expired
+	refusalWait    = "wait"  // the caller should try again
 )
 
 // HandleInvited serves a machine that has presented a valid join token, which expires at until. b is a
 // tokenRequest, and the result is a joinDetails, both encoded as JSON.
 func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([]byte, error) {
-	var g tokenRequest
-	if err := json.Unmarshal(b, &g); err != nil {
+	var req tokenRequest
+	if err := json.Unmarshal(b, &req); err != nil {
 		return nil, fmt.Errorf("request: %w", err)
 	}
 	if a.cfg.Now().After(until) {
-		return nil, &peer.RemoteError{Code: refusalLate, Text: fmt.Sprintf("the join token expired at %s UTC; create a new one with \"partctl node invite\"", until.UTC().Format(time.DateTime))}
+		return nil, &peer.RemoteError{Code: refusalExpired, Text: fmt.Sprintf("the join token expired at %s UTC; create a new one with \"partctl node invite\"", until.UTC().Format(time.DateTime))}
 	}
 	member := a.member.Load()
 	if member == nil {
@@ -96,20 +96,20 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	if err == nil {
 		_, err = member.registry.Members(ctx) // a linearizable read, so a node without quorum refuses
 	}
-	if err == nil && g.Elsewhere {
-		err = member.moveTo(ctx)
+	if err == nil && req.Elsewhere {
+		err = member.adoptContactedAddress(ctx)
 	}
 	if err != nil {
 		return nil, &peer.RemoteError{Code: refusalWait, Text: err.Error()}
 	}
 	self, _ := a.cfg.Calls.Gossip.Member(a.cfg.Dir.self)
-	h := joinDetails{Secrets: a.cfg.Secrets, Cluster: a.cfg.Dir.Cluster(), Node: a.cfg.Dir.self, Peer: self.PeerAddr(), Gossip: a.cfg.Calls.Gossip.Port()}
+	details := joinDetails{Secrets: a.cfg.Secrets, Cluster: a.cfg.Dir.Cluster(), Node: a.cfg.Dir.self, Peer: self.PeerAddr(), Gossip: a.cfg.Calls.Gossip.Port()}
 	for _, m := range a.cfg.Calls.Gossip.Members() {
 		if m.ID != a.cfg.Dir.self && m.Formed && m.Cluster == a.cfg.Dir.Cluster() {
-			h.Seeds = append(h.Seeds, a.cfg.Calls.Gossip.Addr(m.ID))
+			details.Seeds = append(details.Seeds, a.cfg.Calls.Gossip.Addr(m.ID))
 		}
 	}
-	return json.Marshal(h)
+	return json.Marshal(details)
 }
 
 // adoptContactedAddress changes the node's advertised address to the local address on which the current request
@@ -118,7 +118,7 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 //
 // It does nothing unless the node is the only member and the advertise setting is empty. If it changes the
 // address, it reopens the node and returns an error that wraps ErrMoved. The joining machine then tries again.
-func (mb *Member) moveTo(ctx context.Context) error {
+func (mb *Member) adoptContactedAddress(ctx context.Context) error {
 	addr, _ := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	self, _ := mb.cfg.Calls.Gossip.Member(mb.cfg.Dir.self)
 	if addr == nil || addr.IP.IsLoopback() || addr.IP.String() == self.Host || mb.cfg.Advertise != "" || !mb.IsAlone() {

@@ -6,8 +6,8 @@ import (
 )
 
 func TestInviteOnLoopbackNamesTheListener(t *testing.T) {
-	n := &Agent{cfg: Config{PeerOnLoopback: true}}
-	if _, err := n.NewInvitation(InvitationLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
+	a := &Agent{cfg: Config{PeerOnLoopback: true}}
+	if _, err := a.NewInvitation(InvitationLifetime); err == nil || !strings.Contains(err.Error(), "peer_listen") {
 		t.Errorf("invite: %v", err)
 	}
 }

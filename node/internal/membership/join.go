@@ -36,12 +36,12 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 	if len(f.drives) > 0 {
 		return f.reclaim(ctx, formed)
 	}
-	var trouble []string
+	var problems []string
 	for _, m := range formed {
 		reply, err := f.requestJoin(ctx, m)
 		switch {
 		case err != nil:
-			trouble = append(trouble, fmt.Sprintf("%s: %v", m.Name, err))
+			problems = append(problems, fmt.Sprintf("%s: %v", m.Name, err))
 		case reply.Accepted:
 			f.log.Info("joining the cluster", "cluster", reply.Cluster)
 			return f.change(layout.ClusterID{}, func(id *datadir.Identity) { id.Cluster, id.Formed = reply.Cluster, true })
@@ -49,23 +49,23 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 			return f.rename()
 		case !reply.Known.IsZero():
 			f.wait("the cluster already has an offline node named %s (ID %s) that holds data: is its drive mounted? Otherwise this node joins as a new node at %s, or as soon as you mark the old drive dead: partctl drive replace",
-				f.name, reply.Known, f.knownFrom.Add(f.grace).Format(time.TimeOnly))
+				f.name, reply.Known, f.nameConflictSince.Add(f.grace).Format(time.TimeOnly))
 			return nil
 		default:
-			trouble = append(trouble, m.Name+" is starting")
+			problems = append(problems, m.Name+" is starting")
 		}
 	}
-	f.wait("waiting to join cluster %s: %s", formed[0].Cluster, strings.Join(trouble, "; "))
+	f.wait("waiting to join cluster %s: %s", formed[0].Cluster, strings.Join(problems, "; "))
 	return nil
 }
 
 // requestJoin performs both steps with the member m. If the name check fails, it returns the reply to that check.
 // It skips the check once the node has waited f.grace for an offline node of the same name.
 func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formReply, error) {
-	if f.knownFrom.IsZero() || time.Since(f.knownFrom) < f.grace {
+	if f.nameConflictSince.IsZero() || time.Since(f.nameConflictSince) < f.grace {
 		reply, err := f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, Name: f.name, Generation: 1})
-		if err == nil && !reply.Known.IsZero() && f.knownFrom.IsZero() {
-			f.knownFrom = time.Now()
+		if err == nil && !reply.Known.IsZero() && f.nameConflictSince.IsZero() {
+			f.nameConflictSince = time.Now()
 		}
 		if err != nil || !reply.Free || f.mustRename(reply) {
 			return reply, err
@@ -82,7 +82,7 @@ func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formRepl
 // checkName handles the name check of a joining node. It sets Known in the reply if another node with that name
 // still has a needed drive, and Free otherwise. It also sets Taken with Free if the registry lists any other node
 // with that name.
-func (mb *Member) checkName(ctx context.Context, name string, asks layout.NodeID) (formReply, error) {
+func (mb *Member) checkName(ctx context.Context, name string, requester layout.NodeID) (formReply, error) {
 	t, err := mb.registry.Topology(ctx)
 	if err != nil {
 		return formReply{}, err
@@ -93,16 +93,16 @@ func (mb *Member) checkName(ctx context.Context, name string, asks layout.NodeID
 	}
 	slots := plan.CountSlots(t)
 	for _, m := range t.Members {
-		if m.Name == name && m.ID != asks && !slices.Contains(members.Removed, m.ID) && missed(t, slots, m.ID) {
+		if m.Name == name && m.ID != requester && !slices.Contains(members.Removed, m.ID) && hasNeededDrive(t, slots, m.ID) {
 			return formReply{Known: m.ID}, nil
 		}
 	}
-	return formReply{Free: true, Taken: nameTaken(t, name, asks)}, nil
+	return formReply{Free: true, Taken: nameTaken(t, name, requester)}, nil
 }
 
 // hasNeededDrive reports whether node has a drive that is in service or draining, or a drive that is marked out
 // but whose data has not all been moved to other drives.
-func missed(t metadata.Topology, slots map[layout.StoreID]plan.SlotCount, node layout.NodeID) bool {
+func hasNeededDrive(t metadata.Topology, slots map[layout.StoreID]plan.SlotCount, node layout.NodeID) bool {
 	return slices.ContainsFunc(t.Stores, func(s metadata.Store) bool {
 		if s.Node != node {
 			return false

@@ -18,8 +18,8 @@ import (
 )
 
 // add starts a node with an empty data directory in the simulation. formWorld is defined in bootstrap_test.go.
-func (w *formWorld) add(name string, expect int, before string) *formNode {
-	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, before: before, grace: time.Minute}
+func (w *formWorld) add(name string, expect int, previousUse string) *formNode {
+	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, previousUse: previousUse, grace: time.Minute}
 	w.nodes = append(w.nodes, n)
 	n.start(expect)
 	return n
@@ -34,7 +34,7 @@ func (w *formWorld) steps(t *testing.T, rounds int) {
 			if !n.up {
 				continue
 			}
-			n.look()
+			n.refreshMembers()
 			if err := n.f.step(t.Context(), n.seen); err != nil {
 				t.Fatal(err)
 			}
@@ -42,44 +42,44 @@ func (w *formWorld) steps(t *testing.T, rounds int) {
 	}
 }
 
-func calmWorld(t *testing.T) *formWorld { return &formWorld{rnd: testrand.New(t), calm: true} }
+func reliableWorld(t *testing.T) *formWorld { return &formWorld{rnd: testrand.New(t), reliable: true} }
 
-func TestWhoFoundsNoCluster(t *testing.T) {
+func TestNodesThatMustNotBootstrap(t *testing.T) {
 	tests := []struct {
-		name   string
-		expect []int
-		before string // the evidence of previous use that the first node finds
-		says   string // part of the reason that the first node gives for waiting
+		name        string
+		expect      []int
+		previousUse string // the evidence of previous use that the first node finds
+		reason      string // part of the reason that the first node gives for waiting
 	}{
 		{"one with seeds", []int{0}, "", "waiting to join a cluster at others"},
 		{"several with seeds", []int{0, 0, 0}, "", "waiting to join a cluster at others"},
-		{"too few of those that are to found one", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
-		{"enough, but one is to join", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
+		{"fewer nodes than bootstrap_expect", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
+		{"enough nodes, but one only joins", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
 		{"one whose drive may be missing", []int{1}, "node1 was here", "is its drive mounted?"},
-		{"several, one of which misses its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
+		{"several, one of which may lack its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			w := calmWorld(t)
+			w := reliableWorld(t)
 			for i, expect := range tc.expect {
-				w.add([]string{"node1", "node2", "node3"}[i], expect, tc.before)
-				tc.before = ""
+				w.add([]string{"node1", "node2", "node3"}[i], expect, tc.previousUse)
+				tc.previousUse = ""
 			}
 			w.steps(t, 100)
 			if formed := w.clusters(); len(formed) != 0 {
-				t.Errorf("founded %v", formed)
+				t.Errorf("bootstrapped %v", formed)
 			}
-			if got := w.nodes[0].f.waits.text; !strings.Contains(got, tc.says) {
-				t.Errorf("node1 %s; want %q", got, tc.says)
+			if got := w.nodes[0].f.waiting.text; !strings.Contains(got, tc.reason) {
+				t.Errorf("node1 %s; want %q", got, tc.reason)
 			}
 			// A manual bootstrap forms one cluster from all online nodes, but is refused if a node has already
 			// proposed a cluster.
 			first := w.nodes[0]
-			first.look()
+			first.refreshMembers()
 			err := first.f.requestBootstrap(first.seen, false)
 			if proposed := slices.ContainsFunc(w.nodes, func(n *formNode) bool { return !n.disk.Cluster.IsZero() }); proposed {
 				if !errors.Is(err, admin.ErrRefused) {
-					t.Fatalf("wanted beside a proposal: %v", err)
+					t.Fatalf("manual bootstrap during another proposal: %v", err)
 				}
 				return
 			}
@@ -88,10 +88,10 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 			}
 			w.steps(t, 10)
 			if formed := w.clusters(); len(formed) != 1 || formed[first.disk.Cluster] != len(w.nodes) {
-				t.Errorf("by an operator's word: %v", formed)
+				t.Errorf("after a manual bootstrap: %v", formed)
 			}
 			if err := first.f.requestBootstrap(first.seen, false); !errors.Is(err, admin.ErrRefused) {
-				t.Errorf("wanted again: %v", err)
+				t.Errorf("second manual bootstrap: %v", err)
 			}
 		})
 	}
@@ -99,9 +99,9 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 
 // A node that is configured only to join takes no part in a bootstrap, and does not prevent the other nodes from
 // bootstrapping.
-func TestOthersFoundWhatANodeJoins(t *testing.T) {
+func TestAJoiningNodeDoesNotBlockABootstrap(t *testing.T) {
 	for range 20 { // repeat, because the random node IDs determine which node proposes
-		w := calmWorld(t)
+		w := reliableWorld(t)
 		for _, name := range []string{"node1", "node2", "node3"} {
 			w.add(name, 3, "")
 		}
@@ -113,18 +113,18 @@ func TestOthersFoundWhatANodeJoins(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
+func TestANodeWithoutSeedsBootstrapsAfterAShortDelay(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		w := calmWorld(t)
+		w := reliableWorld(t)
 		n := w.add("node1", 1, "")
 		n.f.seeds = nil
 		n.seen = nil
-		n.look()
+		n.refreshMembers()
 		began := time.Now()
 		if err := n.f.run(t.Context()); err != nil || !n.disk.Formed {
 			t.Fatalf("%+v, %v", n.disk, err)
 		}
-		if took := time.Since(began); took < aloneFor || took > 2*aloneFor {
+		if took := time.Since(began); took < seedlessDelay || took > 2*seedlessDelay {
 			t.Errorf("after %s", took)
 		}
 	})
@@ -132,12 +132,12 @@ func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
 
 // A new node must wait if it has the name of an offline node that holds needed data, because it may be that node
 // with its drive unmounted.
-func TestAKnownNameWaits(t *testing.T) {
+func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		w := calmWorld(t)
+		w := reliableWorld(t)
 		member := w.add("node1", 1, "")
 		w.steps(t, 3)
-		member.missed = layout.NewNodeID()
+		member.offlineNamesake = layout.NewNodeID()
 		back := w.add("node4", 0, "node4 was here")
 		back.disk.Version = 1 // saving the identity would overwrite this value
 		fresh := back.disk
@@ -146,10 +146,10 @@ func TestAKnownNameWaits(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		if back.disk.Formed {
-			t.Fatal("it joined while its name was missed")
+			t.Fatal("it joined while an offline node had its name")
 		}
-		if says := back.f.waits.text; !strings.Contains(says, "is its drive mounted?") || !strings.Contains(says, member.missed.String()) {
-			t.Errorf("it says %q", says)
+		if reason := back.f.waiting.text; !strings.Contains(reason, "is its drive mounted?") || !strings.Contains(reason, member.offlineNamesake.String()) {
+			t.Errorf("it says %q", reason)
 		}
 		if back.disk.Node != fresh.Node || !back.disk.Cluster.IsZero() {
 			t.Errorf("it kept %+v", back.disk)
@@ -160,27 +160,27 @@ func TestAKnownNameWaits(t *testing.T) {
 			t.Error("it did not join after the grace period")
 		}
 
-		back.missed = member.missed // both members share one registry, so they give the same reply
+		back.offlineNamesake = member.offlineNamesake // both members share one registry, so they give the same reply
 		other := w.add("node5", 0, "")
 		w.steps(t, 2)
 		if other.disk.Formed {
-			t.Error("another joined while its name was missed")
+			t.Error("another joined while an offline node had its name")
 		}
-		member.missed, back.missed = layout.NodeID{}, layout.NodeID{} // an operator marked the old drive dead
+		member.offlineNamesake, back.offlineNamesake = layout.NodeID{}, layout.NodeID{} // an operator marked the old drive dead
 		w.steps(t, 2)
 		if !other.disk.Formed {
 			t.Error("it did not join once its name was free")
 		}
-		twin := w.add("node5", 0, "")
+		namesake := w.add("node5", 0, "")
 		w.steps(t, 2)
-		if twin.disk.Formed || !strings.Contains(twin.f.waits.text, "give this node a different name") {
-			t.Errorf("a second node5 joined, or says %q", twin.f.waits.text)
+		if namesake.disk.Formed || !strings.Contains(namesake.f.waiting.text, "give this node a different name") {
+			t.Errorf("a second node5 joined, or says %q", namesake.f.waiting.text)
 		}
 	})
 }
 
-func TestTwoClustersAreToldApart(t *testing.T) {
-	w := calmWorld(t)
+func TestANodeThatSeesTwoClustersJoinsNeither(t *testing.T) {
+	w := reliableWorld(t)
 	for _, name := range []string{"node1", "node2"} {
 		n := w.add(name, 1, "")
 		n.disk.Cluster, n.disk.Formed = layout.NewClusterID(), true
@@ -188,8 +188,8 @@ func TestTwoClustersAreToldApart(t *testing.T) {
 	}
 	late := w.add("node3", 0, "")
 	w.steps(t, 5)
-	if says := late.f.waits.text; late.disk.Formed || !strings.Contains(says, "found two clusters") {
-		t.Errorf("node3 is of %s and says %q", late.disk.Cluster, says)
+	if reason := late.f.waiting.text; late.disk.Formed || !strings.Contains(reason, "found two clusters") {
+		t.Errorf("node3 is in cluster %s and says %q", late.disk.Cluster, reason)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 		t.Skip("not with -short: shares no memory")
 	}
 	rnd := testrand.New(t)
-	founded := 0
+	bootstrapped := 0
 	for run := range 1000 {
 		w := newFormWorld(rnd, 0, 0)
 		names := []string{"node1", "node2", "node3", "node4", "node5", "node6"}
@@ -211,7 +211,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 			}
 			return 0
 		}
-		had := map[string]string{} // simulates the trace files, which survive a wipe; keyed by node name
+		traces := map[string]string{} // simulates the trace files, which survive a wipe; keyed by node name
 		for step := range 150 {
 			name := names[rnd.IntN(len(names))]
 			i := slices.IndexFunc(w.nodes, func(n *formNode) bool { return n.disk.Name == name })
@@ -220,7 +220,7 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 				w.add(name, settings(name), "")
 				continue
 			case w.nodes[i].disk.Formed:
-				had[name] = name + " was here"
+				traces[name] = name + " was here"
 			}
 			n := w.nodes[i]
 			switch rnd.IntN(25) {
@@ -229,29 +229,29 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 				continue
 			case 1: // the data directory is wiped, or its drive is not mounted
 				n.up = false
-				n.disk, n.before = datadir.Identity{Node: layout.NewNodeID(), Name: name}, had[name]
+				n.disk, n.previousUse = datadir.Identity{Node: layout.NewNodeID(), Name: name}, traces[name]
 				continue
 			}
 			if !n.up {
 				n.start(settings(name))
 			}
-			n.look()
+			n.refreshMembers()
 			if err := n.f.step(t.Context(), n.seen); err != nil {
 				t.Fatal(err)
 			}
 			if formed := w.clusters(); len(formed) > 1 {
 				t.Fatalf("run %d, step %d: clusters %v", run, step, formed)
 			} else if len(formed) == 1 && step == 149 {
-				founded++
+				bootstrapped++
 			}
 		}
 	}
-	if founded < 300 {
-		t.Errorf("only %d of 1000 runs founded a cluster", founded)
+	if bootstrapped < 300 {
+		t.Errorf("only %d of 1000 runs bootstrapped a cluster", bootstrapped)
 	}
 }
 
-func TestAnotherClusterIsTold(t *testing.T) {
+func TestAForeignClusterIsLogged(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		self := layout.NewNodeID()

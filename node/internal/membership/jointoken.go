@@ -35,28 +35,28 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	var told error // the last refusalWait error, or nil if there was none
+	var lastRefusal error // the last refusalWait error, or nil if there was none
 	for elsewhere := false; ; {
-		h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+		details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 		remote := (*peer.RemoteError)(nil)
 		switch {
 		case err == nil:
-			if err = h.reach(ctx, addr); err == nil {
-				h.Seeds = append([]string{calls.WithPort(addr, h.Gossip)}, h.Seeds...)
-				return &h.Secrets, nil
+			if err = details.checkAdvertisedAddress(ctx, addr); err == nil {
+				details.Seeds = append([]string{calls.WithPort(addr, details.Gossip)}, details.Seeds...)
+				return &details.Secrets, nil
 			}
-			if elsewhere || told != nil {
+			if elsewhere || lastRefusal != nil {
 				return nil, err
 			}
 			elsewhere = true
 			continue
 		case errors.As(err, &remote) && remote.Code == refusalWait:
-			told, elsewhere = err, false
-		case told == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
+			lastRefusal, elsewhere = err, false
+		case lastRefusal == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
 			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 		}
 		if tick.Sleep(ctx, calls.StartRetry) != nil {
-			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(told))
+			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(lastRefusal))
 		}
 	}
 }
@@ -72,11 +72,11 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+	details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 	if err != nil {
 		return layout.ClusterID{}, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 	}
-	return h.Cluster, nil
+	return details.Cluster, nil
 }
 
 // acceptTimeout is the timeout for a call to Accept or InvitingCluster, including retries.
@@ -99,30 +99,30 @@ func explainRefusal(err error) error {
 // checkAdvertisedAddress checks that the node that responded at addr is also reachable at h.Peer, the address that
 // it advertises to other nodes. It sends a formDuplicate request, because the reply contains the responder's node
 // ID.
-func (h joinDetails) reach(ctx context.Context, addr string) error {
-	if h.Peer == addr {
+func (details joinDetails) checkAdvertisedAddress(ctx context.Context, addr string) error {
+	if details.Peer == addr {
 		return nil
 	}
 	self := layout.NewNodeID()
 	peers, err := peer.NewClient(peer.ClientConfig{
-		Self: self, Cluster: func() layout.ClusterID { return layout.ClusterID{} }, Secret: h.ClusterSecret, TLS: true,
-		Resolve: func(layout.NodeID) (string, bool) { return h.Peer, true },
+		Self: self, Cluster: func() layout.ClusterID { return layout.ClusterID{} }, Secret: details.ClusterSecret, TLS: true,
+		Resolve: func(layout.NodeID) (string, bool) { return details.Peer, true },
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { _ = peers.Close() }() // Close never fails
 	reply, err := calls.JSON[formRequest, formReply](ctx, formRequest{Kind: formDuplicate, Node: self}, func(ctx context.Context, b []byte) ([]byte, error) {
-		return peers.CallAddr(ctx, h.Peer, calls.Form, b)
+		return peers.CallAddr(ctx, details.Peer, calls.Form, b)
 	})
-	if err == nil && reply.Process != nil && reply.Process.Node == h.Node {
+	if err == nil && reply.Process != nil && reply.Process.Node == details.Node {
 		return nil
 	}
 	if err == nil {
 		err = errors.New("a different node responds at that address")
 	}
 	host, _, _ := net.SplitHostPort(addr) // addr is valid, because it has been dialed
-	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, h.Peer, err, host)
+	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, details.Peer, err, host)
 }
 
 // parsePeer converts the address of a node's peer listener to host:port form. The address may omit the port, and

@@ -21,7 +21,7 @@ const (
 	// last-seen time is saved immediately.
 	seenInterval = 5 * time.Minute
 	// maxDriveQueries is the maximum number of nodes that one call to learnDrives asks for their drives.
-	drivesAsked = 16
+	maxDriveQueries = 16
 )
 
 // DriveLister asks a node for its drives. It returns nil if the node does not respond or has not opened its drives
@@ -37,7 +37,7 @@ func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked m
 	for i, p := range peers {
 		if m, alive := mb.cfg.Calls.Gossip.Member(p.Node); !alive || m.StoreCount() == 0 {
 			delete(asked, p.Node)
-		} else if asked[p.Node] != m.StoreCount() && len(due) < drivesAsked {
+		} else if asked[p.Node] != m.StoreCount() && len(due) < maxDriveQueries {
 			due, announced = append(due, &peers[i]), append(announced, m.StoreCount())
 		}
 	}

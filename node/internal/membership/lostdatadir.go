@@ -144,15 +144,15 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 	for _, d := range f.drives {
 		req.Drives = append(req.Drives, d.Store)
 	}
-	replies, trouble := make([]*ownersReply, len(formed)), make([]string, len(formed))
+	replies, problems := make([]*ownersReply, len(formed)), make([]string, len(formed))
 	fanout.Each(formed, func(i int, m cluster.Member) {
 		reply, err := f.call(ctx, m.PeerAddr(), req)
-		if replies[i], trouble[i] = reply.Owners, m.Name+" is starting"; err != nil {
-			replies[i], trouble[i] = nil, fmt.Sprintf("%s: %v", m.Name, err)
+		if replies[i], problems[i] = reply.Owners, m.Name+" is starting"; err != nil {
+			replies[i], problems[i] = nil, fmt.Sprintf("%s: %v", m.Name, err)
 		}
 	})
 	if replies = slices.DeleteFunc(replies, func(r *ownersReply) bool { return r == nil }); len(replies) == 0 {
-		return all, fmt.Errorf("no node can read the registry yet (%s); if most voters are lost, see \"Replace the drive of the data directory\" in docs/guides/drives.md", strings.Join(trouble, "; "))
+		return all, fmt.Errorf("no node can read the registry yet (%s); if most voters are lost, see \"Replace the drive of the data directory\" in docs/guides/drives.md", strings.Join(problems, "; "))
 	}
 	all = *replies[0]
 	for _, r := range replies[1:] {

@@ -75,8 +75,8 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 	} {
 		w := newReclaimWorld(t)
 		change(w)
-		if err := w.step(t.Context(), []cluster.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waits.text, want) {
-			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waits.text, want)
+		if err := w.step(t.Context(), []cluster.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waiting.text, want) {
+			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waiting.text, want)
 		}
 	}
 }
@@ -84,9 +84,9 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 // A node with used drives must refuse to bootstrap even if its settings allow a bootstrap. The drives are the only
 // evidence of previous use here: there is no trace file outside the data directory, as is usual in a container.
 func TestUsedDrivesPreventABootstrap(t *testing.T) {
-	n := &Agent{cfg: Config{Dir: &Dir{cfg: DirConfig{Path: t.TempDir()}}}, formation: &newReclaimWorld(t).formation}
-	n.formation.before = n.previousUse()
-	reply, err := n.formation.promise(formRequest{Kind: formPromise, Node: layout.NodeID{3}, Cluster: layout.ClusterID{3}})
+	a := &Agent{cfg: Config{Dir: &Dir{cfg: DirConfig{Path: t.TempDir()}}}, formation: &newReclaimWorld(t).formation}
+	a.formation.previousUse = a.previousUse()
+	reply, err := a.formation.promise(formRequest{Kind: formPromise, Node: layout.NodeID{3}, Cluster: layout.ClusterID{3}})
 	if err != nil || reply.Accepted || !strings.Contains(reply.Because, "has stored data in /disk1") {
 		t.Errorf("%+v, %v", reply, err)
 	}

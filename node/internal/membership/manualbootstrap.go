@@ -17,22 +17,22 @@ import (
 // nodes.
 func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, error) {
 	f, members := a.formation, a.cfg.Calls.Gossip.Members()
-	founding := admin.Founding{Before: f.before}
+	result := admin.Founding{Before: f.previousUse}
 	for _, m := range members {
-		founding.Nodes = append(founding.Nodes, admin.NodeRef{ID: m.ID, Name: m.Name})
+		result.Nodes = append(result.Nodes, admin.NodeRef{ID: m.ID, Name: m.Name})
 	}
 	if err := f.requestBootstrap(members, dryRun); err != nil || dryRun {
-		return founding, err
+		return result, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	for !f.Identity().Formed {
 		if tick.Sleep(ctx, formationRound/4) != nil {
-			return founding, errors.Join(a.WhyStarting(), ctx.Err())
+			return result, errors.Join(a.WhyStarting(), ctx.Err())
 		}
 	}
-	founding.Cluster = f.Cluster()
-	return founding, nil
+	result.Cluster = f.Cluster()
+	return result, nil
 }
 
 // bootstrapTimeout is how long FoundCluster waits for the cluster to form.

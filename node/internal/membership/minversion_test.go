@@ -23,15 +23,15 @@ func TestWhichMinimumVersionsANodeAccepts(t *testing.T) {
 		refuses bool
 		want    datadir.Identity
 	}{
-		{"pledges", datadir.Identity{Version: 1}, raise, false, datadir.Identity{Version: 2}},
-		{"has pledged it", datadir.Identity{Version: 2}, ask, false, datadir.Identity{Version: 2}},
-		{"is asked for more than it knows", datadir.Identity{Version: 1}, formRequest{Kind: formMinVersion, Cluster: own, Version: metadata.Known + 1}, true, datadir.Identity{Version: 1}},
+		{"is asked to raise it", datadir.Identity{Version: 1}, raise, false, datadir.Identity{Version: 2}},
+		{"already has the version", datadir.Identity{Version: 2}, ask, false, datadir.Identity{Version: 2}},
+		{"is asked for more than its release supports", datadir.Identity{Version: 1}, formRequest{Kind: formMinVersion, Cluster: own, Version: metadata.Known + 1}, true, datadir.Identity{Version: 1}},
 		{"is held", datadir.Identity{Version: 1, Held: true}, raise, true, datadir.Identity{Version: 1, Held: true}},
 		{"is held, and its cluster has that version", datadir.Identity{Version: 1, Held: true}, ask, false, datadir.Identity{Version: 2, Held: true}},
-		{"is of another cluster", datadir.Identity{Version: 1, Cluster: other}, ask, true, datadir.Identity{Version: 1, Cluster: other}},
-		{"is to hold", datadir.Identity{Version: 1}, hold, false, datadir.Identity{Version: 1, Held: true}},
-		{"is to hold, and has pledged", datadir.Identity{Version: 2}, hold, true, datadir.Identity{Version: 2}},
-		{"is to let go", datadir.Identity{Version: 1, Held: true}, formRequest{Kind: formHold, Cluster: own}, false, datadir.Identity{Version: 1}},
+		{"belongs to another cluster", datadir.Identity{Version: 1, Cluster: other}, ask, true, datadir.Identity{Version: 1, Cluster: other}},
+		{"is asked to hold", datadir.Identity{Version: 1}, hold, false, datadir.Identity{Version: 1, Held: true}},
+		{"is asked to hold, but has already raised it", datadir.Identity{Version: 2}, hold, true, datadir.Identity{Version: 2}},
+		{"is asked to clear its hold", datadir.Identity{Version: 1, Held: true}, formRequest{Kind: formHold, Cluster: own}, false, datadir.Identity{Version: 1}},
 	} {
 		if tc.id.Cluster.IsZero() {
 			tc.id.Cluster, tc.want.Cluster = own, own

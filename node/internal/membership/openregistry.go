@@ -74,17 +74,17 @@ func (mb *Member) RunRegistry(ctx context.Context) error {
 	if errors.Is(err, metadata.ErrNewer) {
 		return mb.awaitUpgrade(ctx, err)
 	}
-	split, earlier := errors.Is(err, metadata.ErrOtherHistory), errors.Is(err, metadata.ErrEarlierCopy)
-	if !split && !earlier && !errors.Is(err, metadata.ErrDiskFault) {
+	diverged, stale := errors.Is(err, metadata.ErrOtherHistory), errors.Is(err, metadata.ErrEarlierCopy)
+	if !diverged && !stale && !errors.Is(err, metadata.ErrDiskFault) {
 		return err
 	}
 	if err := mb.registry.Close(); err != nil {
 		mb.cfg.Logger.Warn("cannot close the failed registry", "err", err)
 	}
-	if split {
+	if diverged {
 		return mb.quarantine(ctx, err)
 	}
-	if earlier {
+	if stale {
 		return mb.awaitResync(ctx, err)
 	}
 	return mb.awaitDisk(ctx, err)

@@ -55,6 +55,6 @@ func TestANodeThatSeemsDeadIsFoundWhereItWas(t *testing.T) {
 	}
 	await(false)
 	if _, known := PeerAddr(own, layout.NewNodeID()); known {
-		t.Error("a node that never was has an address")
+		t.Error("an unknown node has an address")
 	}
 }

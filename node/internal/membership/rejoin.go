@@ -63,7 +63,7 @@ func EndsGeneration(err error) bool {
 // nothing if node.json says that the registry was already created, so a registry that has gone missing is never
 // silently replaced. firstDrive is the ID of the drive in the data directory, which is recorded in node.json if
 // the node is new.
-func (a *Agent) makeRegistry(cfg metadata.Config, first layout.StoreID) error {
+func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) error {
 	f := a.formation
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -78,7 +78,7 @@ func (a *Agent) makeRegistry(cfg metadata.Config, first layout.StoreID) error {
 	}
 	return f.set(func(id *datadir.Identity) {
 		if id.Registry = id.CurrentGeneration(); id.Store.IsZero() {
-			id.Store = first
+			id.Store = firstDrive
 		}
 	})
 }

@@ -39,7 +39,7 @@ func (a *Agent) testRegistry() metadata.Config {
 // This test crashes after each step of replacing a damaged registry (see rejoin.go), and checks that the next
 // start completes the replacement. The old files must be intact in a quarantine directory, and the new registry
 // must be empty and have the next generation.
-func TestGivingUpARegistrySurvivesACrashAtEachStep(t *testing.T) {
+func TestDiscardingARegistrySurvivesACrashAtEachStep(t *testing.T) {
 	store := layout.NewStoreID()
 	mark := func(t *testing.T, dir string) {
 		t.Helper()

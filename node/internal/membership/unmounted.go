@@ -74,8 +74,8 @@ func (d *Dir) WriteTrace() error {
 	if d.cfg.Temporary {
 		return nil
 	}
-	d.tracing.Lock()
-	defer d.tracing.Unlock()
+	d.traceMu.Lock()
+	defer d.traceMu.Unlock()
 	id := d.Identity()
 	peers := d.knownPeers.Load()
 	return datadir.LeaveTrace(d.cfg.Path, datadir.Trace{

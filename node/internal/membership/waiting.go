@@ -46,7 +46,7 @@ func (a *Agent) WhyStarting() error {
 	}
 	a.formation.mu.Lock()
 	defer a.formation.mu.Unlock()
-	if text := a.formation.waits.text; text != "" && (!a.formation.id.Formed || a.formation.waits.space) {
+	if text := a.formation.waiting.text; text != "" && (!a.formation.id.Formed || a.formation.waiting.space) {
 		return fmt.Errorf("%w: %s", calls.ErrStarting, text)
 	}
 	return calls.ErrStarting
