@@ -35,37 +35,6 @@ func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, dr
 // Activate lets the Agent serve the requests that need the registry, such as join requests.
 func (mb *Member) Activate() { mb.member.Store(mb) }
 
-// takeIncarnation records this start of the node and its drives in the registry, and obtains a new incarnation: a
-// number that makes the IDs of this process's upload attempts unique. The node cannot coordinate a PUT until then.
-// takeIncarnation retries for as long as the registry is unavailable.
-func (mb *Member) takeIncarnation(ctx context.Context) error {
-	start := metadata.StartNode{Request: layout.NewRequestID(), Node: mb.cfg.Dir.self, Name: mb.formation.name, Zone: mb.cfg.Zone}
-	for {
-		// This linearizable read waits until the local registry has caught up. A node therefore has a current copy
-		// of the registry before its drives are registered.
-		_, err := mb.registry.Members(ctx)
-		if err == nil && start.Stores == nil { // a retry must send the same request
-			start.Stores, err = mb.drives(ctx)
-		}
-		var inc layout.Incarnation
-		if err == nil {
-			inc, err = mb.registry.StartNode(ctx, start)
-		}
-		if err == nil {
-			mb.registered.CompareAndSwap(0, uint32(inc))
-			mb.attempts.Begin(inc)
-			mb.cfg.Logger.Info("node registered", "incarnation", inc)
-			return nil
-		}
-		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
-			return fmt.Errorf("register node: %w", err)
-		}
-		if tick.Sleep(ctx, calls.StartRetry) != nil {
-			return context.Cause(ctx)
-		}
-	}
-}
-
 // Join makes sure that this node is in the Raft configuration. A node that is new, was not among the first voters,
 // or has discarded its registry asks to be added. If an operator has removed the node, the requests are refused
 // until ctx ends, and the node continues to serve its chunks.

@@ -1,20 +1,16 @@
 package membership
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/partstore/partstore/internal/layout"
-	"github.com/partstore/partstore/internal/tick"
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/cluster"
 	"github.com/partstore/partstore/node/datadir"
-	"github.com/partstore/partstore/node/internal/calls"
 )
 
 // A new node without a "name" setting is named after its host. That name is provisional until the node has
@@ -85,48 +81,4 @@ func (f *formation) rename() error {
 // been removed.
 func nameTaken(t metadata.Topology, name string, self layout.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.Name == name && m.ID != self })
-}
-
-// Register records this start of the node in the registry, after which the node can accept uploads. If the node's
-// provisional name turns out to be taken, Register saves a unique name and returns ErrRenamed.
-func (mb *Member) Register(ctx context.Context) error {
-	known := func(t metadata.Topology) bool {
-		return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == mb.cfg.Dir.self })
-	}
-	if t, _ := mb.registry.LocalTopology(); !mb.formation.hostNamed || known(t) {
-		return mb.takeIncarnation(ctx)
-	}
-	switch t, err := mb.awaitTopology(ctx); {
-	case err != nil:
-		return err
-	case known(t): // the node has registered before, but the local copy had not caught up
-		return mb.takeIncarnation(ctx)
-	case nameTaken(t, mb.formation.name, mb.cfg.Dir.self):
-		return mb.formation.rename()
-	}
-	if err := mb.takeIncarnation(ctx); err != nil {
-		return err
-	}
-	t, err := mb.awaitTopology(ctx)
-	if err == nil && nameTaken(t, mb.formation.name, mb.cfg.Dir.self) {
-		return mb.formation.rename()
-	}
-	return err
-}
-
-// awaitTopology returns the cluster's nodes and drives from a linearizable read. It retries while the registry is
-// unavailable.
-func (mb *Member) awaitTopology(ctx context.Context) (metadata.Topology, error) {
-	for {
-		t, err := mb.registry.Topology(ctx)
-		if err == nil {
-			return t, nil
-		}
-		if !errors.Is(err, metadata.ErrUnavailable) && ctx.Err() == nil {
-			return t, fmt.Errorf("check the node name: %w", err)
-		}
-		if tick.Sleep(ctx, calls.StartRetry) != nil {
-			return t, context.Cause(ctx)
-		}
-	}
 }
