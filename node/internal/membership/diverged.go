@@ -15,29 +15,32 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// A node that stands aside with another history tells the others. While they know of
-// it, they cannot know what is absent: it may have the record. So they answer 503
-// instead of "not found", and delete no chunks for want of a record.
+// Two copies of the registry have diverged if each has changes that the other lacks. A node that finds its copy
+// diverged is quarantined (see quarantine.go), and keeps reporting this to the other nodes. They can then no
+// longer be sure that a record does not exist, because the quarantined copy may have it. They therefore respond
+// with 503 instead of "not found", and do not delete chunks that seem to have no record.
 //
-// It is kept in memory. A node that starts while the one that stands aside is down
-// does not know.
+// The reports are kept only in memory. A node that starts while the quarantined node is down does not learn about
+// the divergence.
 
-// divergedNodes are the registries that have another history, by their nodes.
+// divergedNodes records the other nodes that have reported a diverged registry. For each node, it holds the
+// generation, the number that identifies that node's copy of the registry.
 type divergedNodes struct {
-	mu sync.Mutex
-	of map[layout.NodeID]metadata.Generation
+	mu          sync.Mutex
+	generations map[layout.NodeID]metadata.Generation
 }
 
-// divergedInterval is how often a node says that it stands aside.
+// divergedInterval is how often a quarantined node repeats its report.
 const divergedInterval = time.Second
 
+// divergedNotice is the report that a quarantined node sends to the other nodes.
 type divergedNotice struct {
-	Generation metadata.Generation `json:"generation"` // of the registry
+	Generation metadata.Generation `json:"generation"` // the generation of the diverged copy
 }
 
-// announceDiverged tells all others, until ctx ends.
+// announceDiverged repeatedly reports to the other members that this node's registry has diverged, until ctx ends.
 func (a *Agent) announceDiverged(ctx context.Context) {
-	word := divergedNotice{a.cfg.Dir.Identity().CurrentGeneration()}
+	notice := divergedNotice{a.cfg.Dir.Identity().CurrentGeneration()}
 	for {
 		fanout.Each(a.cfg.Calls.Gossip.Members(), func(_ int, m cluster.Member) {
 			if m.ID == a.cfg.Dir.self || m.Cluster != a.cfg.Dir.Cluster() {
@@ -45,7 +48,7 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 			}
 			ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 			defer cancel()
-			if _, err := calls.Ask[struct{}](ctx, a.cfg.Calls, m.ID, calls.Diverged, word); err != nil {
+			if _, err := calls.Ask[struct{}](ctx, a.cfg.Calls, m.ID, calls.Diverged, notice); err != nil {
 				a.cfg.Logger.Debug("cannot report the diverged registry to a node", "peer", m.Name, "err", err)
 			}
 		})
@@ -55,37 +58,38 @@ func (a *Agent) announceDiverged(ctx context.Context) {
 	}
 }
 
-func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, word divergedNotice) (struct{}, error) {
+// HandleDiverged records another node's report that its registry has diverged.
+func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, notice divergedNotice) (struct{}, error) {
 	a.diverged.mu.Lock()
 	defer a.diverged.mu.Unlock()
-	if a.diverged.of == nil {
-		a.diverged.of = map[layout.NodeID]metadata.Generation{}
+	if a.diverged.generations == nil {
+		a.diverged.generations = map[layout.NodeID]metadata.Generation{}
 	}
-	if a.diverged.of[from] != word.Generation {
+	if a.diverged.generations[from] != notice.Generation {
 		a.cfg.Logger.Error("a node's registry has diverged; until you choose which copy to keep, requests for missing objects get 503 and no chunks are deleted", "peer", from)
 	}
-	a.diverged.of[from] = word.Generation
+	a.diverged.generations[from] = notice.Generation
 	return struct{}{}, nil
 }
 
-// Diverged returns an error while this node stands aside, or another has records that this
-// registry may lack. That ends when the registry no longer has that generation of the node as a member: an
-// operator gave its copy up, or removed it.
+// Diverged returns an error that wraps metadata.ErrOtherHistory if this node is quarantined, or if another member
+// has reported a diverged registry. A report expires when the reported generation of that node leaves the Raft
+// configuration, which happens after an operator discards the diverged copy or removes the node.
 func (mb *Member) Diverged() error {
 	if why := mb.Quarantined(); why != "" {
 		return fmt.Errorf("%w: %s", metadata.ErrOtherHistory, why)
 	}
 	mb.diverged.mu.Lock()
 	defer mb.diverged.mu.Unlock()
-	if len(mb.diverged.of) == 0 {
+	if len(mb.diverged.generations) == 0 {
 		return nil
 	}
 	servers := mb.registry.Status().Servers
-	for node, generation := range mb.diverged.of {
+	for node, generation := range mb.diverged.generations {
 		if slices.ContainsFunc(servers, func(s metadata.Server) bool { return s.Node == node && s.Generation == generation }) {
 			return fmt.Errorf("%w: on node %s", metadata.ErrOtherHistory, node)
 		}
-		delete(mb.diverged.of, node)
+		delete(mb.diverged.generations, node)
 	}
 	return nil
 }

@@ -17,15 +17,16 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// add adds a node that starts with an empty directory.
-func (w *formWorld) add(name string, expect int, before string) *formNode {
-	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, before: before, grace: time.Minute}
+// add starts a node with an empty data directory in the simulation. formWorld is defined in bootstrap_test.go.
+func (w *formWorld) add(name string, expect int, previousUse string) *formNode {
+	n := &formNode{world: w, disk: datadir.Identity{Node: layout.NewNodeID(), Name: name}, previousUse: previousUse, grace: time.Minute}
 	w.nodes = append(w.nodes, n)
 	n.start(expect)
 	return n
 }
 
-// steps has all nodes look around and act, some rounds in turn.
+// steps runs the given number of rounds. In each round, every running node refreshes its view of gossip and takes
+// one step.
 func (w *formWorld) steps(t *testing.T, rounds int) {
 	t.Helper()
 	for range rounds {
@@ -33,7 +34,7 @@ func (w *formWorld) steps(t *testing.T, rounds int) {
 			if !n.up {
 				continue
 			}
-			n.look()
+			n.refreshMembers()
 			if err := n.f.step(t.Context(), n.seen); err != nil {
 				t.Fatal(err)
 			}
@@ -41,43 +42,44 @@ func (w *formWorld) steps(t *testing.T, rounds int) {
 	}
 }
 
-func calmWorld(t *testing.T) *formWorld { return &formWorld{rnd: testrand.New(t), calm: true} }
+func reliableWorld(t *testing.T) *formWorld { return &formWorld{rnd: testrand.New(t), reliable: true} }
 
-func TestWhoFoundsNoCluster(t *testing.T) {
+func TestNodesThatMustNotBootstrap(t *testing.T) {
 	tests := []struct {
-		name   string
-		expect []int
-		before string // of the first node
-		says   string // the first node, of what it waits for
+		name        string
+		expect      []int
+		previousUse string // the evidence of previous use that the first node finds
+		reason      string // part of the reason that the first node gives for waiting
 	}{
 		{"one with seeds", []int{0}, "", "waiting to join a cluster at others"},
 		{"several with seeds", []int{0, 0, 0}, "", "waiting to join a cluster at others"},
-		{"too few of those that are to found one", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
-		{"enough, but one is to join", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
+		{"fewer nodes than bootstrap_expect", []int{3, 3}, "", "waiting for 3 nodes to bootstrap a cluster; online so far: node1, node2"},
+		{"enough nodes, but one only joins", []int{0, 3, 3}, "", "waiting to join a cluster at others"},
 		{"one whose drive may be missing", []int{1}, "node1 was here", "is its drive mounted?"},
-		{"several, one of which misses its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
+		{"several, one of which may lack its drive", []int{3, 3, 3}, "node1 was here", "is its drive mounted?"},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			w := calmWorld(t)
+			w := reliableWorld(t)
 			for i, expect := range tc.expect {
-				w.add([]string{"node1", "node2", "node3"}[i], expect, tc.before)
-				tc.before = ""
+				w.add([]string{"node1", "node2", "node3"}[i], expect, tc.previousUse)
+				tc.previousUse = ""
 			}
 			w.steps(t, 100)
 			if formed := w.clusters(); len(formed) != 0 {
-				t.Errorf("founded %v", formed)
+				t.Errorf("bootstrapped %v", formed)
 			}
-			if got := w.nodes[0].f.waits.text; !strings.Contains(got, tc.says) {
-				t.Errorf("node1 %s; want %q", got, tc.says)
+			if got := w.nodes[0].f.waiting.text; !strings.Contains(got, tc.reason) {
+				t.Errorf("node1 %s; want %q", got, tc.reason)
 			}
-			// An operator's word makes one cluster of all that are there.
+			// A manual bootstrap forms one cluster from all online nodes, but is refused if a node has already
+			// proposed a cluster.
 			first := w.nodes[0]
-			first.look()
+			first.refreshMembers()
 			err := first.f.requestBootstrap(first.seen, false)
 			if proposed := slices.ContainsFunc(w.nodes, func(n *formNode) bool { return !n.disk.Cluster.IsZero() }); proposed {
 				if !errors.Is(err, admin.ErrRefused) {
-					t.Fatalf("wanted beside a proposal: %v", err)
+					t.Fatalf("manual bootstrap during another proposal: %v", err)
 				}
 				return
 			}
@@ -86,19 +88,20 @@ func TestWhoFoundsNoCluster(t *testing.T) {
 			}
 			w.steps(t, 10)
 			if formed := w.clusters(); len(formed) != 1 || formed[first.disk.Cluster] != len(w.nodes) {
-				t.Errorf("by an operator's word: %v", formed)
+				t.Errorf("after a manual bootstrap: %v", formed)
 			}
 			if err := first.f.requestBootstrap(first.seen, false); !errors.Is(err, admin.ErrRefused) {
-				t.Errorf("wanted again: %v", err)
+				t.Errorf("second manual bootstrap: %v", err)
 			}
 		})
 	}
 }
 
-// Those that only join have no part in founding, and do not keep others from it.
-func TestOthersFoundWhatANodeJoins(t *testing.T) {
-	for range 20 { // IDs are random, and the lowest proposes
-		w := calmWorld(t)
+// A node that is configured only to join takes no part in a bootstrap, and does not prevent the other nodes from
+// bootstrapping.
+func TestAJoiningNodeDoesNotBlockABootstrap(t *testing.T) {
+	for range 20 { // repeat, because the random node IDs determine which node proposes
+		w := reliableWorld(t)
 		for _, name := range []string{"node1", "node2", "node3"} {
 			w.add(name, 3, "")
 		}
@@ -110,42 +113,43 @@ func TestOthersFoundWhatANodeJoins(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutSeedsFoundsAtOnce(t *testing.T) {
+func TestANodeWithoutSeedsBootstrapsAfterAShortDelay(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		w := calmWorld(t)
+		w := reliableWorld(t)
 		n := w.add("node1", 1, "")
 		n.f.seeds = nil
 		n.seen = nil
-		n.look()
+		n.refreshMembers()
 		began := time.Now()
 		if err := n.f.run(t.Context()); err != nil || !n.disk.Formed {
 			t.Fatalf("%+v, %v", n.disk, err)
 		}
-		if took := time.Since(began); took < aloneFor || took > 2*aloneFor {
+		if took := time.Since(began); took < seedlessDelay || took > 2*seedlessDelay {
 			t.Errorf("after %s", took)
 		}
 	})
 }
 
-// An emptied node of a name that is missed may be one without its drive.
-func TestAKnownNameWaits(t *testing.T) {
+// A new node must wait if it has the name of an offline node that holds needed data, because it may be that node
+// with its drive unmounted.
+func TestANodeWithTheNameOfAnOfflineNodeWaits(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
-		w := calmWorld(t)
+		w := reliableWorld(t)
 		member := w.add("node1", 1, "")
 		w.steps(t, 3)
-		member.missed = layout.NewNodeID()
+		member.offlineNamesake = layout.NewNodeID()
 		back := w.add("node4", 0, "node4 was here")
-		back.disk.Version = 1 // which is kept with the identity only
+		back.disk.Version = 1 // saving the identity would overwrite this value
 		fresh := back.disk
 		for range 50 {
 			w.steps(t, 1)
 			time.Sleep(time.Second)
 		}
 		if back.disk.Formed {
-			t.Fatal("it joined while its name was missed")
+			t.Fatal("it joined while an offline node had its name")
 		}
-		if says := back.f.waits.text; !strings.Contains(says, "is its drive mounted?") || !strings.Contains(says, member.missed.String()) {
-			t.Errorf("it says %q", says)
+		if reason := back.f.waiting.text; !strings.Contains(reason, "is its drive mounted?") || !strings.Contains(reason, member.offlineNamesake.String()) {
+			t.Errorf("it says %q", reason)
 		}
 		if back.disk.Node != fresh.Node || !back.disk.Cluster.IsZero() {
 			t.Errorf("it kept %+v", back.disk)
@@ -156,27 +160,27 @@ func TestAKnownNameWaits(t *testing.T) {
 			t.Error("it did not join after the grace period")
 		}
 
-		back.missed = member.missed // they have one registry
+		back.offlineNamesake = member.offlineNamesake // both members share one registry, so they give the same reply
 		other := w.add("node5", 0, "")
 		w.steps(t, 2)
 		if other.disk.Formed {
-			t.Error("another joined while its name was missed")
+			t.Error("another joined while an offline node had its name")
 		}
-		member.missed, back.missed = layout.NodeID{}, layout.NodeID{} // an operator gave the store up
+		member.offlineNamesake, back.offlineNamesake = layout.NodeID{}, layout.NodeID{} // an operator marked the old drive dead
 		w.steps(t, 2)
 		if !other.disk.Formed {
 			t.Error("it did not join once its name was free")
 		}
-		twin := w.add("node5", 0, "")
+		namesake := w.add("node5", 0, "")
 		w.steps(t, 2)
-		if twin.disk.Formed || !strings.Contains(twin.f.waits.text, "give this node a different name") {
-			t.Errorf("a second node5 joined, or says %q", twin.f.waits.text)
+		if namesake.disk.Formed || !strings.Contains(namesake.f.waiting.text, "give this node a different name") {
+			t.Errorf("a second node5 joined, or says %q", namesake.f.waiting.text)
 		}
 	})
 }
 
-func TestTwoClustersAreToldApart(t *testing.T) {
-	w := calmWorld(t)
+func TestANodeThatSeesTwoClustersJoinsNeither(t *testing.T) {
+	w := reliableWorld(t)
 	for _, name := range []string{"node1", "node2"} {
 		n := w.add(name, 1, "")
 		n.disk.Cluster, n.disk.Formed = layout.NewClusterID(), true
@@ -184,30 +188,30 @@ func TestTwoClustersAreToldApart(t *testing.T) {
 	}
 	late := w.add("node3", 0, "")
 	w.steps(t, 5)
-	if says := late.f.waits.text; late.disk.Formed || !strings.Contains(says, "found two clusters") {
-		t.Errorf("node3 is of %s and says %q", late.disk.Cluster, says)
+	if reason := late.f.waiting.text; late.disk.Formed || !strings.Contains(reason, "found two clusters") {
+		t.Errorf("node3 is in cluster %s and says %q", late.disk.Cluster, reason)
 	}
 }
 
-// TestAnyOrderMakesOneCluster starts nodes of every kind, and empties, adds and
-// stops some, before, while and after a cluster is founded. There must never be two.
+// TestAnyOrderMakesOneCluster randomly starts, stops and wipes nodes before, during and after a bootstrap. Some
+// nodes may bootstrap, and the others only join. Two clusters must never exist at the same time.
 func TestAnyOrderMakesOneCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
 	}
 	rnd := testrand.New(t)
-	founded := 0
+	bootstrapped := 0
 	for run := range 1000 {
 		w := newFormWorld(rnd, 0, 0)
 		names := []string{"node1", "node2", "node3", "node4", "node5", "node6"}
 		expect := 2 + rnd.IntN(3)
-		settings := func(name string) int { // of the first nodes; others are added later
+		settings := func(name string) int { // returns bootstrap_expect, which only the first nodes set
 			if slices.Index(names, name) < expect {
 				return expect
 			}
 			return 0
 		}
-		had := map[string]string{} // traces
+		traces := map[string]string{} // simulates the trace files, which survive a wipe; keyed by node name
 		for step := range 150 {
 			name := names[rnd.IntN(len(names))]
 			i := slices.IndexFunc(w.nodes, func(n *formNode) bool { return n.disk.Name == name })
@@ -216,38 +220,38 @@ func TestAnyOrderMakesOneCluster(t *testing.T) {
 				w.add(name, settings(name), "")
 				continue
 			case w.nodes[i].disk.Formed:
-				had[name] = name + " was here"
+				traces[name] = name + " was here"
 			}
 			n := w.nodes[i]
 			switch rnd.IntN(25) {
 			case 0:
 				n.up = false
 				continue
-			case 1: // emptied, or its drive is not there
+			case 1: // the data directory is wiped, or its drive is not mounted
 				n.up = false
-				n.disk, n.before = datadir.Identity{Node: layout.NewNodeID(), Name: name}, had[name]
+				n.disk, n.previousUse = datadir.Identity{Node: layout.NewNodeID(), Name: name}, traces[name]
 				continue
 			}
 			if !n.up {
 				n.start(settings(name))
 			}
-			n.look()
+			n.refreshMembers()
 			if err := n.f.step(t.Context(), n.seen); err != nil {
 				t.Fatal(err)
 			}
 			if formed := w.clusters(); len(formed) > 1 {
 				t.Fatalf("run %d, step %d: clusters %v", run, step, formed)
 			} else if len(formed) == 1 && step == 149 {
-				founded++
+				bootstrapped++
 			}
 		}
 	}
-	if founded < 300 {
-		t.Errorf("only %d of 1000 runs founded a cluster", founded)
+	if bootstrapped < 300 {
+		t.Errorf("only %d of 1000 runs bootstrapped a cluster", bootstrapped)
 	}
 }
 
-func TestAnotherClusterIsTold(t *testing.T) {
+func TestAForeignClusterIsLogged(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var log strings.Builder
 		self := layout.NewNodeID()

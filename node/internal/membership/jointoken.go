@@ -18,8 +18,12 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Accept asks the node at an address, which may be a URL, for what a token lets it give
-// away: see Config.Invitation.
+// Accept is the joining machine's side of a join token; invite.go has the cluster's side. It presents token to the
+// node at address, which may be a URL. It returns the cluster's secrets and seeds, for use as
+// node.Config.Invitation.
+//
+// Accept retries for up to acceptTimeout if the node asks it to wait. If the node is not reachable at the address
+// that it advertises, Accept tells the node so, and the node may restart with a corrected address.
 func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error) {
 	addr, err := parsePeer(address)
 	if err != nil {
@@ -31,35 +35,35 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	var told error // to wait, and why
+	var lastRefusal error // the last refusalWait error, or nil if there was none
 	for elsewhere := false; ; {
-		h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+		details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 		remote := (*peer.RemoteError)(nil)
 		switch {
 		case err == nil:
-			if err = h.reach(ctx, addr); err == nil {
-				h.Seeds = append([]string{calls.WithPort(addr, h.Gossip)}, h.Seeds...)
-				return &h.Secrets, nil
+			if err = details.checkAdvertisedAddress(ctx, addr); err == nil {
+				details.Seeds = append([]string{calls.WithPort(addr, details.Gossip)}, details.Seeds...)
+				return &details.Secrets, nil
 			}
-			if elsewhere || told != nil {
+			if elsewhere || lastRefusal != nil {
 				return nil, err
 			}
 			elsewhere = true
 			continue
 		case errors.As(err, &remote) && remote.Code == refusalWait:
-			told, elsewhere = err, false
-		case told == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
+			lastRefusal, elsewhere = err, false
+		case lastRefusal == nil || !errors.Is(err, peer.ErrUnreachable) && ctx.Err() == nil:
 			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 		}
 		if tick.Sleep(ctx, calls.StartRetry) != nil {
-			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(told))
+			return nil, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(lastRefusal))
 		}
 	}
 }
 
-// InvitingCluster asks the node at an address which cluster a join token is for. A restored cluster
-// has the secret of the original, so IssuedToken cannot tell the two apart. The ID is zero if that
-// node runs an older release.
+// InvitingCluster presents a join token to the node at address, and returns the ID of that node's cluster. The ID
+// is zero if the node runs an older release. The token alone does not identify the cluster, because a cluster that
+// was restored from a backup has the same secret as the original.
 func InvitingCluster(ctx context.Context, address, token string) (layout.ClusterID, error) {
 	addr, errAddr := parsePeer(address)
 	i, errToken := peer.ParseInvitation(token)
@@ -68,16 +72,17 @@ func InvitingCluster(ctx context.Context, address, token string) (layout.Cluster
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	h, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
+	details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 	if err != nil {
 		return layout.ClusterID{}, fmt.Errorf("contact the node at %s: %w", addr, explainRefusal(err))
 	}
-	return h.Cluster, nil
+	return details.Cluster, nil
 }
 
-// acceptTimeout bounds the whole of it.
+// acceptTimeout is the timeout for a call to Accept or InvitingCluster, including retries.
 const acceptTimeout = 20 * time.Second
 
+// explainRefusal converts an error from presenting a join token into a message for the operator.
 func explainRefusal(err error) error {
 	var remote *peer.RemoteError
 	switch {
@@ -91,34 +96,37 @@ func explainRefusal(err error) error {
 	return err
 }
 
-// reach makes sure that the node is also reached where it tells others that it is.
-func (h joinDetails) reach(ctx context.Context, addr string) error {
-	if h.Peer == addr {
+// checkAdvertisedAddress checks that the node that responded at addr is also reachable at h.Peer, the address that
+// it advertises to other nodes. It sends a formDuplicate request, because the reply contains the responder's node
+// ID.
+func (details joinDetails) checkAdvertisedAddress(ctx context.Context, addr string) error {
+	if details.Peer == addr {
 		return nil
 	}
 	self := layout.NewNodeID()
 	peers, err := peer.NewClient(peer.ClientConfig{
-		Self: self, Cluster: func() layout.ClusterID { return layout.ClusterID{} }, Secret: h.ClusterSecret, TLS: true,
-		Resolve: func(layout.NodeID) (string, bool) { return h.Peer, true },
+		Self: self, Cluster: func() layout.ClusterID { return layout.ClusterID{} }, Secret: details.ClusterSecret, TLS: true,
+		Resolve: func(layout.NodeID) (string, bool) { return details.Peer, true },
 	})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = peers.Close() }() // never fails
+	defer func() { _ = peers.Close() }() // Close never fails
 	reply, err := calls.JSON[formRequest, formReply](ctx, formRequest{Kind: formDuplicate, Node: self}, func(ctx context.Context, b []byte) ([]byte, error) {
-		return peers.CallAddr(ctx, h.Peer, calls.Form, b)
+		return peers.CallAddr(ctx, details.Peer, calls.Form, b)
 	})
-	if err == nil && reply.Process != nil && reply.Process.Node == h.Node {
+	if err == nil && reply.Process != nil && reply.Process.Node == details.Node {
 		return nil
 	}
 	if err == nil {
 		err = errors.New("a different node responds at that address")
 	}
-	host, _, _ := net.SplitHostPort(addr) // it was dialled
-	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, h.Peer, err, host)
+	host, _, _ := net.SplitHostPort(addr) // addr is valid, because it has been dialed
+	return fmt.Errorf("the node at %s advertises the address %s, which does not reach it from this machine (%w); restart that node with --advertise %s", addr, details.Peer, err, host)
 }
 
-// parsePeer reads the address of a peer listener, which people also write as a URL.
+// parsePeer converts the address of a node's peer listener to host:port form. The address may omit the port, and
+// may be written as a URL.
 func parsePeer(address string) (string, error) {
 	if _, rest, ok := strings.Cut(address, "://"); ok {
 		address = strings.TrimSuffix(rest, "/")
@@ -134,5 +142,5 @@ func parsePeer(address string) (string, error) {
 	return net.JoinHostPort(u.Hostname(), port), nil
 }
 
-// defaultPeerPort is that of Config.PeerListen.
+// defaultPeerPort is the port in the default value of the peer_listen setting.
 const defaultPeerPort = "7071"

@@ -16,7 +16,8 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// reclaimWorld is node "a" with an empty data directory and one of its two drives, and one member.
+// reclaimWorld simulates node "a", which has lost its data directory and still has one of its two drives. It can
+// reach one member of its cluster, which responds with reply and err.
 type reclaimWorld struct {
 	formation
 	member cluster.Member
@@ -74,17 +75,18 @@ func TestReclaimWaitsAndWritesNothing(t *testing.T) {
 	} {
 		w := newReclaimWorld(t)
 		change(w)
-		if err := w.step(t.Context(), []cluster.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waits.text, want) {
-			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waits.text, want)
+		if err := w.step(t.Context(), []cluster.Member{w.member}); err != nil || len(w.saved) > 0 || !strings.Contains(w.waiting.text, want) {
+			t.Errorf("%v, saved %+v, waits because %q; want %q", err, w.saved, w.waiting.text, want)
 		}
 	}
 }
 
-// The settings ask for a new cluster, and there is no trace file, as in a container.
+// A node with used drives must refuse to bootstrap even if its settings allow a bootstrap. The drives are the only
+// evidence of previous use here: there is no trace file outside the data directory, as is usual in a container.
 func TestUsedDrivesPreventABootstrap(t *testing.T) {
-	n := &Agent{cfg: Config{Dir: &Dir{cfg: DirConfig{Path: t.TempDir()}}}, formation: &newReclaimWorld(t).formation}
-	n.formation.before = n.previousUse()
-	reply, err := n.formation.promise(formRequest{Kind: formPromise, Node: layout.NodeID{3}, Cluster: layout.ClusterID{3}})
+	a := &Agent{cfg: Config{Dir: &Dir{cfg: DirConfig{Path: t.TempDir()}}}, formation: &newReclaimWorld(t).formation}
+	a.formation.previousUse = a.previousUse()
+	reply, err := a.formation.promise(formRequest{Kind: formPromise, Node: layout.NodeID{3}, Cluster: layout.ClusterID{3}})
 	if err != nil || reply.Accepted || !strings.Contains(reply.Because, "has stored data in /disk1") {
 		t.Errorf("%+v, %v", reply, err)
 	}
