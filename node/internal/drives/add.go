@@ -20,7 +20,8 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// AddRequest asks a node to add a drive. It can be repeated.
+// AddRequest asks a running node to add the drive in Dir, for "partctl drive add" or "partctl drive replace". The
+// request is idempotent.
 type AddRequest struct {
 	Dir            string         `json:"dir"`
 	Replaces       layout.StoreID `json:"replaces,omitzero"`
@@ -30,12 +31,12 @@ type AddRequest struct {
 
 type AddReply struct {
 	Drive    admin.AddedDrive `json:"drive"`
-	Replaced admin.StoreState `json:"replaced,omitempty"` // the state of the drive to be replaced
-	Refused  string           `json:"refused,omitempty"`  // why the directory cannot be used
-	Pending  bool             `json:"pending,omitempty"`  // the drive is slow; ask again
+	Replaced admin.StoreState `json:"replaced,omitempty"` // state of the drive named by AddRequest.Replaces
+	Refused  string           `json:"refused,omitempty"`  // why the directory cannot be used; empty if it can
+	Pending  bool             `json:"pending,omitempty"`  // true if there is no result yet; the caller must repeat the request
 }
 
-// addWait is how long one request waits for the drive: less than a call between nodes may take.
+// addWait is how long HandleAdd waits for the drive. It is shorter than the timeout of a call between nodes.
 const addWait = 3 * time.Second
 
 func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddRequest) (AddReply, error) {
@@ -49,7 +50,7 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 	ctx, cancel := context.WithTimeout(ctx, addWait)
 	defer cancel()
 	done := make(chan AddReply, 1)
-	go func() { // a drive may hang, so nobody waits long for this
+	go func() { // The drive may hang, so access it in a goroutine that can outlive the request.
 		defer dm.table.release(req.Dir, state)
 		drive, err := dm.addDrive(ctx, req)
 		switch {
@@ -67,7 +68,7 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 			reply.Drive.Done = true
 			return reply, dm.registerDrive(ctx, s)
 		}
-		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // it was closed at once
+		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // if the drive was added but is already closed again, the caller must retry
 		return reply, nil
 	case <-ctx.Done():
 		return AddReply{Pending: true}, nil
@@ -76,8 +77,9 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 
 var errAskAgain = errors.New("the request has ended")
 
-// addDrive examines a directory, and unless this is a dry run, leaves a drive open in it. Once ctx has
-// ended it begins nothing, so a drive that responds late does not surprise an operator who has given up.
+// addDrive validates req.Dir. Unless req is a dry run, it then opens the drive in that directory, or creates a new
+// drive there. It does not start to open or create a drive after ctx has ended. Otherwise a slow drive could be
+// added after the operator's command has already failed.
 func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (d admin.AddedDrive, err error) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
@@ -115,7 +117,8 @@ func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (d admin.AddedD
 	return d, nil
 }
 
-// sharingWarnings says with what a new drive would fail together.
+// sharingWarnings returns a warning if the new drive would share a file system with the data directory, or a disk
+// with another drive, because the two would then fail together.
 func (dm *Manager) sharingWarnings(req AddRequest) []string {
 	if !datadir.OnOtherDrive(req.Dir, dm.cfg.DataDir) {
 		return []string{req.Dir + " is on the same file system as the data directory, so they would fail together"}
@@ -130,7 +133,9 @@ func (dm *Manager) sharingWarnings(req AddRequest) []string {
 	return nil
 }
 
-// examineDir returns the node's drive in a directory, or the zero ID if a new one can be made there.
+// examineDir checks that req.Dir can be used. If the directory already holds a drive of this node, examineDir
+// returns that drive. If a new drive can be created there, the result has a zero ID. If a drive is open at that
+// path but the directory no longer holds it, examineDir closes that drive.
 func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found datadir.Store, err error) {
 	switch info, err := os.Stat(req.Dir); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -142,7 +147,7 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	}
 	found = cfg.Identify(req.Dir)
 	if s, open := dm.table.list().openIn(req.Dir); open && s.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
-		s.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // its own check may hang on the old mount
+		s.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // Drive.checkPresence may be blocked on the old mount
 		dm.closeDrive(s, *s.gone.Load())
 	}
 	if found.Err == nil {
@@ -161,7 +166,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	return found, cfg.CheckNew(drive)
 }
 
-// checkExisting returns nil if a request can go on with a drive that the node already has.
+// checkExisting returns nil if req can proceed although its directory already holds found, which is a drive of
+// this node. This is the normal case for a repeated request.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
 	s, open := dm.Get(found.ID)
@@ -180,7 +186,8 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	return nil
 }
 
-// stateOfOwn returns the state of one of this node's drives, without the delay of gossip.
+// localState returns the state of one of this node's drives. It checks the drive directly, because the state in
+// gossip can be out of date.
 func (dm *Manager) stateOfOwn(id layout.StoreID) admin.StoreState {
 	switch s, open := dm.Get(id); {
 	case !open || s.absence() != nil:

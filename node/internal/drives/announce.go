@@ -15,8 +15,9 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// Announce announces the states of the drives by gossip until ctx ends. It is for a node without a
-// usable registry; other nodes call Manager.Watch.
+// Announce tells the other nodes through gossip whether each drive is writable, full, fenced (read-only after a
+// failed fsync) or missing. It runs until ctx ends. A node whose registry is unusable runs Announce; a node with a
+// working registry runs Manager.Watch instead.
 func (ds *Set) Announce(ctx context.Context) error {
 	var last announced
 	for {
@@ -28,10 +29,11 @@ func (ds *Set) Announce(ctx context.Context) error {
 	}
 }
 
-// Watch announces the states of the drives until ctx ends, and keeps their reserved space and their
-// entries in node.json up to date.
+// Watch is like Set.Announce, but also does two tasks that need the registry. It updates the space that each drive
+// reserves for healing (keepFree), and the list of drives in node.json, the node's identity file
+// (saveDriveStates).
 func (dm *Manager) Watch(ctx context.Context) error {
-	defer dm.rememberStores() // operators stop the node right after they mark a drive dead
+	defer dm.rememberStores() // an operator may stop the node right after marking a drive dead
 	var last announced
 	for {
 		dm.keepFree()
@@ -56,13 +58,14 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 	return true
 }
 
-// announced is the result of the previous call of announce.
+// announced holds the drive states from the previous call of announce.
 type announced struct {
-	states   []cluster.StoreInfo // of all drives
-	gossiped []cluster.StoreInfo // what the other nodes were told
+	states   []cluster.StoreInfo // states of all open drives, and of closed drives that are fenced
+	gossiped []cluster.StoreInfo // the list that was sent to the other nodes; see Set.announcement
 }
 
-// announce checks the drives, and logs and gossips what has changed since last.
+// announce checks the drives, logs the states that differ from last, gossips the list if it has changed, and
+// updates last. manyDrives says whether the cluster version allows announcing more than cluster.MaxStores drives.
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
 	var infos []cluster.StoreInfo
@@ -95,7 +98,8 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	}
 }
 
-// reportMissing tells the operator once that a drive has gone.
+// reportMissing logs an error and records an event for a missing drive, unless this absence has already been
+// reported.
 func (ds *Set) reportMissing(s *Drive) {
 	why := chunkstore.ErrMissing
 	if gone := s.gone.Load(); gone != nil {
@@ -107,15 +111,15 @@ func (ds *Set) reportMissing(s *Drive) {
 	}
 }
 
-// state is what others hear of the store. One that is missing is the same to them as if
-// the node had started without it, until it is back.
+// state returns the state to announce for the drive, and updates its fill level. Other nodes treat a missing drive
+// as if this node had started without it, until the drive returns.
 func (s *Drive) state() cluster.StoreState {
 	if s.absence() != nil {
 		return cluster.StoreMissing
 	}
 	if err := s.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
 		return cluster.StoreFenced
-	} else if err != nil { // it has just been closed
+	} else if err != nil { // the drive has just been closed
 		return cluster.StoreMissing
 	}
 	if space, err := s.LastSpace(); err == nil {
@@ -128,9 +132,9 @@ func (s *Drive) state() cluster.StoreState {
 	return cluster.StoreWritable
 }
 
-// rememberStores brings node.json up to date with what the registry says of this
-// node's stores, for the next start: it opens them all, and makes others only in the
-// place of those that were declared lost for good.
+// saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
+// dead. The next start needs this information before it opens the registry: it expects to find every listed drive
+// that is not dead, and creates no new drive while one of those is missing.
 func (dm *Manager) rememberStores() {
 	topology, _ := dm.open.Registry.LocalTopology()
 	dm.rememberRetired(topology)
@@ -154,7 +158,8 @@ func (dm *Manager) rememberStores() {
 	}
 }
 
-// rememberRetired records whether the next start can do without the store in the data directory.
+// saveRetired records in node.json whether the drive in the data directory is retired, which means that it is
+// marked dead and has no slots (positions in placement groups) left. The node can then start without that drive.
 func (dm *Manager) rememberRetired(t metadata.Topology) {
 	id := dm.cfg.Dir.Identity()
 	var retired layout.StoreID

@@ -13,10 +13,11 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// storeInterval is how often the node looks at its own stores.
+// checkInterval is how often the node checks the state and size of its drives.
 const storeInterval = time.Second
 
-// Drive is a store of this node that is open, and the work on it.
+// Drive is an open drive of this node: its chunk store, its background workers, and the results of the latest
+// health checks.
 type Drive struct {
 	*chunkstore.Disk
 	Dir   string
@@ -24,24 +25,24 @@ type Drive struct {
 
 	workers  atomic.Pointer[Workers]
 	probes   driveProbes
-	fill     fillLevel   // of the last look
-	heldBack atomic.Bool // not registered, because the cluster version allows too few drives
+	fill     fillLevel   // fill level at the last call of Drive.state
+	heldBack atomic.Bool // true if the drive stays unregistered until an upgrade; see drivelimit.go
 
-	realDir   string      // dir without links
-	separate  bool        // it is not on the file system of the data directory
-	mirroring atomic.Bool // files are being copied to its mirror
-	stop      func()      // ends its workers; of table.mu
+	realDir   string      // Dir as an absolute path, with symbolic links resolved
+	separate  bool        // true if the drive and the data directory are on different file systems
+	mirroring atomic.Bool // true while Set.copyToMirror is writing to this drive
+	stop      func()      // stops the drive's workers; guarded by table.mu
 
-	absentSince     atomic.Pointer[time.Time] // nil while the drive is there
-	identityFile    fs.FileInfo               // belongs to checkPresence
-	gone            atomic.Pointer[error]     // why the directory no longer holds what was opened
+	absentSince     atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
+	identityFile    fs.FileInfo               // the file that holds the drive's ID; used only by checkPresence
+	gone            atomic.Pointer[error]     // nil until Dir no longer holds the opened files; then the reason
 	reportedMissing atomic.Bool
-	unneeded        time.Time // since when it has waited for its readers; belongs to Run
+	unneeded        time.Time // when the cluster stopped needing the drive, or zero; used only by Manager.Run
 }
 
 func (ds *Set) newLocalStore(s datadir.Store) *Drive {
-	info, _ := chunkstore.StatIdentity(s.Dir) // if this fails, checkPresence finds out why
-	abs, _ := filepath.Abs(s.Dir)             // it has just been opened
+	info, _ := chunkstore.StatIdentity(s.Dir) // if this fails, checkPresence detects the cause later
+	abs, _ := filepath.Abs(s.Dir)             // the error is ignored because the directory has just been opened
 	return &Drive{Disk: s.Disk, Dir: s.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(s.Dir, ds.cfg.DataDir), stop: func() {}}
 }
 
@@ -53,13 +54,13 @@ type Workers struct {
 	Scrub     *repair.Scrub
 }
 
-// Workers returns the workers of the drive. It returns nil only before NewManager.
+// Workers returns the background workers of the drive. It returns nil until NewManager has created them.
 func (s *Drive) Workers() *Workers { return s.workers.Load() }
 
-// FreedCounts is what was freed on a store since its node started.
+// FreedCounts counts the chunks and bytes that were deleted from a drive since the drive was opened.
 type FreedCounts struct{ chunks, bytes atomic.Int64 }
 
-// Add counts one freed chunk.
+// Add counts one deleted chunk of the given size. A negative size counts as zero.
 func (f *FreedCounts) Add(bytes int64) {
 	f.chunks.Add(1)
 	f.bytes.Add(max(0, bytes))
@@ -70,7 +71,7 @@ func (f *FreedCounts) Amount() admin.Amount {
 	return admin.Amount{Chunks: int(f.chunks.Load()), Bytes: f.bytes.Load()}
 }
 
-// ScrubStatus returns the progress of the scrub of the drive.
+// ScrubStatus returns the progress of the drive's scrub, which reads all chunks to find corruption.
 func (s *Drive) ScrubStatus() admin.Scrub {
 	state := s.Workers().Scrub.State()
 	return admin.Scrub{

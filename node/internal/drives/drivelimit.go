@@ -9,25 +9,30 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// A node with more than cluster.MaxStores drives announces them in a form that only cluster
-// version 7 knows. Below that version it announces and registers cluster.MaxStores of them. The
-// others stay unregistered, so they get no data, until the node starts in an upgraded cluster.
+// This file limits the number of drives that a node uses until the cluster has been upgraded.
+//
+// A node with more than cluster.MaxStores drives must announce them through gossip in a compact format, which
+// requires cluster version 7. Below that version, the node announces and registers only cluster.MaxStores drives.
+// The remaining drives are "held back": they stay unregistered, and so receive no data, until the node restarts in
+// an upgraded cluster.
 
 var errDriveHeldBack = fmt.Errorf("the drive is not used: more than %d drives per node need a finished upgrade (see partctl upgrade status); finish it, then restart this node",
 	cluster.MaxStores)
 
-// allowsManyDrives reports whether all nodes of the cluster read the compact announcement.
+// allowsManyDrives reports whether all nodes of the cluster can decode the compact format.
 func (dm *Manager) allowsManyDrives(t metadata.Topology) bool {
 	return dm.open.Registry.Knows(metadata.Version7) || len(t.Members) == 0 && dm.minVersionAllowsManyDrives()
 }
 
-// minVersionAllowsManyDrives is allowsManyDrives for a node whose registry is unusable or still empty.
+// minVersionAllowsManyDrives is like allowsManyDrives, for a node whose registry is unusable or still empty. It
+// uses the minimum cluster version that the node has recorded in node.json.
 func (ds *Set) minVersionAllowsManyDrives() bool {
 	return ds.cfg.Dir.Identity().Version >= metadata.Version7
 }
 
-// usableStores returns the open drives that the node may announce and register. If these are not
-// all, drives that are in service come first, then those that are registered.
+// usableDrives returns the open drives that the node may announce and register. If many is true, it returns all of
+// them. Otherwise it returns at most cluster.MaxStores, chosen in this order: registered drives that are not
+// marked dead, dead drives, unregistered drives.
 func (ds *Set) usableStores(t metadata.Topology, many bool) []*Drive {
 	open := ds.List()
 	if many || len(open) <= cluster.MaxStores {
@@ -45,7 +50,8 @@ func (ds *Set) usableStores(t metadata.Topology, many bool) []*Drive {
 	return slices.SortedStableFunc(slices.Values(open), func(a, b *Drive) int { return cmp.Compare(rank(a), rank(b)) })[:cluster.MaxStores]
 }
 
-// announcement returns what to gossip, given the states of all open drives.
+// announcement returns the list of drive states to gossip, given the states of all open drives. many says whether
+// the compact format may be used.
 func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many bool) []cluster.StoreInfo {
 	if len(open) <= cluster.MaxStores {
 		return open
@@ -57,7 +63,9 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 			return !slices.ContainsFunc(usable, func(s *Drive) bool { return s.ID() == info.ID })
 		})
 	}
-	for _, id := range ds.knownStores() { // the compact form must tell these from the open ones
+	// The compact format abbreviates IDs, so list the closed drives too. Otherwise their IDs could match an open
+	// drive.
+	for _, id := range ds.knownStores() {
 		infos = withMissing(infos, cluster.StoreInfo{ID: id})
 	}
 	return infos
@@ -70,8 +78,8 @@ func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster
 	return append(infos, missing)
 }
 
-// ToRegister returns the drives for this start of the node, and marks the others as held
-// back. The local registry must have caught up.
+// ToRegister returns the drives that the node registers when it starts, and marks the drives over the limit as
+// held back. The local copy of the registry must have caught up with the leader.
 func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 	t, _ := dm.open.Registry.LocalTopology()
 	usable := dm.usableStores(t, dm.open.Registry.Knows(metadata.Version7))
@@ -87,7 +95,7 @@ func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 		}
 		space, err := s.Space()
 		if err != nil && s.absence() != nil {
-			continue // it is registered when it is back
+			continue // finishDriveChanges registers the drive when it returns
 		}
 		if err != nil {
 			return nil, fmt.Errorf("drive %s: %w", s.Dir, err)

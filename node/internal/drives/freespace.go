@@ -10,12 +10,13 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// fillLevel is how much of the room that chunks may take is taken.
+// fillLevel says roughly how full a drive is. The node logs a warning when the level rises, and announces a drive
+// at fillFull as full.
 type fillLevel int
 
 const (
 	fillLow fillLevel = iota
-	fill80            // percent are taken
+	fill80            // more than 80% of the capacity is used or reserved
 	fill90
 	fillFull
 )
@@ -24,9 +25,9 @@ func (l fillLevel) String() string {
 	return [...]string{"less than 80 %", "80 %", "90 %", "all"}[l]
 }
 
-// next returns the level after a look at the room. It falls only once a hundredth of
-// the drive, or 64 MiB, has been freed on top, so that neither the announcement of a
-// store nor the log goes to and fro.
+// next returns the level that follows l, given the drive's current free space. The level rises immediately. It
+// falls only when the free space exceeds the threshold by 1% of the capacity or 64 MiB, whichever is less. This
+// hysteresis keeps the announced state and the log from flapping.
 func (l fillLevel) next(s chunkstore.Space) fillLevel {
 	level := func(free int64) fillLevel {
 		switch {
@@ -54,8 +55,8 @@ func (ds *Set) Space(s *Drive) chunkstore.Space {
 	return space
 }
 
-// reopenForFullStores has the node opened again once there is space for a store that could
-// not be created on a full volume.
+// reopenIfSpaceFreed restarts the node within its process (Config.Reopen) if a drive could not be created because
+// its file system was full, and the file system now has free space. The restart creates the drive.
 func (ds *Set) reopenForFullStores() {
 	for _, s := range ds.table.closed() {
 		if !s.ID.IsZero() || !vfs.IsFull(s.Err) || membership.TrySpace(s.Dir) != nil {
@@ -65,8 +66,8 @@ func (ds *Set) reopenForFullStores() {
 	}
 }
 
-// keepFree has each drive refuse uploads that would take the space of the slots that are moving to it,
-// or the reserve for healing.
+// keepFree tells each drive how much free space uploads must leave unused. The amount is the sum of the data that
+// is still to be moved to the drive, and a reserve for healing (rebuilding lost chunks).
 func (dm *Manager) keepFree() {
 	t, _ := dm.open.Registry.LocalTopology()
 	chunks := map[layout.StoreID]int{}

@@ -6,7 +6,8 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// TestFillLevels fills a drive of 10 GiB and empties it again, in steps of GiB/100.
+// TestFillLevels checks the fill level of a 10 GiB drive as its free space falls and rises. The table gives the
+// free space in units of 0.01 GiB, so the capacity is 1000 units.
 func TestFillLevels(t *testing.T) {
 	const unit = 1 << 30 / 100
 	level := fillLow
@@ -15,7 +16,7 @@ func TestFillLevels(t *testing.T) {
 		want fillLevel
 	}{
 		{1000, fillLow}, {201, fillLow}, {199, fill80}, {203, fill80}, {99, fill90}, {1, fill90}, {0, fillFull},
-		{3, fillFull}, // not to and fro
+		{3, fillFull}, // too little was freed for the level to fall
 		{20, fill90}, {103, fill90}, {120, fill80}, {0, fillFull}, {500, fillLow},
 	} {
 		level = level.next(chunkstore.Space{CapacityBytes: 1000 * unit, FreeBytes: step.free * unit})

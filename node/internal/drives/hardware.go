@@ -14,10 +14,13 @@ import (
 	"github.com/partstore/partstore/node/internal/probe"
 )
 
-// Each node reports its host and the volumes of its directories with its status. The node that is asked
-// compares them; see admin.SharingOf. Nothing is stored, because the names change when a host restarts.
+// This file identifies the host, file systems and disks that a node uses, so that operators can be warned about
+// nodes or drives that would fail together. Each node includes these identifiers in its status. The node that
+// serves an admin request compares the identifiers of all nodes; see admin.SharingOf. They are never stored,
+// because they change when a host restarts.
 
-// Hardware is what a node runs on. Releases before 0.5 report the zero value.
+// Hardware identifies a node's host, and the volumes of its data directory and drives. A volume is the file system
+// and disk that hold a directory. Releases before 0.5 report the zero value.
 type Hardware struct {
 	Host   string            `json:"host"`
 	Data   admin.DriveVolume `json:"data"`
@@ -29,7 +32,8 @@ type storeVolume struct {
 	admin.DriveVolume
 }
 
-// hostID is a short name for the running kernel, or "" if it has none.
+// hostID returns a short hash of the kernel's boot ID, which is the same for all nodes on one host. It returns ""
+// if the system has no boot ID.
 var hostID = sync.OnceValue(func() string {
 	id := vfs.BootID()
 	if id == "" {
@@ -39,10 +43,10 @@ var hostID = sync.OnceValue(func() string {
 	return hex.EncodeToString(sum[:8])
 })
 
-// volumeAge is how long the volume of a directory is remembered.
+// volumeAge is how long a volumeProbe caches its result.
 const volumeAge = time.Minute
 
-// volumeProbe finds the volume of one directory, without blocking on a drive that hangs.
+// volumeProbe looks up and caches the volume of one directory. It waits only briefly for a drive that hangs.
 type volumeProbe struct {
 	probe   probe.Probe[vfs.Volume]
 	mu      sync.Mutex
@@ -50,7 +54,8 @@ type volumeProbe struct {
 	expires time.Time
 }
 
-// get returns the zero value if it is not known. Its names begin with host.
+// get returns the volume of dir, or the zero value if the volume is unknown. Each identifier in the result is
+// prefixed with host, so that identifiers from different hosts never match.
 func (p *volumeProbe) get(host, dir string) admin.DriveVolume {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,7 +74,8 @@ func (p *volumeProbe) get(host, dir string) admin.DriveVolume {
 	return admin.DriveVolume{FileSystem: host + "/" + p.last.FileSystem, Space: host + "/" + p.last.Space, Disk: host + "/" + p.last.Disk}
 }
 
-// forget is for a drive that is missing, because it may come back as another device.
+// forget clears the cache. It is called when a drive is missing, because the drive may return as a different
+// device.
 func (p *volumeProbe) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +95,7 @@ func (ds *Set) hardware(drives []*Drive) Hardware {
 	h := Hardware{Host: cmp.Or(hostID(), ds.cfg.Self.String())}
 	h.Data = ds.dataVolume.get(h.Host, ds.cfg.DataDir)
 	for _, s := range drives {
-		if s.absentFor() == 0 { // else the directory is on the file system below its mount point
+		if s.absentFor() == 0 { // If the drive is unmounted, a lookup would find the file system of its mount point.
 			h.Drives = append(h.Drives, storeVolume{s.ID(), s.probes.volume.get(h.Host, s.Dir)})
 		}
 	}

@@ -11,22 +11,24 @@ import (
 )
 
 const (
-	awakeTimeout   = 5 * time.Second  // for a drive that was written in the last minute
-	spinUpTimeout  = 20 * time.Second // for one that may be asleep
-	OfflineTimeout = 30 * time.Second // until a drive that blocks even cached calls is reported offline
+	awakeTimeout   = 5 * time.Second  // how long a write waits for a drive that synced in the last minute
+	spinUpTimeout  = 20 * time.Second // how long a write waits for a drive that may have spun down
+	OfflineTimeout = 30 * time.Second // how long the presence check may block before the drive is reported offline
 )
 
-// driveProbes keep status, metrics and readiness from blocking on a drive.
+// driveProbes holds the state for detecting that a drive hangs. Each probe runs one kind of call in the background
+// and waits only briefly for the result, so that status requests, metrics and readiness checks do not block on the
+// drive.
 type driveProbes struct {
 	space           probe.Probe[chunkstore.Space]
 	volume          volumeProbe
 	missing         probe.Probe[struct{}]
 	identity, trial probe.Probe[struct{}]
-	synced          atomic.Pointer[time.Time] // the end of the last sync, or nil
-	hungAt          atomic.Pointer[time.Time] // when the drive was last found hung, or nil
+	synced          atomic.Pointer[time.Time] // when the last fsync finished; nil before the first
+	hungAt          atomic.Pointer[time.Time] // when the drive was last found to hang; nil if never
 }
 
-// LastSpace is Space, or its previous result if the drive is slow to respond.
+// LastSpace is like Space, but returns the previous result if the drive is slow to respond.
 func (s *Drive) LastSpace() (chunkstore.Space, error) {
 	space, err := s.probes.space.Start(s.Space).Result()
 	if errors.Is(err, probe.ErrPending) && space.CapacityBytes > 0 {
@@ -35,7 +37,8 @@ func (s *Drive) LastSpace() (chunkstore.Space, error) {
 	return space, err
 }
 
-// absence returns why the drive is gone, or probe.ErrPending once the check has blocked for OfflineTimeout.
+// absence checks that the drive is still present, and returns nil if it is. It returns the reason if the drive is
+// no longer in its directory, and probe.ErrPending if the check has been blocked for longer than OfflineTimeout.
 func (s *Drive) absence() error {
 	call := s.probes.missing.Start(func() (struct{}, error) { s.checkPresence(); return struct{}{}, nil })
 	_, err := call.Result()
@@ -52,7 +55,7 @@ func (s *Drive) absence() error {
 	return err
 }
 
-// absentFor is how long absence has been reporting an error.
+// absentFor returns how long absence has been returning an error, or 0 if its last result was nil.
 func (s *Drive) absentFor() time.Duration {
 	if since := s.absentSince.Load(); since != nil {
 		return time.Since(*since)
@@ -60,7 +63,8 @@ func (s *Drive) absentFor() time.Duration {
 	return 0
 }
 
-// canSpare reports whether this node's other drives are enough for uploads.
+// canSpare reports whether this node has enough other writable drives to accept uploads without the drive id. It
+// returns false if the erasure coding scheme has no parity.
 func (dm *Manager) canSpare(id layout.StoreID) bool {
 	view, others := dm.open.View.Current(), 0
 	for _, s := range dm.List() {
@@ -72,7 +76,9 @@ func (dm *Manager) canSpare(id layout.StoreID) bool {
 	return t.Scheme().Parity > 0 && others >= t.Scheme().FewestStores()
 }
 
-// MirrorStalled keeps uploads from waiting for a drive that the registry has already waited for.
+// MirrorStalled is called when the registry has timed out writing to its mirror (a second copy of its data) in
+// dir. If the node can spare the drive that holds dir, new uploads avoid that drive, so that they do not wait for
+// it too.
 func (dm *Manager) MirrorStalled(dir string, err error) {
 	for _, s := range dm.List() {
 		if s.MirrorDir() == dir && dm.canSpare(s.ID()) {
@@ -81,8 +87,10 @@ func (dm *Manager) MirrorStalled(dir string, err error) {
 	}
 }
 
-// AbandonIfHung reports whether a chunk that has been waiting since a given time should stop, because
-// its drive hangs and others can take over. The registry then does not wait for that drive either.
+// AbandonIfHung reports whether an upload should abandon a chunk write that has been waiting for the drive id
+// since the given time. It returns true if the drive belongs to this node and hangs, and the node's other drives
+// are enough for uploads. In that case, new uploads avoid the drive, and the registry stops waiting for its mirror
+// there.
 func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	s, ours := dm.Get(id)
 	if !ours {
@@ -90,7 +98,7 @@ func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	}
 	timeout := spinUpTimeout
 	if synced := s.probes.synced.Load(); synced != nil && since.Sub(*synced) < time.Minute {
-		timeout = awakeTimeout + max(0, synced.Sub(since)) // a drive that completes syncs is only busy
+		timeout = awakeTimeout + max(0, synced.Sub(since)) // a drive that still completes syncs is busy, not hung
 	}
 	if at := s.probes.hungAt.Load(); at != nil && at.After(since) {
 		return true
@@ -103,7 +111,9 @@ func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	return true
 }
 
-// avoidHung updates the View before it returns, because the writes that waited are placed next.
+// avoidHung marks a drive as hung and excludes it from new uploads. It refreshes the View (the node's snapshot of
+// which drives are writable) before it returns, because the abandoned writes immediately choose new drives from
+// that View.
 func (dm *Manager) avoidHung(s *Drive, err error) {
 	dm.open.View.Avoid.Add(s.ID(), err)
 	dm.open.View.Refresh()

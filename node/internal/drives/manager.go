@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// ManagerConfig is what a Manager needs in addition to its Set.
+// ManagerConfig holds the dependencies of a Manager that exist only once the registry is open.
 type ManagerConfig struct {
 	Registry *metadata.Raft
 	View     *view.Tracker
@@ -27,9 +27,9 @@ type ManagerConfig struct {
 	Zone     string
 	Workers  WorkerFactory
 
-	// Tallies returns the latest count of the cluster's parts.
+	// Tallies returns the latest counts of the parts and bytes that the cluster stores.
 	Tallies func() []layout.Tally
-	// Fail ends the node because a worker has failed.
+	// Fail stops the node with the given error. It is called when a worker of a drive fails.
 	Fail func(error)
 }
 
@@ -37,18 +37,20 @@ type ManagerConfig struct {
 type WorkerFactory interface {
 	// NewWorkers is called when a drive is opened. The Manager runs the workers.
 	NewWorkers(*Drive) *Workers
-	// Forget is called when a drive is closed while the node keeps running.
+	// Forget is called when a drive is closed while the node keeps running. It releases what NewWorkers set up for
+	// the drive.
 	Forget(*Drive)
 }
 
-// Manager does the work on a Set that needs the registry. It is safe for concurrent use.
+// Manager extends a Set with the tasks that need the registry: it registers drives, runs their background workers,
+// and opens and closes drives while the node runs. It is safe for concurrent use.
 type Manager struct {
 	*Set
 	open        ManagerConfig
-	trialPassed atomic.Bool // the last trial write of CheckWritable succeeded
+	trialPassed atomic.Bool // true if the last test write of CheckWritable succeeded
 }
 
-// NewManager creates the workers of the open drives. Run starts them.
+// NewManager returns a Manager for set, and creates the workers of the open drives. Run starts the workers.
 func NewManager(set *Set, cfg ManagerConfig) *Manager {
 	for _, s := range set.List() {
 		s.workers.Store(cfg.Workers.NewWorkers(s))
@@ -56,7 +58,8 @@ func NewManager(set *Set, cfg ManagerConfig) *Manager {
 	return &Manager{Set: set, open: cfg}
 }
 
-// Run runs the workers of the open drives, and opens and closes drives, until ctx ends.
+// Run runs the workers of the open drives until ctx ends. Every checkInterval, it also closes the drives that are
+// gone or no longer needed, and opens the drives that have appeared.
 func (dm *Manager) Run(ctx context.Context) error {
 	set := &dm.table
 	set.mu.Lock()
@@ -67,7 +70,7 @@ func (dm *Manager) Run(ctx context.Context) error {
 	set.mu.Unlock()
 	defer set.workers.Wait()
 	defer set.end()
-	set.workers.Go(func() { // apart, because it waits for the registry
+	set.workers.Go(func() { // finishDriveChanges can block on the registry, so it has its own goroutine.
 		_ = tick.Every(ctx, storeInterval, func() error { dm.finishDriveChanges(ctx); return nil })
 	})
 	return tick.Every(ctx, storeInterval, func() error {
@@ -88,7 +91,7 @@ func (dm *Manager) Run(ctx context.Context) error {
 	})
 }
 
-// startDriveWorkers is called with dm.table.mu held.
+// startDriveWorkers starts the background workers of a drive. The caller must hold dm.table.mu.
 func (dm *Manager) startDriveWorkers(ctx context.Context, s *Drive) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -99,14 +102,16 @@ func (dm *Manager) startDriveWorkers(ctx context.Context, s *Drive) {
 			}
 		})
 	}
-	// The node waits for the workers of a drive that is open. Those of one that was closed may hang.
+	// Run waits for these workers before it returns, but only while the drive is open. The workers of a closed
+	// drive may be blocked on it forever, so the stop function releases the WaitGroup without waiting for them.
 	dm.table.workers.Add(1)
 	done := sync.OnceFunc(dm.table.workers.Done)
 	s.stop = func() { cancel(); done() }
 	go func() { running.Wait(); done() }()
 }
 
-// useDrive puts a store that has just been opened into service, or returns why it could not be opened.
+// useDrive adds a newly opened drive to the Set and starts its workers. If opening the drive failed, useDrive
+// returns that error.
 func (dm *Manager) useDrive(opened datadir.Store) error {
 	if opened.Err != nil {
 		return opened.Err
@@ -128,23 +133,26 @@ func (dm *Manager) useDrive(opened datadir.Store) error {
 	return nil
 }
 
-// Why a drive that is still in its directory was closed.
+// These errors are the reasons for closing a drive that is still in its directory. The node's status shows them.
 var (
 	errMarkedDead = errors.New("the drive is marked dead and was closed; you can unmount it")
 	errEmptied    = errors.New("its data has been moved and it was closed; you can unmount it")
 )
 
-// readersTimeout is how long a drive that is no longer needed stays open for downloads that began earlier.
+// readersTimeout is the longest time that a drive which is no longer needed stays open for reads in progress.
 const readersTimeout = 5 * time.Minute
 
-// whyClose returns nil if a drive is to stay open.
+// whyClose returns the reason why a drive should be closed now, or nil if it should stay open. A drive is closed
+// if it has left its directory, or if the cluster no longer needs it and it is marked dead or is fenced (read-only
+// after a failed fsync).
 func (dm *Manager) whyClose(s *Drive) error {
 	if why := s.gone.Load(); why != nil {
 		return *why
 	}
 	fenced := s.Fenced()
 	failed := fenced != nil || s.absentFor() > 0
-	// The data directory cannot be unmounted, and a drive that stays open costs nothing.
+	// The drive in the data directory stays open even if it is not needed. Closing it has no benefit, because the
+	// operator cannot unmount that file system while the node runs.
 	if dm.needsDrive(s.ID(), failed) || !s.separate && s.ID() == dm.cfg.Dir.Identity().Store {
 		s.unneeded = time.Time{}
 		return nil
@@ -159,22 +167,30 @@ func (dm *Manager) whyClose(s *Drive) error {
 		return errMarkedDead
 	}
 	if fenced == nil {
-		return nil // it hangs, so closing it would not free it; it is used again if it responds
+		return nil // the drive hangs, so closing would not release its files; it is used again if it responds
 	}
 	return fmt.Errorf("%w; %w", fenced, errEmptied)
 }
 
-// needsDrive reports whether a drive should be open. failed says that it is fenced or hangs.
+// needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. failed is true if the
+// drive is fenced or hangs.
 func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
-	if !dm.open.Attempts.Begun() { // the local registry may be far behind
+	if !dm.open.Attempts.Begun() { // the node has not registered yet, so its copy of the registry may be out of date
 		return true
 	}
 	t, _ := dm.open.Registry.LocalTopology()
 	return driveNeeded(t, id, failed)
 }
 
-// driveNeeded keeps a drive open for as long as it may supply chunks. Only an operator who marks it
-// dead gives that up, and only for a drive that has failed or whose data has nowhere to go.
+// driveNeeded reports whether the cluster may still read chunks from the drive id. failed is true if the drive is
+// fenced or hangs. A slot is a position in a placement group, and is "leaving" a drive while its chunks are being
+// copied from that drive to another.
+//
+//   - A failed drive that is marked out is needed while it has slots, including leaving ones.
+//   - A failed drive that is marked dead is not needed.
+//   - A working drive that is marked dead is needed while a slot is leaving it, or while it has a slot that
+//     another drive could take over.
+//   - Every other drive is needed.
 func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 	switch state := t.Duty(id).State; {
 	case state == metadata.DutyOut && failed:
@@ -191,7 +207,8 @@ func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 	})
 }
 
-// closeDrive takes a drive out of service and closes its files, without waiting for it.
+// closeDrive moves a drive to the list of closed drives, stops its workers and starts to close its files. It does
+// not wait for the files to be closed, because the drive may hang.
 func (dm *Manager) closeDrive(s *Drive, why error) {
 	failed := errors.Is(s.Fenced(), chunkstore.ErrFenced) || s.gone.Load() == nil && s.absentFor() > 0
 	if !dm.table.remove(s, closedDrive{Store: datadir.Store{ID: s.ID(), Dir: s.Dir, Err: why}, since: dm.cfg.Now().Add(-s.absentFor()), failed: failed}) {
@@ -205,13 +222,16 @@ func (dm *Manager) closeDrive(s *Drive, why error) {
 	dm.open.Workers.Forget(s)
 	dm.open.Registry.CloseMirror(s.MirrorDir())
 	tick.Wake(dm.changed)
-	go func() { // ends with the drive's response
+	go func() { // This goroutine blocks for as long as the drive hangs.
 		<-closed
 		dm.cfg.Logger.Info("closed a drive", "store", s.ID(), "dir", s.Dir, "reason", why)
 	}()
 }
 
-// finishDriveChanges does what is left of "drive add" and "drive replace", also if they were interrupted.
+// finishDriveChanges performs the remaining steps of "partctl drive add" and "partctl drive replace", even if the
+// command was interrupted. It registers open drives that the registry does not list, and marks a replaced drive
+// dead once it is empty. When a drive that was added at run time is dead, empty and closed, finishDriveChanges
+// removes it from node.json, the node's identity file.
 func (dm *Manager) finishDriveChanges(ctx context.Context) {
 	if !dm.open.Attempts.Begun() || !dm.open.Registry.Knows(metadata.Version9) {
 		return
@@ -253,7 +273,8 @@ func (dm *Manager) registerDrive(ctx context.Context, s *Drive) error {
 	return dm.open.Registry.AddStore(ctx, metadata.Store{ID: s.ID(), Node: dm.cfg.Self, CapacityBytes: space.CapacityBytes})
 }
 
-// DirsInUse returns the directories of the additional drives, without those of drives that were removed.
+// DirsInUse returns the configured directories of the drives outside the data directory. It omits a directory
+// whose drive is marked dead and closed, unless another drive is open there.
 func (ds *Set) DirsInUse() []string {
 	id, drives := ds.cfg.Dir.Identity(), ds.table.list()
 	return slices.DeleteFunc(datadir.DriveDirs(ds.cfg.DataDir, ds.cfg.StoreDirs), func(dir string) bool {

@@ -12,20 +12,24 @@ import (
 	"github.com/partstore/partstore/node/internal/probe"
 )
 
-// The drive of the data directory has the registry, and who the node is. While no other
-// node has the registry, another drive has a mirror of that directory, from which "partd
-// recover" makes it again.
+// The data directory holds the node's identity and its copy of the registry (the metadata store). While the node
+// is the only Raft voter, losing that directory could lose metadata, so the node keeps a copy of it, the mirror,
+// on another drive. "partd recover" rebuilds the data directory from the mirror.
+//
+// Package metadata writes the registry's part of the mirror. This file tells it which drives can hold a mirror,
+// and copies the other files of the data directory, such as node.json.
 
-// mirror is where the files besides the registry are mirrored.
+// mirror records which drive holds the mirror. began is when the registry started to use that drive, and calling
+// drop makes the registry stop using it.
 type mirror struct {
 	mu    sync.Mutex
-	drive *Drive // nil: nowhere
+	drive *Drive // nil if there is no mirror
 	began time.Time
 	drop  func(error)
 }
 
-// mirrorDirs are the places for a mirror: on each drive that takes writes, but for that of
-// the data directory.
+// mirrorDirs returns the directories that can hold the mirror: one on each drive that is present, is not fenced
+// (read-only after a failed fsync), and is on a different file system than the data directory.
 func (ds *Set) mirrorDirs() (dirs []string) {
 	for _, s := range ds.List() {
 		if s.separate && s.absence() == nil && s.Fenced() == nil {
@@ -49,8 +53,9 @@ func (ds *Set) beginMirror(dir string, drop func(error)) error {
 	return chunkstore.ErrMissing
 }
 
-// MirrorFiles is called after a file of the data directory was changed, before anybody
-// counts on that.
+// MirrorFiles copies the files of the data directory, except the registry, to the mirror, if there is one. Call it
+// after changing one of those files and before relying on the change. If the copy fails, the registry stops using
+// that mirror.
 func (ds *Set) MirrorFiles() {
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()
@@ -63,7 +68,11 @@ func (ds *Set) MirrorFiles() {
 	}
 }
 
-// copyToMirror gives up on a drive that is closed or hangs, because the node's identity is locked meanwhile.
+// copyToMirror copies the files to the mirror's drive. The caller must hold ds.mirror.mu.
+//
+// It returns an error if the drive is closed, is known to hang, or does not finish within spinUpTimeout. It must
+// not block indefinitely, because an update of node.json holds the lock on the node's identity while it waits for
+// the copy.
 func (ds *Set) copyToMirror() error {
 	s := ds.mirror.drive
 	if !slices.Contains(ds.List(), s) {
@@ -73,7 +82,7 @@ func (ds *Set) copyToMirror() error {
 		return probe.ErrPending
 	}
 	done := make(chan error, 1)
-	go func() { // ends with the drive's response
+	go func() { // This goroutine blocks for as long as the drive hangs.
 		err := datadir.MirrorFiles(ds.cfg.DataDir, s.MirrorDir())
 		s.mirroring.Store(false)
 		done <- err
@@ -86,8 +95,8 @@ func (ds *Set) copyToMirror() error {
 	}
 }
 
-// Mirrors returns the places for the registry's mirror. The registry calls stalled for a mirror
-// whose drive does not respond.
+// Mirrors returns the callbacks with which the registry chooses a drive for its mirror and starts to use it. The
+// registry calls stalled when the drive of the mirror does not respond.
 func (ds *Set) Mirrors(stalled func(dir string, err error)) metadata.Mirrors {
 	return metadata.Mirrors{Dirs: ds.mirrorDirs, Begun: ds.beginMirror, Stalled: stalled}
 }

@@ -14,8 +14,11 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// CheckWritable is tryStores, except on an idle node whose last trial passed. A probe must not keep
-// its drives awake, so there it only looks for a reason to doubt that result.
+// CheckWritable is the part of the node's readiness check that tests the drives. It returns nil if at least one
+// drive accepts a test write or is only full; see tryWrites.
+//
+// Frequent readiness checks must not keep idle drives from spinning down. CheckWritable therefore skips the write
+// if the registry is idle or is just waking up, the previous test passed, and drivesLookHealthy finds no problem.
 func (dm *Manager) CheckWritable(ctx context.Context) error {
 	if dm.trialPassed.Load() && (dm.open.Registry.Idle() || dm.open.Registry.Waking()) && dm.drivesLookHealthy() {
 		return nil
@@ -25,8 +28,8 @@ func (dm *Manager) CheckWritable(ctx context.Context) error {
 	return err
 }
 
-// drivesLookHealthy reports whether a drive responds and none has failed. It reads only their
-// identities, which stay in the page cache.
+// drivesLookHealthy reports whether at least one drive responds and no drive has failed. It reads only each
+// drive's identity file, which stays in the page cache, so it does not spin up a drive.
 func (dm *Manager) drivesLookHealthy() (responds bool) {
 	for _, s := range dm.List() {
 		_, err := s.probes.identity.Start(func() (struct{}, error) {
@@ -41,8 +44,9 @@ func (dm *Manager) drivesLookHealthy() (responds bool) {
 	return responds
 }
 
-// tryStores returns nil if a store of this node makes things durable, or would if it
-// had room: clients can still read and delete, and other nodes may have some.
+// tryWrites makes a test write to the open drives, and returns nil as soon as one drive has stored it durably or
+// reports that it is full. A node with full drives is still ready, because clients can read and delete, and other
+// nodes may have free space.
 func (dm *Manager) tryStores(ctx context.Context) error {
 	open := dm.List()
 	if len(open) == 0 {
@@ -52,7 +56,7 @@ func (dm *Manager) tryStores(ctx context.Context) error {
 	for {
 		var errs error
 		for i, s := range open {
-			if trials[i] == nil { // other callers may share it
+			if trials[i] == nil { // Concurrent callers share one write per drive, so ctx must not cancel it.
 				trials[i] = s.probes.trial.Start(func() (struct{}, error) { return struct{}{}, dm.trialWrite(context.WithoutCancel(ctx), s) })
 			}
 			_, err := trials[i].Result()
@@ -67,7 +71,7 @@ func (dm *Manager) tryStores(ctx context.Context) error {
 	}
 }
 
-// PollInterval is how often tryStores checks on slow drives.
+// PollInterval is how often a caller that waits for a slow drive checks for the result.
 const PollInterval = 50 * time.Millisecond
 
 func (dm *Manager) trialWrite(ctx context.Context, s *Drive) error {

@@ -14,12 +14,15 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// A drive that has left its directory is closed, and never used again as it was: what comes back
-// may be a copy or an older state. It is opened as at a start, and is unchecked until it has been
-// compared with the registry.
+// This file detects that a drive was unmounted or exchanged, and opens it again when it returns.
+//
+// A drive that has left its directory is closed, and its in-memory state is discarded, because the drive that
+// returns may be a copy or may hold older data. The returning drive is opened in the same way as when the node
+// starts. It is reported as unchecked until its chunks have been compared with the registry; see "Checking a drive
+// that comes back" in node/repair/DESIGN.md.
 
-// checkPresence sets s.gone if the directory no longer holds the files that were opened. Only one
-// call runs at a time, in the drive's probe.
+// checkPresence sets Drive.gone if the directory no longer holds the files that were opened. It is called only
+// through the probe in Drive.absence, which runs one call at a time.
 func (s *Drive) checkPresence() {
 	if s.gone.Load() != nil {
 		return
@@ -27,12 +30,12 @@ func (s *Drive) checkPresence() {
 	info, err := chunkstore.StatIdentity(s.Dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return // the open files still work
+		return // a permission change does not affect the files that are already open
 	case errors.Is(err, fs.ErrNotExist), s.Missing() != nil:
 		err = chunkstore.ErrMissing
 	case err != nil: // for example, the file system has shut down
 		err = fmt.Errorf("cannot be read: %w", err)
-	case !os.SameFile(info, s.identityFile): // some file systems number their files anew
+	case !os.SameFile(info, s.identityFile): // Some file systems change inode numbers, so let the chunk store compare its files.
 		s.identityFile, err = info, s.SameFiles()
 	}
 	if err != nil {
@@ -40,14 +43,16 @@ func (s *Drive) checkPresence() {
 	}
 }
 
-// maxReopenPause is the longest pause between attempts to open a drive that fails. Each may read all of its segments.
+// maxReopenPause is the longest pause between two attempts to open a drive. The pause grows to this length because
+// each attempt may read all of the drive's segment files.
 const maxReopenPause = 10 * time.Minute
 
-// scanDirs opens the node's drives that have appeared in its directories. It does not wait for them.
+// scanDirs checks each watched directory that has no open drive, and opens a drive of this node that has appeared
+// there. It does not wait for the result.
 func (dm *Manager) scanDirs() {
 	for _, dir := range dm.table.vacantDirs() {
 		if state := dm.table.claim(dir, false); state != nil {
-			go func() { // a drive may hang, so nobody waits for this
+			go func() { // The drive may hang, so nothing waits for this goroutine.
 				defer dm.table.release(dir, state)
 				dm.scanDir(dir, state)
 			}()
@@ -78,7 +83,7 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 	if err := dm.useDrive(cfg.Open(found)); err != nil {
 		if state.pause = min(max(2*state.pause, storeInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
-			state.pause = min(state.pause, 5*storeInterval) // these fail at once
+			state.pause = min(state.pause, 5*storeInterval) // these failures are cheap, so retry sooner
 		}
 		state.retry = time.Now().Add(state.pause)
 		if err = datadir.ExplainAccess(dir, err); closed.Err == nil || closed.Err.Error() != err.Error() {
@@ -93,7 +98,8 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 }
 
-// whyNotFound returns the new reason for a closed drive after its directory was found without a usable one, or nil.
+// whyNotFound returns a new reason why the drive c is closed, or nil to keep the current reason. found is the
+// result of a scan that could not identify a drive in found.Dir.
 func whyNotFound(c closedDrive, found datadir.Store) error {
 	switch {
 	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):
@@ -101,7 +107,7 @@ func whyNotFound(c closedDrive, found datadir.Store) error {
 	case !errors.Is(found.Err, fs.ErrNotExist):
 		return datadir.ExplainAccess(found.Dir, found.Err)
 	case c.ID.IsZero() || errors.Is(c.Err, chunkstore.ErrMissing):
-		return nil // the start has said more
+		return nil // keep the existing reason, which is at least as specific
 	}
 	return chunkstore.ErrMissing
 }

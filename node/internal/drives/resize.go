@@ -9,14 +9,18 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// The registered size of a drive is its weight, so each change can move data. The size that ZFS or a
-// network volume reports changes all the time. A new size is therefore registered only if it differs
-// enough and lasts, and each change makes the next one wait longer. Status shows the current size at once.
+// This file updates a drive's size in the registry when its file system grows or shrinks.
+//
+// Data is spread over drives in proportion to their registered sizes, so each update can move data. ZFS and
+// network volumes report a size that changes constantly. A new size is therefore registered only if the difference
+// is large enough and persists, and each update increases the delay before the next. The node's status always
+// shows the current size, without this delay.
 const (
-	// resizeShare is the share of the registered size, about 3%, by which the size must differ.
+	// The size must differ from the registered size by more than 1/resizeDivisor of it, about 3%.
 	resizeShare = 32
-	// The size must stay larger, or smaller, for firstResizeDelay. Each change multiplies the delay by
-	// resizeBackoff, up to maxResizeDelay. It starts over after a stableSizeTime without a difference.
+	// The difference must persist, in the same direction, for firstResizeDelay. Each update multiplies the delay
+	// by resizeBackoff, up to maxResizeDelay. The delay is reset once there has been no such difference for
+	// stableSizeTime.
 	firstResizeDelay = 5 * time.Second
 	resizeBackoff    = 6
 	maxResizeDelay   = 24 * time.Hour
@@ -25,13 +29,14 @@ const (
 
 // sizeTracker decides when to register a new size for one drive.
 type sizeTracker struct {
-	last      int64         // size
-	direction int           // 1 while the size is too large, -1 while it is too small, else 0
+	last      int64         // the most recently measured size, in bytes
+	direction int           // 1 or -1 if the size is far enough above or below the registered size, otherwise 0
 	since     time.Time     // when direction last changed
-	delay     time.Duration // 0 before the first change
+	delay     time.Duration // how long a difference must persist; 0 means firstResizeDelay
 }
 
-// due takes the current size, and reports whether it should replace the registered one.
+// due records a measurement of the drive's size, and reports whether that size should now replace the registered
+// size.
 func (t *sizeTracker) due(registered, size int64, now time.Time) bool {
 	direction := 0
 	if tolerance := registered / resizeShare; size > registered+tolerance {
@@ -48,12 +53,13 @@ func (t *sizeTracker) due(registered, size int64, now time.Time) bool {
 	return direction != 0 && now.Sub(t.since) >= max(t.delay, firstResizeDelay)
 }
 
-// resized notes that the size was registered.
+// resized records that a new size was registered, and increases the delay before the next update.
 func (t *sizeTracker) resized(now time.Time) {
 	t.direction, t.since, t.delay = 0, now, min(max(t.delay, firstResizeDelay)*resizeBackoff, maxResizeDelay)
 }
 
-// WatchSizes keeps the reserves and the registered sizes of this node's drives up to date, until ctx ends.
+// WatchSizes measures this node's drives periodically until ctx ends. When the size of a drive changes, it adjusts
+// the space that the drive keeps in reserve, and registers the new size once the drive's sizeTracker allows that.
 func (dm *Manager) WatchSizes(ctx context.Context) error {
 	var trackers map[*Drive]*sizeTracker
 	return tick.Every(ctx, storeInterval, func() error {
@@ -77,7 +83,7 @@ func (dm *Manager) WatchSizes(ctx context.Context) error {
 func (dm *Manager) checkDriveSize(ctx context.Context, s *Drive, registered int64, t *sizeTracker) {
 	space, err := s.LastSpace()
 	size := space.CapacityBytes
-	if s.absentFor() > 0 { // the size is that of the file system below the mount point
+	if s.absentFor() > 0 { // If the drive is unmounted, the measured size belongs to the file system of its mount point.
 		s.probes.volume.forget()
 		size = 0
 	}

@@ -15,8 +15,8 @@ func TestOnlyALastingSizeIsRegistered(t *testing.T) {
 	for _, tc := range []struct {
 		name        string
 		size        func(at time.Duration) int64
-		least, most int   // changes in 30 days
-		final       int64 // 0: any
+		least, most int   // bounds on the number of size updates in 30 days
+		final       int64 // expected registered size at the end; 0 accepts any size
 	}{
 		{"grown", func(time.Duration) int64 { return 2 * size }, 1, 1, 2 * size},
 		{"shrunk", func(time.Duration) int64 { return size / 2 }, 1, 1, size / 2},

@@ -18,20 +18,22 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Config is what a Set needs. The settings are those of node.Config.
+// Config holds the dependencies and settings of a Set. The settings, from DataDir on, are copied from node.Config,
+// which documents them.
 type Config struct {
 	Self    layout.NodeID
 	Dir     *membership.Dir
 	Gossip  *cluster.Cluster
 	Events  *events.Recorder
 	Memory  *shares.Pool
-	Started time.Time // when the node started, by Now
+	Started time.Time // when the node started, according to Now
 	Now     func() time.Time
 	Logger  *slog.Logger
 
-	// Observer returns a function that is told the duration of each read and sync of a drive.
+	// Observer returns the function that records how long each read and sync of a drive takes. do names the
+	// operation.
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
-	// Reopen makes the node shut down with the given reason, so that it is opened again.
+	// Reopen shuts the node down with the given reason, and has it started again in the same process.
 	Reopen func(reason error)
 
 	DataDir              string
@@ -39,16 +41,16 @@ type Config struct {
 	NoChunksInDataDir    bool
 	DriveType            string
 	IgnoreSharedHardware bool
-	FS                   vfs.FS // nil for the operating system's
+	FS                   vfs.FS // the file system of the drives; nil means vfs.OS
 }
 
-// Set is the drives of one node. It is empty until OpenAll, and is safe for concurrent use.
+// Set holds the drives of one node. It is empty until OpenAll is called, and is safe for concurrent use.
 type Set struct {
 	cfg        Config
 	table      table
 	mirror     mirror
-	dataVolume volumeProbe   // of the data directory
-	changed    chan struct{} // has a token after a drive was fenced, opened or closed
+	dataVolume volumeProbe   // identifies the file system and disk of the data directory
+	changed    chan struct{} // signaled when a drive is fenced (turns read-only after a failed fsync), opened or closed
 }
 
 // NewSet returns an empty Set.
@@ -58,8 +60,9 @@ func NewSet(cfg Config) *Set {
 	return ds
 }
 
-// OpenAll opens the stores of this node. It goes on without those that cannot be opened, and
-// Run tries them again.
+// OpenAll opens the drives of this node, and creates the new ones. id is the content of node.json, the node's
+// identity file. A drive that cannot be opened is recorded as closed, and Manager.Run tries to open it again
+// later.
 func (ds *Set) OpenAll(id datadir.Identity) error {
 	datadir.RestoreStoreIdentities(ds.cfg.DataDir, ds.cfg.StoreDirs, id, ds.cfg.Logger)
 	stores, err := datadir.OpenStores(ds.storesConfig(id))
@@ -95,7 +98,7 @@ func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
 			tick.Wake(ds.changed)
 		},
 		OnDamage: func(store layout.StoreID, chunk layout.ChunkID) {
-			if s, open := ds.Get(store); open && s.Workers() != nil { // else the scrub finds it
+			if s, open := ds.Get(store); open && s.Workers() != nil { // If the drive has no healer yet, the scrub finds the damage later.
 				s.Workers().Healer.Doubt(chunk)
 			}
 		},
@@ -103,7 +106,8 @@ func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
 	}
 }
 
-// observer adds the time of a drive's last sync to what Config.Observer records.
+// observer wraps Config.Observer so that it also records when the drive last completed a sync.
+// Manager.AbandonIfHung uses that time to tell a busy drive from a hung one.
 func (ds *Set) observer(id layout.StoreID, dir string) func(do string, took time.Duration) {
 	observe := ds.cfg.Observer(id, dir)
 	return func(do string, took time.Duration) {
@@ -122,7 +126,7 @@ func (ds *Set) Close() error { return ds.table.close() }
 // List returns the drives that are open now. The caller must not change the result.
 func (ds *Set) List() []*Drive { return ds.table.open() }
 
-// Get finds an open drive.
+// Get returns the open drive with the given ID, and reports whether there is one.
 func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 	for _, s := range ds.List() {
 		if s.ID() == id {
@@ -140,7 +144,8 @@ func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 	return nil, false
 }
 
-// FirstDrive is the store that a new node has created in its data directory, or zero.
+// FirstDrive returns the ID of the drive that a new node has created in its data directory. It returns zero if the
+// node has already created its registry, or stores no chunks in the data directory.
 func (ds *Set) FirstDrive() layout.StoreID {
 	if ds.cfg.NoChunksInDataDir || ds.cfg.Dir.Identity().Registry != 0 {
 		return layout.StoreID{}
@@ -148,7 +153,7 @@ func (ds *Set) FirstDrive() layout.StoreID {
 	return ds.List()[0].ID()
 }
 
-// knownStores are all stores that node.json lists, open or not.
+// knownDrives returns the IDs of all drives that node.json lists, whether or not they are open.
 func (ds *Set) knownStores() (known []layout.StoreID) {
 	id := ds.cfg.Dir.Identity()
 	if !id.Store.IsZero() {

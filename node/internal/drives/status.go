@@ -13,12 +13,13 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// Status is what a node tells of a store, or of a directory for one.
+// Status is a node's report on one of its drives, or on a configured directory that holds no drive. Nodes exchange
+// it as JSON to serve the admin API.
 type Status struct {
-	ID        layout.StoreID `json:"id"` // zero: none of the node's is there
+	ID        layout.StoreID `json:"id"` // zero if Dir holds no drive of this node
 	Dir       string         `json:"dir"`
 	FreeBytes int64          `json:"free_bytes"`
-	Fault     string         `json:"fault,omitempty"` // why it is not open, or takes no writes
+	Fault     string         `json:"fault,omitempty"` // why the drive is closed or accepts no writes
 	Freed     admin.Amount   `json:"freed"`
 	Scrub     admin.Scrub    `json:"scrub"`
 	Chunks    int            `json:"chunks,omitempty"`
@@ -27,14 +28,17 @@ type Status struct {
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
-	CapacityBytes int64 `json:"capacity_bytes,omitempty"` // as of now; releases before 0.5 leave it out
+	CapacityBytes int64 `json:"capacity_bytes,omitempty"` // the current size, not the registered one; releases before 0.5 omit it
 
-	// Releases before 0.5 report neither, so their drives count as checked.
+	// Unchecked is true until the drive's chunks have been compared with the registry after the drive was opened.
+	// MissingChunks is the number of chunks that the drive should have but lacks. Releases before 0.5 report
+	// neither field, so their drives count as checked.
 	Unchecked     bool `json:"unchecked,omitempty"`
 	MissingChunks int  `json:"missing_chunks,omitempty"`
 }
 
-// Statuses describes the open drives and then the closed ones, and lists those that are fenced.
+// Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
+// drives that are fenced, which means that they refuse writes because an fsync failed.
 func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	drives := dm.table.list() // one snapshot, so that each drive is listed once
 	for _, d := range drives.open {
@@ -65,7 +69,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 	return all, fenced
 }
 
-// Missing are the node's stores that are not open, whatever the reason.
+// Missing returns the IDs of this node's drives that are not open, for any reason.
 func (dm *Manager) Missing() (missing []layout.StoreID) {
 	for _, id := range dm.knownStores() {
 		if _, open := dm.Get(id); !open {
@@ -75,8 +79,8 @@ func (dm *Manager) Missing() (missing []layout.StoreID) {
 	return missing
 }
 
-// CountUnopened counts what could not be opened, but for stores that others have
-// replaced since.
+// CountUnopened returns the number of drives and configured directories that are not open. It does not count
+// retired drives, which are marked out or dead and whose data is on other drives.
 func (dm *Manager) CountUnopened() (missed int) {
 	topology, _ := dm.open.Registry.LocalTopology()
 	slots := plan.CountSlots(topology)
@@ -89,7 +93,8 @@ func (dm *Manager) CountUnopened() (missed int) {
 	return missed
 }
 
-// ForBackup includes the drives that are missing, because earlier backups have their chunks.
+// ForBackup returns the drives that a backup of the node must list. The list includes closed drives that are not
+// marked dead, because earlier backups contain their chunks.
 func (dm *Manager) ForBackup() (drives []admin.BackupDrive, err error) {
 	for _, s := range dm.List() {
 		drives = append(drives, admin.BackupDrive{ID: s.ID(), Dir: s.Dir})

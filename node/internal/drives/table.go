@@ -12,40 +12,45 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// table is the drives of a node, which come and go while it runs. It is safe for concurrent use.
+// table tracks the open and closed drives of a node, and the directories in which drives may appear. Drives are
+// opened and closed while the node runs. A table is safe for concurrent use: readers load an immutable snapshot
+// without locking, and writers replace the snapshot while they hold mu.
 type table struct {
 	current atomic.Pointer[driveList]
-	tracing sync.Mutex // orders the writes of the trace, which lists the added drives
+	tracing sync.Mutex
 
-	mu      sync.Mutex // for changes; never held while a drive is accessed
+	mu      sync.Mutex // guards the fields below and writes to current; never held during I/O on a drive
 	dirs    map[string]*driveDir
-	working context.Context // bounds the workers of all drives; nil until Run has begun
-	ended   bool            // no more drives are opened
-	workers sync.WaitGroup  // of the open drives
+	working context.Context // parent context of the workers of all drives; nil until Manager.Run starts
+	ended   bool            // true once the node is shutting down; insert and remove then fail
+	workers sync.WaitGroup  // counts the workers that Manager.Run waits for before it returns
 }
 
-// driveList is the drives at one moment. It is never changed.
+// driveList is an immutable snapshot of the open and closed drives.
 type driveList struct {
 	open   []*Drive
 	closed []closedDrive
 }
 
-// closedDrive is a drive that is not open, or a configured directory without one. Its Disk is nil.
+// closedDrive is a drive that is not open, or a configured directory that holds no drive. In the embedded Store,
+// Disk is nil and Err is the reason.
 type closedDrive struct {
 	datadir.Store
 	since  time.Time
-	failed bool // it was fenced or hung
+	failed bool // true if the drive was fenced or hung when it was closed
 }
 
-// fenced reports whether the drive is still in its directory, and was closed because it is fenced and empty.
+// fenced reports whether the drive was closed because it is fenced (read-only after a failed fsync) and its data
+// has been moved to other drives. Such a drive is still in its directory.
 func (c closedDrive) fenced() bool { return errors.Is(c.Err, errEmptied) }
 
-// driveDir is a directory in which the node looks for its drives.
+// driveDir is the state of a directory that holds, or may come to hold, a drive of this node.
 type driveDir struct {
-	claimed time.Time // since when somebody examines or opens it; zero: nobody does
-	watched bool      // false while it is only a candidate for "drive add"
+	claimed time.Time // when the current claim began, or zero if there is none; see table.claim
+	watched bool      // true if Manager.scanDirs checks the directory; false while "drive add" is only examining it
 
-	// After a failed attempt to open a drive.
+	// After an attempt to open the drive fails, pause is the current backoff and retry is the time of the next
+	// attempt. Only the goroutine that has claimed the directory uses these fields.
 	pause time.Duration
 	retry time.Time
 }
@@ -55,7 +60,7 @@ func (d *table) init() {
 	d.current.Store(&driveList{})
 }
 
-// begin sets what the start of the node has found in dirs.
+// begin stores the drives that were found when the node started, and marks dirs as watched.
 func (d *table) begin(drives driveList, dirs []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,7 +86,8 @@ func (l driveList) openIn(dir string) (*Drive, bool) {
 	return nil, false
 }
 
-// insert makes a drive one of the open ones, and calls start for it unless that fails.
+// insert adds a drive to the open drives, and marks its directory as watched. It calls start, with mu held, before
+// the drive becomes visible to readers. If insert returns an error, it has not called start.
 func (d *table) insert(s *Drive, start func(context.Context)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -93,7 +99,7 @@ func (d *table) insert(s *Drive, start func(context.Context)) error {
 		return errors.New("the same drive is open in " + l.open[i].Dir)
 	}
 	start(d.working)
-	if d.dirs[s.Dir] == nil { // its claim was taken over
+	if d.dirs[s.Dir] == nil { // Another goroutine took over the caller's claim, and its release deleted the entry.
 		d.dirs[s.Dir] = &driveDir{}
 	}
 	d.dirs[s.Dir].watched = true
@@ -106,7 +112,8 @@ func (d *table) insert(s *Drive, start func(context.Context)) error {
 	return nil
 }
 
-// remove makes an open drive a closed one and stops its workers. It reports whether it was open.
+// remove stops the workers of an open drive and replaces the drive with the entry closed. It does nothing and
+// returns false if the drive is not open or the node is shutting down.
 func (d *table) remove(s *Drive, closed closedDrive) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -122,7 +129,8 @@ func (d *table) remove(s *Drive, closed closedDrive) bool {
 	return true
 }
 
-// explain changes the reasons why drives are closed. why returns nil to keep one.
+// updateReasons calls why for each closed drive. A non-nil result replaces the recorded reason why that drive is
+// closed.
 func (d *table) explain(why func(closedDrive) error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -136,7 +144,7 @@ func (d *table) explain(why func(closedDrive) error) {
 	d.current.Store(&l)
 }
 
-// findClosed returns a drive that is closed.
+// findClosed returns the closed drive with the given ID, and reports whether there is one.
 func (d *table) findClosed(id layout.StoreID) (closedDrive, bool) {
 	for _, c := range d.closed() {
 		if c.ID == id {
@@ -159,10 +167,12 @@ func (d *table) vacantDirs() (dirs []string) {
 	return dirs
 }
 
-// claim gives the caller the sole use of a directory until release, so that a drive that hangs
-// blocks one goroutine at most. It returns nil if somebody else has it. With takeOver, it ignores a
-// claim that has hung for OfflineTimeout, because another drive may have been mounted since. A drive's
-// lock file still keeps two from opening it.
+// claim gives the caller exclusive use of a directory until it calls release, so that a hung drive blocks at most
+// one goroutine. claim returns nil if the directory is already claimed.
+//
+// If takeOver is true, claim replaces a claim that is older than OfflineTimeout, because a working drive may have
+// been mounted at that path in the meantime. The drive's lock file still prevents two goroutines from opening the
+// same drive.
 func (d *table) claim(dir string, takeOver bool) *driveDir {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -187,14 +197,14 @@ func (d *table) release(dir string, state *driveDir) {
 	}
 }
 
-// end keeps the set from changing.
+// end makes all later calls of insert and remove fail.
 func (d *table) end() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ended = true
 }
 
-// close closes the open drives, when the node does.
+// close closes the open drives. It is called when the node shuts down.
 func (d *table) close() (err error) {
 	d.end()
 	for _, s := range slices.Backward(d.open()) {
