@@ -1,5 +1,5 @@
-// Package statefile keeps the progress of background work in small JSON files, so that the work
-// continues after a restart. A file is always replaced as a whole.
+// Package statefile saves the progress of background tasks in small JSON files, so that the tasks can resume after
+// a restart. A file is always replaced as a whole, by renaming a temporary file.
 package statefile
 
 import (
@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Load returns the zero state if there is none, or none that can be read:
-// then the worker begins anew.
+// Load returns the state that was saved in file. If the file is missing or invalid, Load returns the zero value,
+// and the task starts from the beginning. It logs every error except a missing file.
 func Load[S any](log *slog.Logger, file string) S {
 	var s, none S
 	b, err := os.ReadFile(file)
@@ -29,7 +29,8 @@ func Load[S any](log *slog.Logger, file string) S {
 	return s
 }
 
-// Save is not synced: a power loss costs some chunks being read again.
+// Save writes s to file as JSON, without an fsync. After a power loss, the file may be outdated or invalid, and
+// the task then repeats some of its work.
 func Save(file string, s any) error {
 	b, err := json.Marshal(s)
 	if err != nil {
@@ -41,7 +42,7 @@ func Save(file string, s any) error {
 	return os.Rename(file+".new", file)
 }
 
-// SaveDurably differs from Save in that it survives a power loss.
+// SaveDurably is like Save, but syncs the file and its directory, so that the state survives a power loss.
 func SaveDurably(file string, s any) error {
 	f, err := os.OpenFile(file+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
