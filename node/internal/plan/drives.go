@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Candidates are the stores that groups may be made of.
+// Candidates returns the drives that may be assigned to placement groups. These are the drives in state "in", as
+// opposed to draining, out or dead.
 func Candidates(t metadata.Topology) (stores []layout.Candidate) {
 	for _, s := range t.Stores {
 		if t.Duty(s.ID).State == metadata.DutyIn {
@@ -18,7 +19,8 @@ func Candidates(t metadata.Topology) (stores []layout.Candidate) {
 	return stores
 }
 
-// DescribeStore says what the registry knows of a store.
+// DescribeStore returns the admin API's description of the drive s, built from the registry's topology t and from
+// the given slot counts and state. FreeBytes is -1 (unknown), because the registry does not record free space.
 func DescribeStore(t metadata.Topology, s metadata.Store, slots SlotCount, state admin.StoreState) admin.Store {
 	duty := t.Duty(s.ID)
 	return admin.Store{
@@ -28,7 +30,8 @@ func DescribeStore(t metadata.Topology, s metadata.Store, slots SlotCount, state
 	}
 }
 
-// CountSlotFootprints returns the space that the chunks in each slot take up now.
+// CountSlotFootprints returns the disk space, including the overhead per chunk, that the chunks of each slot
+// currently use. A slot is one drive's position in a placement group.
 func CountSlotFootprints(ctx context.Context, count PartCounter, t metadata.Topology) (layout.SlotBytes, error) {
 	tallies, err := count(ctx)
 	return layout.Footprints(t.Groups, tallies), err
