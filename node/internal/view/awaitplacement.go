@@ -14,21 +14,28 @@ import (
 )
 
 const (
-	// rescueTimeout bounds how long an upload waits for the leader to reassign a slot, or for this
-	// node to finish its start.
+	// reassignTimeout limits how long an upload waits for the leader to replace a failed drive in a placement
+	// group. It also limits how long an upload waits for this node to finish starting.
 	rescueTimeout = 8 * time.Second
-	// slowDriveTimeout bounds how long it waits for drives that are only slow.
+	// slowDriveTimeout limits how long an upload waits for drives that are slow but have not failed.
 	slowDriveTimeout = 20 * time.Second
-	// StartPeriod is for how long a node counts as starting, if it cannot finish its start.
+	// StartPeriod is the longest time for which a node is treated as still starting. After that, uploads no longer
+	// wait for the start to finish.
 	StartPeriod = time.Minute
-	// startPoll is how often it checks on a start.
+	// startPoll is how often awaitStart checks whether the node has finished starting.
 	startPoll = 20 * time.Millisecond
 )
 
-// AwaitPlacement is called before an upload is refused, so that the client sees a delay instead of an
-// error. It waits for a node that has just started, and tries the avoided stores again. It then waits
-// for drives that are only slow, and for the leader to reassign a slot if no group accepts parts
-// although enough drives are healthy.
+// AwaitPlacement is called when an upload finds too few writable drives, before the upload is refused. It waits
+// for temporary causes to pass, so that the client sees a delay instead of an error. The caller then tries to
+// place the upload again.
+//
+// AwaitPlacement first waits for this node to finish starting, and rechecks the drives that seem to be
+// unavailable. It then keeps waiting, up to a timeout, in two cases:
+//
+//   - The upload could be placed if slow drives responded.
+//   - Enough drives are writable, but no placement group (a fixed list of drives that an upload is written to)
+//     contains enough of them. The leader fixes this by assigning other drives to a group.
 func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 	tr.awaitStart(ctx)
 	tr.recheckStores(ctx)
@@ -48,7 +55,8 @@ func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 	}
 }
 
-// awaitStart waits until a node that has just started can place parts.
+// awaitStart waits, for at most reassignTimeout, until hasStarted returns true. It returns immediately if the node
+// has been serving clients for longer than StartPeriod.
 func (tr *Tracker) awaitStart(ctx context.Context) {
 	for began := time.Now(); time.Since(began) < rescueTimeout && time.Since(tr.cfg.ServingSince()) < StartPeriod; {
 		if tr.hasStarted() || tick.Sleep(ctx, startPoll) != nil {
@@ -57,15 +65,17 @@ func (tr *Tracker) awaitStart(ctx context.Context) {
 	}
 }
 
-// hasStarted reports whether the node is registered and has announced its drives, and the cluster has a
-// scheme. The groups of a new cluster exist earlier, but accept no parts until the scheme is set.
+// hasStarted reports whether the node has registered with the cluster and announced its drives through gossip, and
+// the cluster has an erasure coding scheme. A new cluster creates its placement groups before it sets the scheme,
+// but the groups accept no uploads until then.
 func (tr *Tracker) hasStarted() bool {
 	self, _ := tr.cfg.Gossip.Member(tr.cfg.Self)
 	t, _ := tr.cfg.Registry.LocalTopology()
 	return tr.cfg.Attempts.Begun() && (len(self.Stores) > 0 || !tr.cfg.HasDrives()) && t.Scheme() != (layout.Scheme{})
 }
 
-// needsSlowDrives reports whether uploads are refused only because drives of online nodes were too slow.
+// needsSlowDrives reports whether uploads are refused only because this node is avoiding drives that responded too
+// slowly, although their nodes are online.
 func (tr *Tracker) needsSlowDrives(view *layout.View) bool {
 	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil {
 		return false
@@ -82,7 +92,9 @@ func (tr *Tracker) needsSlowDrives(view *layout.View) bool {
 	return err == nil
 }
 
-// rescuable reports whether uploads are refused only because the healthy drives share no group.
+// needsReassignment reports whether uploads are refused only because no placement group has enough writable
+// drives, although the cluster as a whole does. It returns false if the drives are full or the scheme has no
+// parity.
 func rescuable(t metadata.Topology, view *layout.View) bool {
 	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil || errors.Is(err, layout.ErrDrivesFull) {
 		return false
@@ -96,12 +108,12 @@ func rescuable(t metadata.Topology, view *layout.View) bool {
 	return t.Scheme().Parity > 0 && healthy >= t.Scheme().FewestStores()
 }
 
-// refreshTimeout bounds how long a write waits for nodes that seem offline.
+// refreshTimeout limits how long recheckDrives waits for nodes that seem to be offline.
 const refreshTimeout = 500 * time.Millisecond
 
-// recheckStores brings the View up to date: it asks the nodes whose drives seem offline, and
-// tries the avoided stores. In a rolling restart, the next node can stop before gossip has
-// told this node that the previous one is back.
+// recheckDrives brings the View up to date. It contacts the nodes whose drives seem to be offline, and tests the
+// drives that this node avoids after a failed write. Gossip alone is too slow: in a rolling restart, the next node
+// can stop before gossip reports that the previous node is back.
 func (tr *Tracker) recheckStores(ctx context.Context) {
 	var offline []layout.NodeID
 	for _, s := range tr.Current().Stores {

@@ -1,6 +1,7 @@
-// Package view keeps a node's layout.View up to date: which nodes and drives are online and writable,
-// and which drives the placement groups use. It combines the local copy of the registry, gossip, and
-// the node's own failed requests. A View is a hint that affects only speed (safety rule 8).
+// Package view keeps a node's layout.View up to date. A View is a snapshot that says which nodes and drives are
+// online and writable, and which drives belong to each placement group. It combines the local copy of the registry
+// (the metadata store), gossip, and the node's own failed writes. Whether a node or drive is online is only a
+// hint, which may affect speed but never safety (safety rule 8 in docs/design/architecture.md).
 package view
 
 import (
@@ -25,7 +26,7 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Config is what a Tracker needs.
+// Config holds the dependencies and settings of a Tracker.
 type Config struct {
 	Self     layout.NodeID
 	Name     string
@@ -35,22 +36,22 @@ type Config struct {
 	Attempts *object.Attempts
 	Logger   *slog.Logger
 
-	LocalDrive   func(layout.StoreID) (chunkstore.Store, bool) // finds an open drive of this node
+	LocalDrive   func(layout.StoreID) (chunkstore.Store, bool) // returns an open drive of this node
 	HasDrives    func() bool                                   // reports whether this node has an open drive
-	ServingSince func() time.Time                              // when this node began to serve clients
+	ServingSince func() time.Time                              // returns when this node began to serve clients
 
 	SmallPartLimit int
 	PeerTLS        bool
 }
 
-// Tracker keeps the View of one node. It is safe for concurrent use.
+// Tracker maintains the View of one node. It is safe for concurrent use.
 type Tracker struct {
-	Avoid      *object.Avoidance // drives that failed a write
-	AvoidReads *object.Avoidance // drives that failed a read, or were slow
-	Holders    *holders.Lookup   // finds the drives of a part in the current View
+	Avoid      *object.Avoidance // drives that uploads avoid because a write failed
+	AvoidReads *object.Avoidance // drives that reads avoid because a read failed or was slow
+	Holders    *holders.Lookup   // finds the drives that hold a part's chunks, using the current View
 
 	cfg   Config
-	mu    sync.Mutex // keeps a slow Refresh from replacing a newer View
+	mu    sync.Mutex // serializes Refresh, so that an older View never replaces a newer one
 	view  atomic.Pointer[layout.View]
 	stale chan struct{}
 }
@@ -65,13 +66,15 @@ func NewTracker(cfg Config) *Tracker {
 	return tr
 }
 
-// Last returns the View of the last Refresh. Unlike that of Current, its groups may be out of date.
+// Last returns the View that the last Refresh built. Its placement groups may be out of date; Current returns a
+// View with the latest groups.
 func (tr *Tracker) Last() *layout.View { return tr.view.Load() }
 
-// viewInterval bounds how old a View can be if a signal is missed.
+// viewInterval is the longest time between two refreshes, in case Run misses a change notification.
 const viewInterval = time.Second
 
-// Run keeps the node's View fresh until ctx ends.
+// Run refreshes the View whenever gossip, the registry's topology or the set of avoided drives changes, until ctx
+// ends.
 func (tr *Tracker) Run(ctx context.Context) error {
 	for {
 		version := tr.Refresh()
@@ -86,7 +89,7 @@ func (tr *Tracker) Run(ctx context.Context) error {
 	}
 }
 
-// invalidate asks for a new View soon.
+// invalidate asks Run to refresh the View. It does not block.
 func (tr *Tracker) invalidate() {
 	select {
 	case tr.stale <- struct{}{}:
@@ -94,8 +97,8 @@ func (tr *Tracker) invalidate() {
 	}
 }
 
-// Refresh makes a View of what the registry's local copy, gossip and this
-// node's own experience say, and returns the version of the topology in it.
+// Refresh builds a new View from the local copy of the registry, gossip, and the drives that this node avoids. It
+// returns the version of the topology that it used.
 func (tr *Tracker) Refresh() uint64 {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -106,7 +109,9 @@ func (tr *Tracker) Refresh() uint64 {
 		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
 	}
-	if tr.cfg.Registry.Knows(metadata.Version7) { // earlier versions refuse a small part that is re-encoded with the full scheme
+	// Earlier cluster versions refuse a small part that is erasure-coded instead of stored as copies, so ignore
+	// the setting until then.
+	if tr.cfg.Registry.Knows(metadata.Version7) {
 		v.CopyLimit = int64(tr.cfg.SmallPartLimit)
 	}
 	live := make(map[layout.NodeID]cluster.Member)
@@ -130,8 +135,11 @@ func (tr *Tracker) Refresh() uint64 {
 	return version
 }
 
-// observedState is the state of a store whose last write from here failed, if err is not
-// nil. News of what is merely full or fenced may be on the way.
+// observedState combines the state that a drive's node has announced through gossip with err, the error of this
+// node's last write to the drive, if any. The zero state means that the drive is offline.
+//
+// A failed write overrides the announced state, because gossip may lag. A drive that is full or fenced (read-only
+// after a failed fsync) can still be read, so it stays online. Any other error makes the drive count as offline.
 func observedState(state cluster.StoreState, err error) cluster.StoreState {
 	switch {
 	case state == 0 || err == nil:
@@ -144,9 +152,9 @@ func observedState(state cluster.StoreState, err error) cluster.StoreState {
 	return 0
 }
 
-// Current returns the newest View; before the first it is empty. Its groups
-// are those of the registry's copy at this moment, so that whoever takes an
-// attempt ID and then places by the View cannot use a slot that had changed hands.
+// Current returns the latest View, with the placement groups that the local copy of the registry has at this
+// moment. Uploads rely on this. An upload first takes an attempt ID (see object.Attempts) and then chooses drives
+// from the View, so it never writes to a drive that had already been replaced in its group when the ID was issued.
 func (tr *Tracker) Current() *layout.View {
 	v := tr.view.Load()
 	topology, version := tr.cfg.Registry.LocalTopology()
@@ -158,7 +166,8 @@ func (tr *Tracker) Current() *layout.View {
 	return &fresh
 }
 
-// Store returns a store of this node or of another.
+// Store returns the chunk store of the drive id: the drive itself if it is open on this node, and otherwise a
+// client for the node that owns it.
 func (tr *Tracker) Store(id layout.StoreID) (chunkstore.Store, error) {
 	if s, ours := tr.cfg.LocalDrive(id); ours {
 		return s, nil
@@ -170,7 +179,8 @@ func (tr *Tracker) Store(id layout.StoreID) (chunkstore.Store, error) {
 	return tr.cfg.Peers.Store(s.Node, id), nil
 }
 
-// Ref names a node as well as this node can.
+// Ref returns the ID and name of a node. It takes the name from gossip, or else from the registry. The name is
+// empty if the node is in neither.
 func (tr *Tracker) Ref(id layout.NodeID) admin.NodeRef {
 	if m, ok := tr.cfg.Gossip.Member(id); ok {
 		return admin.NodeRef{ID: id, Name: m.Name}
@@ -178,7 +188,8 @@ func (tr *Tracker) Ref(id layout.NodeID) admin.NodeRef {
 	return admin.NodeRef{ID: id, Name: tr.Current().Nodes[id].Name}
 }
 
-// Nodes lists, by name, the nodes that run and the members of the registry that should.
+// Nodes returns the nodes that are expected to respond, sorted by name: this node, and every registered node that
+// is online or is in the Raft configuration.
 func (tr *Tracker) Nodes() []admin.NodeRef {
 	nodes := []admin.NodeRef{{ID: tr.cfg.Self, Name: tr.cfg.Name}}
 	topology, _ := tr.cfg.Registry.LocalTopology()
@@ -193,7 +204,8 @@ func (tr *Tracker) Nodes() []admin.NodeRef {
 	return nodes
 }
 
-// tryStore returns a trial of stores that are being avoided.
+// probeFunc returns the function with which an object.Avoidance tests whether an avoided drive works again. The
+// function runs trial, a test read or write, on the drive with a new attempt ID.
 func (tr *Tracker) tryStore(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.StoreID) error {
 	return func(ctx context.Context, id layout.StoreID) error {
 		store, err := tr.Store(id)

@@ -9,7 +9,9 @@ import (
 	"github.com/partstore/partstore/node/cluster"
 )
 
-// TestWhatAFailedWriteSaysOfAStore: one that is full, or fenced, is there.
+// TestObservedState checks how a failed write changes the state that a drive has announced. A drive that is full,
+// or fenced (read-only after a failed fsync), stays online. Any other error makes it count as offline, and no
+// error brings an offline drive online.
 func TestWhatAFailedWriteSaysOfAStore(t *testing.T) {
 	const gone = cluster.StoreState(0)
 	for _, tc := range []struct {
