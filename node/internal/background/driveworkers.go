@@ -15,7 +15,15 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// NewWorkers prepares the background work on a drive, and makes the drive unchecked.
+// NewWorkers implements drives.WorkerFactory. It creates the background workers of a drive, and loads their saved
+// progress:
+//
+//   - The healer rebuilds missing or corrupt chunks.
+//   - The orphan scan deletes chunks that no part record references.
+//   - The re-encoder rewrites parts with the current erasure coding scheme.
+//   - The scrub reads all chunks to find corruption.
+//
+// The new healer reports the drive as unchecked until the drive's chunks have been compared with the registry.
 func (w *Work) NewWorkers(s *drives.Drive) *drives.Workers {
 	var workers drives.Workers
 	tell := func(kind, reason string) { w.cfg.Events.Record(kind, s.ID(), reason) }
@@ -52,44 +60,49 @@ func (w *Work) NewWorkers(s *drives.Drive) *drives.Workers {
 	return &workers
 }
 
-// Forget implements drives.WorkerFactory.
+// Forget implements drives.WorkerFactory. It removes a closed drive from the periodic comparison with the
+// registry, and keeps the drive's orphan scan from being reported as overdue.
 func (w *Work) Forget(s *drives.Drive) {
 	w.walker.Remove(s.Workers().Healer)
 	w.orphanTask(s).Skip()
 }
 
+// orphanTask returns the entry for the drive's orphan scan in the node's schedule of tasks.
 func (w *Work) orphanTask(s *drives.Drive) schedule.Task {
 	return w.Tasks.Add("orphan scan of drive " + s.ID().String())
 }
 
-// stateFile in the data directory says how far a worker has come on a store.
+// stateFile returns the path of the file, in the data directory, in which the named worker saves its progress on
+// the drive id.
 func (w *Work) stateFile(worker string, id layout.StoreID) string {
-	name := worker + ".json" // of the store that is there, too
+	name := worker + ".json" // the name for the drive that is in the data directory
 	if id != w.cfg.Dir.Identity().Store {
 		name = fmt.Sprintf("%s-%s.json", worker, id)
 	}
 	return filepath.Join(w.cfg.DataDir, name)
 }
 
-// maxHealMemory is enough to keep the drives and a fast link of one node busy.
+// maxHealMemory caps the memory for healing. It is enough to keep one node's drives and a fast network link busy.
 const maxHealMemory = 128 << 20
 
-// healMemory is how much of payload_memory healing may borrow, however many drives the node has.
+// healMemory returns how many bytes healing may use for all drives of the node together: a quarter of the setting
+// payload_memory, which is in MiB, up to maxHealMemory.
 func (c Config) healMemory() int64 { return min(int64(c.PayloadMemory)<<20/4, maxHealMemory) }
 
-// SchemePaused reports whether the parts of a class stay in old groups for now.
+// SchemePaused reports whether an operator has paused the re-encoding of parts in the given storage class.
 func (w *Work) SchemePaused(class string) bool {
 	t, _ := w.cfg.Registry.LocalTopology()
 	return t.Class(class).Paused
 }
 
-// hasSpaceToReencode reports whether a store has more room than what is left to clients.
+// hasSpaceToReencode reports whether a drive has more free space than the share that background work must leave
+// for client uploads.
 func (w *Work) hasSpaceToReencode(s *drives.Drive) bool {
 	space, err := s.Space()
 	return err == nil && space.FreeBytes > layout.ClientShare(space.CapacityBytes)
 }
 
-// Reencoded is what this node's stores have stored anew.
+// Reencoded returns the sums of the Parts and Moved counters of the re-encoders of all open drives.
 func (w *Work) Reencoded() (sum repair.ReencoderState) {
 	for _, s := range w.cfg.Drives.List() {
 		one := s.Workers().Reencoder.State()
@@ -98,11 +111,12 @@ func (w *Work) Reencoded() (sum repair.ReencoderState) {
 	return sum
 }
 
-// ScrubRequest asks the node of a store to read it in full now.
+// ScrubRequest asks the node that owns a drive to scrub the whole drive now.
 type ScrubRequest struct {
 	Store layout.StoreID `json:"store"`
 }
 
+// HandleScrub serves calls.Scrub. It starts the scrub without waiting for it, and fails if the drive is not open.
 func (w *Work) HandleScrub(_ context.Context, _ layout.NodeID, req ScrubRequest) (struct{}, error) {
 	s, ours := w.cfg.Drives.Get(req.Store)
 	if !ours {

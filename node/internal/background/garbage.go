@@ -16,14 +16,18 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// chunkHolders reaches the stores of the cluster for node/repair.
+// chunkHolders implements repair.Stores for garbage collection. The collector runs on the Raft leader, and works
+// through the registry's queue of deleted parts. It uses chunkHolders to find the drive that holds each chunk, and
+// to delete the chunk there.
 type chunkHolders struct{ *Work }
 
-// Holder implements repair.Stores.
-// It returns the store that must delete chunk i of a discarded part, or zero if none
-// must. An old group ends only when its garbage is gone, so it does not wait for an offline
-// store that the cluster has given up or, under scheme 1+0, no longer uses. If that store
-// returns, its orphan sweep frees the chunks.
+// Holder implements repair.Stores. It returns the drive that must delete chunk i of a deleted part, or zero if the
+// chunk can be skipped. The second result is false if the drive is unknown.
+//
+// An old placement group, which accepts no new parts, can be removed only after its garbage is deleted. So that an
+// offline drive cannot block the removal forever, Holder skips a chunk in an old group if its drive is offline and
+// either is marked out or dead, or is no longer used because the scheme is now 1+0 (a single copy). If that drive
+// returns, its orphan scan deletes the chunk, because no record references it.
 func (w chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
 	store, known := w.cfg.View.Holders.ID(l, i)
 	view := w.cfg.View.Current()
@@ -36,8 +40,7 @@ func (w chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
 	return store, true
 }
 
-// dropRequest asks a node to delete chunks of a store; the answer has a
-// dropReply.
+// dropRequest asks a node to delete chunks from one of its drives. The response is a dropReply.
 type dropRequest struct {
 	Store  layout.StoreID `json:"store"`
 	Chunks []dropChunk    `json:"chunks"`
@@ -50,10 +53,11 @@ type dropChunk struct {
 }
 
 type dropReply struct {
-	Gone []bool `json:"gone"` // by chunk
+	Gone []bool `json:"gone"` // Gone[i] is true if Chunks[i] of the request no longer exists
 }
 
-// Drop implements repair.Stores.
+// Drop implements repair.Stores. It deletes chunks from a drive of this or another node, and reports for each
+// chunk whether it is gone.
 func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
 	if s, ours := w.cfg.Drives.Get(store); ours {
 		return w.drop(ctx, s, chunks), ctx.Err()
@@ -70,6 +74,7 @@ func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []r
 	return reply.Gone, err
 }
 
+// HandleDrop serves calls.Drop, with which the leader deletes garbage from a drive of this node.
 func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest) (dropReply, error) {
 	s, ours := w.cfg.Drives.Get(req.Store)
 	if !ours {
@@ -82,10 +87,12 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 	return dropReply{w.drop(ctx, s, chunks)}, nil
 }
 
-// drop deletes chunks of a store of this node and says which are gone.
+// drop deletes chunks from a drive of this node, and reports for each chunk whether it is gone. It deletes nothing
+// during a hold (see package holds), or while the metadata has diverged, which means that another node's copy of
+// the registry has changes that this node's copy lacks.
 func (w *Work) drop(ctx context.Context, s *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // whoever leads may not know yet
+	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader may not know about this node's hold or the divergence.
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
 		return gone
 	}
@@ -108,7 +115,8 @@ func (w *Work) drop(ctx context.Context, s *drives.Drive, chunks []repair.Chunk)
 	return gone
 }
 
-// OwnGarbage is what of the garbage queue lies on this node's stores.
+// OwnGarbage returns the number and size of the chunks on this node's drives that are queued for deletion. It
+// returns zero if the queue cannot be read.
 func (w *Work) OwnGarbage() (all repair.Amount) {
 	survey, err := w.Garbage.RecentSurvey()
 	for _, s := range w.cfg.Drives.List() {
@@ -119,15 +127,19 @@ func (w *Work) OwnGarbage() (all repair.Amount) {
 	return all
 }
 
-// garbageQueue lets grace periods pass while the registry is idle.
+// garbageQueue is the registry with a different Now method. The registry's clock stops while there are no writes.
+// RunningTime includes that idle time, so the grace period before a chunk is deleted also expires in an idle
+// cluster.
 type garbageQueue struct{ *metadata.Raft }
 
 func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }
 
-// sweepTime bounds a sweep that somebody waits for; the next one goes on where
-// it ended.
+// sweepTime limits how long HandleSweep collects garbage while its caller waits. The next call continues with the
+// remaining garbage.
 const sweepTime = 3 * time.Second
 
+// HandleSweep serves calls.Sweep, with which an operator runs garbage collection immediately. It refuses during a
+// hold, and sets Unfinished in the result if it stops after sweepTime.
 func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (admin.GarbageSwept, error) {
 	if err := w.cfg.Holds.Reason(); err != nil {
 		return admin.GarbageSwept{}, fmt.Errorf("%w: %w", admin.ErrRefused, err)
@@ -144,7 +156,9 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 	}, err
 }
 
-// keptOrphan has salvage check each orphan as usual, and keeps the others too during a hold.
+// keepDuringHold wraps needs, which reports whether an orphan (a chunk that no record references) must be kept.
+// The returned function keeps every orphan during a hold. It still calls needs, because that call also recovers
+// parts from their orphans; see repair.Salvage.
 func (w *Work) keptOrphan(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
 		needed, err := needs(ctx, info)
@@ -152,7 +166,8 @@ func (w *Work) keptOrphan(needs func(context.Context, chunkstore.Info) (bool, er
 	}
 }
 
-// HandleHold serves calls.Hold. After a release, it starts the orphan scans at once.
+// HandleHold serves calls.Hold, which changes this node's holds. If the change releases the hold that follows a
+// restore, HandleHold also starts the orphan scans immediately.
 func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.Change) (struct{}, error) {
 	_, err := w.cfg.Holds.Handle(ctx, from, change)
 	if err == nil && change.Release {
@@ -163,13 +178,14 @@ func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.
 	return struct{}{}, err
 }
 
-// orphanRecords says of no chunk that it may go while somebody may have its record.
+// orphanRecords wraps the registry so that no chunk is deleted as an orphan while the metadata has diverged. A
+// chunk that has no record in this node's copy of the registry may then have a record in another node's copy.
 type orphanRecords struct {
 	*metadata.Raft
 	split func() error
 }
 
-// Collectable implements repair.Records.
+// Collectable implements repair.Records. It returns an error while the metadata has diverged.
 func (r orphanRecords) Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error) {
 	if err := r.split(); err != nil {
 		return nil, err

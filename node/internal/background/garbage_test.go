@@ -8,7 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// What no record names here may have one in another history.
+// While copies of the registry have diverged, a chunk without a record in this node's copy may have a record in
+// another copy. No chunk may then be deleted as an orphan.
 func TestNothingIsAnOrphanWhileHistoriesDiffer(t *testing.T) {
 	records := orphanRecords{split: func() error { return metadata.ErrOtherHistory }}
 	free, err := records.Collectable(t.Context(), []layout.AttemptID{{}})

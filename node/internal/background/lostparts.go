@@ -9,8 +9,11 @@ import (
 	"github.com/partstore/partstore/node/internal/statefile"
 )
 
-const lostFile = "lost.json" // in the data directory
+// lostFile is the file, in the data directory, that lists the lost parts which this node has found. A part is lost
+// if too few of its chunks are intact to rebuild it.
+const lostFile = "lost.json"
 
+// openLostParts loads the list of lost parts from lostFile, and returns the worker that maintains it.
 func (w *Work) openLostParts() *lost.Parts {
 	file := filepath.Join(w.cfg.DataDir, lostFile)
 	return lost.New(lost.Config{
@@ -19,6 +22,8 @@ func (w *Work) openLostParts() *lost.Parts {
 	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
 }
 
+// HandleLost serves calls.Lost. It returns the upload ID of each lost part that this node has recorded, which the
+// caller uses to find the affected objects.
 func (w *Work) HandleLost(context.Context, layout.NodeID, struct{}) ([]layout.UploadID, error) {
 	return w.lostParts.Uploads(), nil
 }

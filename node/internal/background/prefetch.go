@@ -9,7 +9,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// prefetchRequest names chunks of a drive that are about to be read.
+// prefetchRequest lists chunks on one drive that a healer is about to read, so that the drive's node can read them
+// ahead into its cache.
 type prefetchRequest struct {
 	Store  layout.StoreID  `json:"store"`
 	Chunks []prefetchChunk `json:"chunks"`
@@ -20,7 +21,8 @@ type prefetchChunk struct {
 	Index   uint8            `json:"index"`
 }
 
-// prefetch has a drive of any node read chunks ahead.
+// prefetch asks a drive of this or another node to read the given chunks ahead. It returns when the drive has
+// finished or ctx has ended.
 func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
 	if s, ours := w.cfg.Drives.Get(store); ours {
 		done := make(chan struct{})
@@ -30,7 +32,7 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 		}()
 		select {
 		case <-done:
-		case <-ctx.Done(): // a hung drive must not stop the healing of others
+		case <-ctx.Done(): // a hung drive must not block the healer, which works for another drive
 		}
 		return ctx.Err()
 	}
@@ -42,6 +44,7 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 	return err
 }
 
+// HandlePrefetch serves calls.Prefetch. The request is only a hint, so it succeeds even if the drive is not open.
 func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request prefetchRequest) (struct{}, error) {
 	if len(request.Chunks) > repair.MaxPrefetchChunks {
 		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)

@@ -15,23 +15,24 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// What a reader finds missing or damaged is HealStatus soon, by the node of its
-// store: the reader's node sends word, once, and the reader waits for nothing.
+// This file implements read repair. A chunk that a read finds missing or corrupt is called a suspect. The reading
+// node queues the suspect, and reports it once, in the background, to the node that owns the chunk's drive. That
+// node checks the chunk and rebuilds it if necessary. The read does not wait for any of this.
 
-// Bounds of what is known of suspect chunks, on the node that read them and on
-// the one that has them.
+// Limits for suspects. Each queue holds at most maxSuspects chunks. A chunk that was handled is not queued again
+// for suspectAgain. A report to another node times out after suspectTimeout.
 const (
 	maxSuspects    = 4096
 	suspectAgain   = 10 * time.Minute
 	suspectTimeout = 5 * time.Second
 )
 
-// Suspects queues the chunks that could not be read. The registry reports displaced chunks while it
-// opens, so the queues exist before the Work that empties them.
+// Suspects holds the queues of chunks to report and to heal. It is separate from Work, which processes the queues,
+// because the registry can call Displaced while it is opening, before a Work can be created.
 type Suspects struct {
 	drives *drives.Set
-	read   *repair.Suspects // chunks of any node that this node could not read
-	own    *repair.Suspects // chunks on this node's drives that some node could not read
+	read   *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
+	own    *repair.Suspects // chunks that belong on this node's drives and may need healing; processed by healSuspect
 }
 
 // NewSuspects returns empty queues for a node with the given drives.
@@ -39,7 +40,8 @@ func NewSuspects(set *drives.Set) *Suspects {
 	return &Suspects{drives: set, read: repair.NewSuspects(maxSuspects, suspectAgain), own: repair.NewSuspects(maxSuspects, suspectAgain)}
 }
 
-// Unreadable takes note of a chunk that could not be read.
+// Unreadable is called when reading chunk i of part p failed with err. It queues the chunk if it is corrupt, or if
+// it is missing although the part's record says that it was stored durably.
 func (q *Suspects) Unreadable(upload layout.UploadID, p metadata.Part, i int, err error) {
 	missing := errors.Is(err, chunkstore.ErrNotFound) && p.Layout.IsDurable(i)
 	if missing || errors.Is(err, chunkstore.ErrCorrupt) {
@@ -47,16 +49,17 @@ func (q *Suspects) Unreadable(upload layout.UploadID, p metadata.Part, i int, er
 	}
 }
 
-// Displaced takes note of a chunk that went to the former holder of its slot. Every node hears of
-// it from its own registry, so no word is sent.
+// Displaced is called for a chunk of a new part that was written to a drive which was replaced in its placement
+// group during the upload. If the replacement drive belongs to this node, Displaced queues the chunk for healing.
+// No report is sent to other nodes, because each node gets the same call from its own copy of the registry.
 func (q *Suspects) Displaced(d metadata.Displaced) {
 	if _, ours := q.drives.Served(d.Holder); ours {
 		q.own.Add(repair.Suspect{Upload: d.Upload, Number: d.Number, Chunk: layout.ChunkID{Attempt: d.Attempt, Index: d.Index}})
 	}
 }
 
-// reportSuspect tells the node that has a suspect chunk. If that fails, the scrub of
-// that node finds it, or the next reader.
+// reportSuspect reports a suspect chunk to the node that owns its drive. It does not retry. If the report is lost,
+// that node's scrub or a later read finds the chunk again.
 func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 	parts, err := w.cfg.Registry.PartRows(x.Upload, int(x.Number)-1, 1)
 	if err != nil || len(parts) == 0 || parts[0].Layout.Attempt != x.Chunk.Attempt || int(x.Chunk.Index) >= len(parts[0].Layout.Slots) {
@@ -81,13 +84,15 @@ func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 	}
 }
 
-// suspectNote names a chunk of the node that gets it.
+// suspectReport is the message that reports a suspect chunk to the node that owns its drive. Attempt and Index
+// carry Suspect.Chunk, which is not encoded in JSON.
 type suspectNote struct {
 	repair.Suspect
 	Attempt layout.AttemptID `json:"attempt"`
 	Index   uint8            `json:"index"`
 }
 
+// HandleSuspect serves calls.Suspect. It decodes a suspectReport from b and queues the chunk for healing.
 func (w *Work) HandleSuspect(_ context.Context, _ layout.NodeID, b []byte) ([]byte, error) {
 	var note suspectNote
 	if err := json.Unmarshal(b, &note); err != nil {
@@ -98,8 +103,8 @@ func (w *Work) HandleSuspect(_ context.Context, _ layout.NodeID, b []byte) ([]by
 	return nil, nil
 }
 
-// healSuspect heals a suspect chunk of this node's stores: that of the one it belongs
-// on, the others leave it alone.
+// healSuspect passes a suspect chunk to the healer of each open drive. Only the healer of the drive that should
+// hold the chunk acts on it.
 func (w *Work) healSuspect(ctx context.Context, x repair.Suspect) {
 	for _, s := range w.cfg.Drives.List() {
 		if err := s.Workers().Healer.Mend(ctx, x); err != nil && ctx.Err() == nil {
@@ -108,7 +113,8 @@ func (w *Work) healSuspect(ctx context.Context, x repair.Suspect) {
 	}
 }
 
-// HealSoon queues the chunks of a part that belong on this node and are not durable.
+// HealSoon queues the chunks of p for healing that belong on this node's drives and that the part's record does
+// not list as durable.
 func (w *Work) HealSoon(view *layout.View, p metadata.OwnedPart) {
 	group, _ := view.GroupOf(p.Layout)
 	for i, slot := range p.Layout.Slots {

@@ -1,6 +1,7 @@
-// Package background connects the workers of package repair to one node: garbage collection, the
-// orphan scan, healing, read repair, re-encoding and the scrub. It creates the workers, saves their
-// progress, and carries their requests to other nodes. The algorithms are in package repair.
+// Package background runs the workers of package repair on one node: garbage collection, the scan for orphans
+// (chunks that no record references), healing (rebuilding lost chunks), read repair, re-encoding, and the scrub
+// (reading all chunks to find corruption). It creates the workers, saves their progress, and sends and serves
+// their requests between nodes. The algorithms are in package repair; see node/repair/DESIGN.md.
 package background
 
 import (
@@ -28,7 +29,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Config is what the background work needs. The settings are those of node.Config.
+// Config holds the dependencies and settings of a Work. The settings, from DataDir on, are copied from
+// node.Config, which documents them.
 type Config struct {
 	Self     layout.NodeID
 	Registry *metadata.Raft
@@ -54,18 +56,19 @@ type Config struct {
 	HealBandwidth, PayloadMemory int
 }
 
-// Work is the background work of one node. It implements drives.WorkerFactory.
+// Work holds the background workers that a node has once, and creates the workers of each drive (it implements
+// drives.WorkerFactory).
 type Work struct {
 	Garbage *repair.Collector
 	Tasks   *schedule.Tasks
-	Pacer   repair.Pacer // shared by the healers of all drives
+	Pacer   repair.Pacer // limits the combined rate of the healers of all drives
 
 	cfg       Config
 	walker    *repair.Walker
 	lostParts *lost.Parts
 }
 
-// New prepares the background work of the node.
+// New creates the node's background workers and loads their saved progress. Start runs them.
 func New(cfg Config) *Work {
 	w := &Work{cfg: cfg}
 	w.Tasks = schedule.New(w.cfg.Now, statefile.Load[map[string]schedule.State](w.cfg.Logger, filepath.Join(w.cfg.DataDir, tasksFile)))
@@ -86,7 +89,8 @@ func New(cfg Config) *Work {
 	return w
 }
 
-// Start passes each loop that is not tied to one drive to spawn, which must run it in a new goroutine.
+// Start calls spawn for each worker loop that is not specific to one drive. spawn must run the loop in a new
+// goroutine. The workers of each drive are run by drives.Manager instead.
 func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("garbage", w.Garbage.Run)
 	spawn("schedule", w.saveTasks)
@@ -96,14 +100,16 @@ func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.own.Run(ctx, w.healSuspect) })
 }
 
-const tasksFile = "tasks.json" // in the data directory
+// tasksFile is the file, in the data directory, that records when each periodic task last ran and is due next.
+const tasksFile = "tasks.json"
 
+// saveTasks keeps tasksFile up to date until ctx ends.
 func (w *Work) saveTasks(ctx context.Context) error {
 	file := filepath.Join(w.cfg.DataDir, tasksFile)
 	return w.Tasks.Run(ctx, func(states map[string]schedule.State) error { return statefile.Save(file, states) }, w.cfg.Logger)
 }
 
-// OverdueTasks names the background tasks that are far behind their schedule.
+// OverdueTasks returns the names of the background tasks that are far behind their schedule.
 func (w *Work) OverdueTasks() []string {
 	names := w.Tasks.Overdue()
 	for _, s := range w.cfg.Drives.List() {
@@ -114,7 +120,9 @@ func (w *Work) OverdueTasks() []string {
 	return names
 }
 
-// HealStatus is what the healers of this node did.
+// HealStatus returns the healing statistics of this node, summed over its open drives. The counters whose names
+// start with All are totals since each drive was opened. The other counters of the healers describe their latest
+// pass.
 func (w *Work) HealStatus() (all admin.Heal) {
 	for _, s := range w.cfg.Drives.List() {
 		last, sum := s.Workers().Healer.Last()
