@@ -73,6 +73,7 @@ type Change struct {
 // node.json.
 const Timeout = 4 * time.Second
 
+// Handle serves calls.Hold. It applies change and records the result in node.json.
 func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struct{}, error) {
 	err := h.dir.Update(func(id *datadir.Identity) {
 		switch {
