@@ -29,6 +29,7 @@ type AddRequest struct {
 	DryRun         bool           `json:"dry_run,omitempty"`
 }
 
+// AddReply is the response to an AddRequest.
 type AddReply struct {
 	Drive    admin.AddedDrive `json:"drive"`
 	Replaced admin.StoreState `json:"replaced,omitempty"` // state of the drive named by AddRequest.Replaces
@@ -39,6 +40,8 @@ type AddReply struct {
 // addWait is how long HandleAdd waits for the drive. It is shorter than the timeout of a call between nodes.
 const addWait = 3 * time.Second
 
+// HandleAdd serves calls.AddDrive. It opens or creates the drive and registers it, unless req is a dry run. If the
+// directory is busy or does not respond within addWait, the reply is Pending.
 func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddRequest) (AddReply, error) {
 	if !dm.open.Attempts.Begun() {
 		return AddReply{}, calls.ErrStarting
@@ -75,6 +78,7 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 	}
 }
 
+// errAskAgain means that the request timed out before addDrive began to open or create the drive.
 var errAskAgain = errors.New("the request has ended")
 
 // addDrive validates req.Dir. Unless req is a dry run, it then opens the drive in that directory, or creates a new

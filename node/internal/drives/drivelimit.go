@@ -71,6 +71,7 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 	return infos
 }
 
+// withMissing appends missing to infos, unless infos already lists that drive.
 func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster.StoreInfo {
 	if slices.ContainsFunc(infos, func(info cluster.StoreInfo) bool { return info.ID == missing.ID }) {
 		return infos

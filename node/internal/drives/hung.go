@@ -10,6 +10,7 @@ import (
 	"github.com/partstore/partstore/node/internal/probe"
 )
 
+// Timeouts for detecting a hung drive, which blocks I/O instead of returning an error.
 const (
 	awakeTimeout   = 5 * time.Second  // how long a write waits for a drive that synced in the last minute
 	spinUpTimeout  = 20 * time.Second // how long a write waits for a drive that may have spun down

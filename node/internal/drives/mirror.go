@@ -39,8 +39,11 @@ func (ds *Set) mirrorDirs() (dirs []string) {
 	return dirs
 }
 
+// MirrorDir returns the directory that holds the mirror if it is placed on this drive.
 func (s *Drive) MirrorDir() string { return filepath.Join(s.Dir, datadir.MirrorDir) }
 
+// beginMirror is called by the registry before it starts to use the mirror in dir. It records the new location and
+// copies the files there.
 func (ds *Set) beginMirror(dir string, drop func(error)) error {
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()

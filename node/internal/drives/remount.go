@@ -60,6 +60,8 @@ func (dm *Manager) scanDirs() {
 	}
 }
 
+// scanDir opens the drive in dir, if there is one and the cluster needs it. After a failure, it backs off
+// exponentially. The caller must have claimed dir; state is the result of table.claim.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found := cfg.Identify(dir)

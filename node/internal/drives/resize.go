@@ -80,6 +80,8 @@ func (dm *Manager) WatchSizes(ctx context.Context) error {
 	})
 }
 
+// checkDriveSize does one round of WatchSizes for one drive. A failed measurement counts as no difference from the
+// registered size.
 func (dm *Manager) checkDriveSize(ctx context.Context, s *Drive, registered int64, t *sizeTracker) {
 	space, err := s.LastSpace()
 	size := space.CapacityBytes

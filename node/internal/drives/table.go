@@ -189,6 +189,7 @@ func (d *table) claim(dir string, takeOver bool) *driveDir {
 	return d.dirs[dir]
 }
 
+// release ends the claim that returned state. It forgets the directory unless the directory is watched.
 func (d *table) release(dir string, state *driveDir) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
