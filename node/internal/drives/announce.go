@@ -22,7 +22,7 @@ func (ds *Set) Announce(ctx context.Context) error {
 	var last announced
 	for {
 		ds.announce(&last, metadata.Topology{}, ds.minVersionAllowsManyDrives())
-		ds.reopenForFullStores()
+		ds.reopenIfSpaceFreed()
 		if !ds.awaitChange(ctx) {
 			return nil
 		}
@@ -33,14 +33,14 @@ func (ds *Set) Announce(ctx context.Context) error {
 // reserves for healing (keepFree), and the list of drives in node.json, the node's identity file
 // (saveDriveStates).
 func (dm *Manager) Watch(ctx context.Context) error {
-	defer dm.rememberStores() // an operator may stop the node right after marking a drive dead
+	defer dm.saveDriveStates() // an operator may stop the node right after marking a drive dead
 	var last announced
 	for {
 		dm.keepFree()
 		t, _ := dm.open.Registry.LocalTopology()
 		dm.announce(&last, t, dm.allowsManyDrives(t))
-		dm.rememberStores()
-		dm.reopenForFullStores()
+		dm.saveDriveStates()
+		dm.reopenIfSpaceFreed()
 		if !dm.awaitChange(ctx) {
 			return nil
 		}
@@ -53,7 +53,7 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	case <-ds.changed:
-	case <-tick.EndOf(storeInterval):
+	case <-tick.EndOf(checkInterval):
 	}
 	return true
 }
@@ -69,19 +69,19 @@ type announced struct {
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
 	var infos []cluster.StoreInfo
-	for _, s := range drives.open {
-		before := s.fill
-		info := cluster.StoreInfo{ID: s.ID(), State: s.state()}
+	for _, d := range drives.open {
+		before := d.fill
+		info := cluster.StoreInfo{ID: d.ID(), State: d.state()}
 		if infos = append(infos, info); info.State == cluster.StoreMissing {
-			ds.reportMissing(s)
+			ds.reportMissing(d)
 		} else {
-			s.reportedMissing.Store(false)
+			d.reportedMissing.Store(false)
 		}
 		if !slices.Contains(last.states, info) {
-			ds.cfg.Logger.Info("drive status", "store", s.ID(), "dir", s.Dir, "state", info.State)
+			ds.cfg.Logger.Info("drive status", "store", d.ID(), "dir", d.Dir, "state", info.State)
 		}
-		if s.fill > before {
-			ds.cfg.Logger.Warn("drive is filling up", "store", s.ID(), "dir", s.Dir, "taken", s.fill)
+		if d.fill > before {
+			ds.cfg.Logger.Warn("drive is filling up", "store", d.ID(), "dir", d.Dir, "taken", d.fill)
 		}
 	}
 	for _, c := range drives.closed {
@@ -100,33 +100,33 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 
 // reportMissing logs an error and records an event for a missing drive, unless this absence has already been
 // reported.
-func (ds *Set) reportMissing(s *Drive) {
+func (ds *Set) reportMissing(d *Drive) {
 	why := chunkstore.ErrMissing
-	if gone := s.gone.Load(); gone != nil {
+	if gone := d.gone.Load(); gone != nil {
 		why = *gone
 	}
-	if !s.reportedMissing.Swap(true) {
-		ds.cfg.Logger.Error("drive is missing; check that it is mounted", "store", s.ID(), "dir", s.Dir, "err", why)
-		ds.cfg.Events.Record(metadata.EventStoreMissing, s.ID(), fmt.Sprintf("%s: %v", s.Dir, why))
+	if !d.reportedMissing.Swap(true) {
+		ds.cfg.Logger.Error("drive is missing; check that it is mounted", "store", d.ID(), "dir", d.Dir, "err", why)
+		ds.cfg.Events.Record(metadata.EventStoreMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
 	}
 }
 
 // state returns the state to announce for the drive, and updates its fill level. Other nodes treat a missing drive
 // as if this node had started without it, until the drive returns.
-func (s *Drive) state() cluster.StoreState {
-	if s.absence() != nil {
+func (d *Drive) state() cluster.StoreState {
+	if d.absence() != nil {
 		return cluster.StoreMissing
 	}
-	if err := s.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
+	if err := d.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
 		return cluster.StoreFenced
 	} else if err != nil { // the drive has just been closed
 		return cluster.StoreMissing
 	}
-	if space, err := s.LastSpace(); err == nil {
-		space.FreeBytes -= s.KeptFree()
-		s.fill = s.fill.next(space)
+	if space, err := d.LastSpace(); err == nil {
+		space.FreeBytes -= d.KeptFree()
+		d.fill = d.fill.next(space)
 	}
-	if s.fill == fillFull {
+	if d.fill == fillFull {
 		return cluster.StoreFull
 	}
 	return cluster.StoreWritable
@@ -135,9 +135,9 @@ func (s *Drive) state() cluster.StoreState {
 // saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
 // dead. The next start needs this information before it opens the registry: it expects to find every listed drive
 // that is not dead, and creates no new drive while one of those is missing.
-func (dm *Manager) rememberStores() {
+func (dm *Manager) saveDriveStates() {
 	topology, _ := dm.open.Registry.LocalTopology()
-	dm.rememberRetired(topology)
+	dm.saveRetired(topology)
 	for _, s := range topology.Stores {
 		if s.Node != dm.cfg.Self {
 			continue
@@ -160,7 +160,7 @@ func (dm *Manager) rememberStores() {
 
 // saveRetired records in node.json whether the drive in the data directory is retired, which means that it is
 // marked dead and has no slots (positions in placement groups) left. The node can then start without that drive.
-func (dm *Manager) rememberRetired(t metadata.Topology) {
+func (dm *Manager) saveRetired(t metadata.Topology) {
 	id := dm.cfg.Dir.Identity()
 	var retired layout.StoreID
 	if t.Duty(id.Store).State == metadata.DutyDead {

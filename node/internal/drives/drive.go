@@ -14,14 +14,14 @@ import (
 )
 
 // checkInterval is how often the node checks the state and size of its drives.
-const storeInterval = time.Second
+const checkInterval = time.Second
 
 // Drive is an open drive of this node: its chunk store, its background workers, and the results of the latest
 // health checks.
 type Drive struct {
 	*chunkstore.Disk
 	Dir   string
-	Freed FreedCounts
+	Freed FreedCounts // chunks deleted as garbage or orphans
 
 	workers  atomic.Pointer[Workers]
 	probes   driveProbes
@@ -36,14 +36,14 @@ type Drive struct {
 	absentSince     atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
 	identityFile    fs.FileInfo               // the file that holds the drive's ID; used only by checkPresence
 	gone            atomic.Pointer[error]     // nil until Dir no longer holds the opened files; then the reason
-	reportedMissing atomic.Bool
-	unneeded        time.Time // when the cluster stopped needing the drive, or zero; used only by Manager.Run
+	reportedMissing atomic.Bool               // true once the current absence has been logged
+	unneededSince   time.Time                 // when the cluster stopped needing the drive, or zero; used only by Manager.Run
 }
 
-func (ds *Set) newLocalStore(s datadir.Store) *Drive {
-	info, _ := chunkstore.StatIdentity(s.Dir) // if this fails, checkPresence detects the cause later
-	abs, _ := filepath.Abs(s.Dir)             // the error is ignored because the directory has just been opened
-	return &Drive{Disk: s.Disk, Dir: s.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(s.Dir, ds.cfg.DataDir), stop: func() {}}
+func (ds *Set) newDrive(opened datadir.Store) *Drive {
+	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, checkPresence detects the cause later
+	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened
+	return &Drive{Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}}
 }
 
 // Workers are the background workers of one drive.
@@ -55,7 +55,7 @@ type Workers struct {
 }
 
 // Workers returns the background workers of the drive. It returns nil until NewManager has created them.
-func (s *Drive) Workers() *Workers { return s.workers.Load() }
+func (d *Drive) Workers() *Workers { return d.workers.Load() }
 
 // FreedCounts counts the chunks and bytes that were deleted from a drive since the drive was opened.
 type FreedCounts struct{ chunks, bytes atomic.Int64 }
@@ -72,10 +72,10 @@ func (f *FreedCounts) Amount() admin.Amount {
 }
 
 // ScrubStatus returns the progress of the drive's scrub, which reads all chunks to find corruption.
-func (s *Drive) ScrubStatus() admin.Scrub {
-	state := s.Workers().Scrub.State()
+func (d *Drive) ScrubStatus() admin.Scrub {
+	state := d.Workers().Scrub.State()
 	return admin.Scrub{
 		Began: state.Began, Read: state.Read, Total: state.Total, Hurried: state.Hurried,
-		Verified: state.Verified, Damaged: state.Damaged, PeriodSeconds: s.Workers().Scrub.Period().Seconds(),
+		Verified: state.Verified, Damaged: state.Damaged, PeriodSeconds: d.Workers().Scrub.Period().Seconds(),
 	}
 }

@@ -33,16 +33,16 @@ func (ds *Set) minVersionAllowsManyDrives() bool {
 // usableDrives returns the open drives that the node may announce and register. If many is true, it returns all of
 // them. Otherwise it returns at most cluster.MaxStores, chosen in this order: registered drives that are not
 // marked dead, dead drives, unregistered drives.
-func (ds *Set) usableStores(t metadata.Topology, many bool) []*Drive {
+func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 	open := ds.List()
 	if many || len(open) <= cluster.MaxStores {
 		return open
 	}
-	rank := func(s *Drive) int {
-		switch _, registered := t.Store(s.ID()); {
+	rank := func(d *Drive) int {
+		switch _, registered := t.Store(d.ID()); {
 		case !registered:
 			return 2
-		case t.Duty(s.ID()).State == metadata.DutyDead:
+		case t.Duty(d.ID()).State == metadata.DutyDead:
 			return 1
 		}
 		return 0
@@ -58,14 +58,14 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 	}
 	infos := slices.Clone(open)
 	if !many {
-		usable := ds.usableStores(t, false)
+		usable := ds.usableDrives(t, false)
 		return slices.DeleteFunc(infos, func(info cluster.StoreInfo) bool {
-			return !slices.ContainsFunc(usable, func(s *Drive) bool { return s.ID() == info.ID })
+			return !slices.ContainsFunc(usable, func(d *Drive) bool { return d.ID() == info.ID })
 		})
 	}
 	// The compact format abbreviates IDs, so list the closed drives too. Otherwise their IDs could match an open
 	// drive.
-	for _, id := range ds.knownStores() {
+	for _, id := range ds.knownDrives() {
 		infos = withMissing(infos, cluster.StoreInfo{ID: id})
 	}
 	return infos
@@ -83,25 +83,25 @@ func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster
 // held back. The local copy of the registry must have caught up with the leader.
 func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 	t, _ := dm.open.Registry.LocalTopology()
-	usable := dm.usableStores(t, dm.open.Registry.Knows(metadata.Version7))
+	usable := dm.usableDrives(t, dm.open.Registry.Knows(metadata.Version7))
 	open := dm.List()
 	if unused := len(open) - len(usable); unused > 0 {
 		dm.cfg.Logger.Warn("some drives are not used until the cluster is upgraded; finish the upgrade, then restart this node",
 			"used", len(usable), "unused", unused, "required_version", metadata.Version7)
 	}
 	var stores []metadata.Store
-	for _, s := range open {
-		if s.heldBack.Store(!slices.Contains(usable, s)); s.heldBack.Load() {
+	for _, d := range open {
+		if d.heldBack.Store(!slices.Contains(usable, d)); d.heldBack.Load() {
 			continue
 		}
-		space, err := s.Space()
-		if err != nil && s.absence() != nil {
+		space, err := d.Space()
+		if err != nil && d.absence() != nil {
 			continue // finishDriveChanges registers the drive when it returns
 		}
 		if err != nil {
-			return nil, fmt.Errorf("drive %s: %w", s.Dir, err)
+			return nil, fmt.Errorf("drive %s: %w", d.Dir, err)
 		}
-		stores = append(stores, metadata.Store{ID: s.ID(), Node: dm.cfg.Self, Zone: dm.open.Zone, CapacityBytes: space.CapacityBytes})
+		stores = append(stores, metadata.Store{ID: d.ID(), Node: dm.cfg.Self, Zone: dm.open.Zone, CapacityBytes: space.CapacityBytes})
 	}
 	return stores, nil
 }

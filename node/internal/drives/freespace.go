@@ -28,27 +28,27 @@ func (l fillLevel) String() string {
 // next returns the level that follows l, given the drive's current free space. The level rises immediately. It
 // falls only when the free space exceeds the threshold by 1% of the capacity or 64 MiB, whichever is less. This
 // hysteresis keeps the announced state and the log from flapping.
-func (l fillLevel) next(s chunkstore.Space) fillLevel {
+func (l fillLevel) next(space chunkstore.Space) fillLevel {
 	level := func(free int64) fillLevel {
 		switch {
 		case free <= 0:
 			return fillFull
-		case free < s.CapacityBytes/10:
+		case free < space.CapacityBytes/10:
 			return fill90
-		case free < s.CapacityBytes/5:
+		case free < space.CapacityBytes/5:
 			return fill80
 		}
 		return fillLow
 	}
-	if risen := level(s.FreeBytes); risen >= l {
+	if risen := level(space.FreeBytes); risen >= l {
 		return risen
 	}
-	return min(l, level(s.FreeBytes-min(s.CapacityBytes/100, 64<<20)))
+	return min(l, level(space.FreeBytes-min(space.CapacityBytes/100, 64<<20)))
 }
 
 // Space returns the size and the free space of a drive, or zeros if they are not known.
-func (ds *Set) Space(s *Drive) chunkstore.Space {
-	space, err := s.LastSpace()
+func (ds *Set) Space(d *Drive) chunkstore.Space {
+	space, err := d.LastSpace()
 	if err != nil {
 		ds.cfg.Logger.Debug("cannot read the free space of a drive", "err", err)
 	}
@@ -57,12 +57,12 @@ func (ds *Set) Space(s *Drive) chunkstore.Space {
 
 // reopenIfSpaceFreed restarts the node within its process (Config.Reopen) if a drive could not be created because
 // its file system was full, and the file system now has free space. The restart creates the drive.
-func (ds *Set) reopenForFullStores() {
-	for _, s := range ds.table.closed() {
-		if !s.ID.IsZero() || !vfs.IsFull(s.Err) || membership.TrySpace(s.Dir) != nil {
+func (ds *Set) reopenIfSpaceFreed() {
+	for _, c := range ds.table.closed() {
+		if !c.ID.IsZero() || !vfs.IsFull(c.Err) || membership.TrySpace(c.Dir) != nil {
 			continue
 		}
-		ds.cfg.Reopen(fmt.Errorf("the drive at %s can be opened now; it failed with: %w", s.Dir, s.Err))
+		ds.cfg.Reopen(fmt.Errorf("the drive at %s can be opened now; it failed with: %w", c.Dir, c.Err))
 	}
 }
 
@@ -71,15 +71,15 @@ func (ds *Set) reopenForFullStores() {
 func (dm *Manager) keepFree() {
 	t, _ := dm.open.Registry.LocalTopology()
 	chunks := map[layout.StoreID]int{}
-	for _, s := range dm.List() {
-		chunks[s.ID()] = s.Usage().Chunks
+	for _, d := range dm.List() {
+		chunks[d.ID()] = d.Usage().Chunks
 	}
 	pending := plan.Pending(t.Groups, dm.open.Tallies(), chunks)
-	for _, s := range dm.List() {
-		bytes := pending[s.ID()]
-		if registered, _ := t.Store(s.ID()); layout.Heals(t.Groups, len(t.Stores)) {
+	for _, d := range dm.List() {
+		bytes := pending[d.ID()]
+		if registered, _ := t.Store(d.ID()); layout.Heals(t.Groups, len(t.Stores)) {
 			bytes += layout.HealReserve(registered.CapacityBytes)
 		}
-		s.KeepFree(bytes)
+		d.KeepFree(bytes)
 	}
 }

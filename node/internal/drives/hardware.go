@@ -24,10 +24,10 @@ import (
 type Hardware struct {
 	Host   string            `json:"host"`
 	Data   admin.DriveVolume `json:"data"`
-	Drives []storeVolume     `json:"drives"`
+	Drives []driveVolume     `json:"drives"`
 }
 
-type storeVolume struct {
+type driveVolume struct {
 	ID layout.StoreID `json:"id"`
 	admin.DriveVolume
 }
@@ -94,9 +94,9 @@ func (ds *Set) hardware(drives []*Drive) Hardware {
 	}
 	h := Hardware{Host: cmp.Or(hostID(), ds.cfg.Self.String())}
 	h.Data = ds.dataVolume.get(h.Host, ds.cfg.DataDir)
-	for _, s := range drives {
-		if s.absentFor() == 0 { // If the drive is unmounted, a lookup would find the file system of its mount point.
-			h.Drives = append(h.Drives, storeVolume{s.ID(), s.probes.volume.get(h.Host, s.Dir)})
+	for _, d := range drives {
+		if d.absentFor() == 0 { // If the drive is unmounted, a lookup would find the file system of its mount point.
+			h.Drives = append(h.Drives, driveVolume{d.ID(), d.probes.volume.get(h.Host, d.Dir)})
 		}
 	}
 	return h

@@ -31,25 +31,25 @@ type mirror struct {
 // mirrorDirs returns the directories that can hold the mirror: one on each drive that is present, is not fenced
 // (read-only after a failed fsync), and is on a different file system than the data directory.
 func (ds *Set) mirrorDirs() (dirs []string) {
-	for _, s := range ds.List() {
-		if s.separate && s.absence() == nil && s.Fenced() == nil {
-			dirs = append(dirs, s.MirrorDir())
+	for _, d := range ds.List() {
+		if d.separate && d.absence() == nil && d.Fenced() == nil {
+			dirs = append(dirs, d.MirrorDir())
 		}
 	}
 	return dirs
 }
 
 // MirrorDir returns the directory that holds the mirror if it is placed on this drive.
-func (s *Drive) MirrorDir() string { return filepath.Join(s.Dir, datadir.MirrorDir) }
+func (d *Drive) MirrorDir() string { return filepath.Join(d.Dir, datadir.MirrorDir) }
 
 // beginMirror is called by the registry before it starts to use the mirror in dir. It records the new location and
 // copies the files there.
 func (ds *Set) beginMirror(dir string, drop func(error)) error {
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()
-	for _, s := range ds.List() {
-		if s.MirrorDir() == dir {
-			ds.mirror.drive, ds.mirror.began, ds.mirror.drop = s, time.Now(), drop
+	for _, d := range ds.List() {
+		if d.MirrorDir() == dir {
+			ds.mirror.drive, ds.mirror.began, ds.mirror.drop = d, time.Now(), drop
 			return ds.copyToMirror()
 		}
 	}
@@ -77,17 +77,17 @@ func (ds *Set) MirrorFiles() {
 // not block indefinitely, because an update of node.json holds the lock on the node's identity while it waits for
 // the copy.
 func (ds *Set) copyToMirror() error {
-	s := ds.mirror.drive
-	if !slices.Contains(ds.List(), s) {
+	d := ds.mirror.drive
+	if !slices.Contains(ds.List(), d) {
 		return chunkstore.ErrMissing
 	}
-	if at := s.probes.hungAt.Load(); at != nil && at.After(ds.mirror.began) || !s.mirroring.CompareAndSwap(false, true) {
+	if at := d.probes.hungAt.Load(); at != nil && at.After(ds.mirror.began) || !d.mirroring.CompareAndSwap(false, true) {
 		return probe.ErrPending
 	}
 	done := make(chan error, 1)
 	go func() { // This goroutine blocks for as long as the drive hangs.
-		err := datadir.MirrorFiles(ds.cfg.DataDir, s.MirrorDir())
-		s.mirroring.Store(false)
+		err := datadir.MirrorFiles(ds.cfg.DataDir, d.MirrorDir())
+		d.mirroring.Store(false)
 		done <- err
 	}()
 	select {

@@ -23,7 +23,7 @@ func (dm *Manager) CheckWritable(ctx context.Context) error {
 	if dm.trialPassed.Load() && (dm.open.Registry.Idle() || dm.open.Registry.Waking()) && dm.drivesLookHealthy() {
 		return nil
 	}
-	err := dm.tryStores(ctx)
+	err := dm.tryWrites(ctx)
 	dm.trialPassed.Store(err == nil)
 	return err
 }
@@ -31,12 +31,12 @@ func (dm *Manager) CheckWritable(ctx context.Context) error {
 // drivesLookHealthy reports whether at least one drive responds and no drive has failed. It reads only each
 // drive's identity file, which stays in the page cache, so it does not spin up a drive.
 func (dm *Manager) drivesLookHealthy() (responds bool) {
-	for _, s := range dm.List() {
-		_, err := s.probes.identity.Start(func() (struct{}, error) {
-			_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}), s.Dir)
+	for _, d := range dm.List() {
+		_, err := d.probes.identity.Start(func() (struct{}, error) {
+			_, _, err := chunkstore.Identify(cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}), d.Dir)
 			return struct{}{}, err
 		}).Result()
-		if err != nil && !errors.Is(err, probe.ErrPending) || s.Fenced() != nil {
+		if err != nil && !errors.Is(err, probe.ErrPending) || d.Fenced() != nil {
 			return false
 		}
 		responds = responds || err == nil
@@ -47,7 +47,7 @@ func (dm *Manager) drivesLookHealthy() (responds bool) {
 // tryWrites makes a test write to the open drives, and returns nil as soon as one drive has stored it durably or
 // reports that it is full. A node with full drives is still ready, because clients can read and delete, and other
 // nodes may have free space.
-func (dm *Manager) tryStores(ctx context.Context) error {
+func (dm *Manager) tryWrites(ctx context.Context) error {
 	open := dm.List()
 	if len(open) == 0 {
 		return errors.New(`no drive is open; "partctl node list" shows why`)
@@ -55,15 +55,15 @@ func (dm *Manager) tryStores(ctx context.Context) error {
 	trials := make([]*probe.Call[struct{}], len(open))
 	for {
 		var errs error
-		for i, s := range open {
+		for i, d := range open {
 			if trials[i] == nil { // Concurrent callers share one write per drive, so ctx must not cancel it.
-				trials[i] = s.probes.trial.Start(func() (struct{}, error) { return struct{}{}, dm.trialWrite(context.WithoutCancel(ctx), s) })
+				trials[i] = d.probes.trial.Start(func() (struct{}, error) { return struct{}{}, dm.trialWrite(context.WithoutCancel(ctx), d) })
 			}
 			_, err := trials[i].Result()
 			if err == nil || errors.Is(err, chunkstore.ErrFull) {
 				return nil
 			}
-			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", s.Dir, err))
+			errs = errors.Join(errs, fmt.Errorf("drive at %s: %w", d.Dir, err))
 		}
 		if !errors.Is(errs, probe.ErrPending) || tick.Sleep(ctx, PollInterval) != nil {
 			return errs
@@ -74,13 +74,13 @@ func (dm *Manager) tryStores(ctx context.Context) error {
 // PollInterval is how often a caller that waits for a slow drive checks for the result.
 const PollInterval = 50 * time.Millisecond
 
-func (dm *Manager) trialWrite(ctx context.Context, s *Drive) error {
-	if err := s.Fenced(); err != nil {
+func (dm *Manager) trialWrite(ctx context.Context, d *Drive) error {
+	if err := d.Fenced(); err != nil {
 		return err
 	}
 	id, err := dm.open.Attempts.Next()
 	if err != nil {
 		return err
 	}
-	return object.TrialWrite(ctx, s, id)
+	return object.TrialWrite(ctx, d, id)
 }

@@ -23,23 +23,23 @@ import (
 
 // checkPresence sets Drive.gone if the directory no longer holds the files that were opened. It is called only
 // through the probe in Drive.absence, which runs one call at a time.
-func (s *Drive) checkPresence() {
-	if s.gone.Load() != nil {
+func (d *Drive) checkPresence() {
+	if d.gone.Load() != nil {
 		return
 	}
-	info, err := chunkstore.StatIdentity(s.Dir)
+	info, err := chunkstore.StatIdentity(d.Dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return // a permission change does not affect the files that are already open
-	case errors.Is(err, fs.ErrNotExist), s.Missing() != nil:
+	case errors.Is(err, fs.ErrNotExist), d.Missing() != nil:
 		err = chunkstore.ErrMissing
 	case err != nil: // for example, the file system has shut down
 		err = fmt.Errorf("cannot be read: %w", err)
-	case !os.SameFile(info, s.identityFile): // Some file systems change inode numbers, so let the chunk store compare its files.
-		s.identityFile, err = info, s.SameFiles()
+	case !os.SameFile(info, d.identityFile): // Some file systems change inode numbers, so let the chunk store compare its files.
+		d.identityFile, err = info, d.SameFiles()
 	}
 	if err != nil {
-		s.gone.Store(&err)
+		d.gone.Store(&err)
 	}
 }
 
@@ -67,7 +67,7 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	found := cfg.Identify(dir)
 	if found.Err != nil {
 		state.pause, state.retry = 0, time.Time{}
-		dm.table.explain(func(c closedDrive) error { return whyNotFound(c, found) })
+		dm.table.updateReasons(func(c closedDrive) error { return whyNotFound(c, found) })
 		return
 	}
 	closed, _ := dm.table.findClosed(found.ID)
@@ -84,14 +84,14 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 		return
 	}
 	if err := dm.useDrive(cfg.Open(found)); err != nil {
-		if state.pause = min(max(2*state.pause, storeInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
-			state.pause = min(state.pause, 5*storeInterval) // these failures are cheap, so retry sooner
+		if state.pause = min(max(2*state.pause, checkInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
+			state.pause = min(state.pause, 5*checkInterval) // these failures are cheap, so retry sooner
 		}
 		state.retry = time.Now().Add(state.pause)
 		if err = datadir.ExplainAccess(dir, err); closed.Err == nil || closed.Err.Error() != err.Error() {
 			dm.cfg.Logger.Error("cannot open a drive; will retry", "store", found.ID, "dir", dir, "err", err)
 		}
-		dm.table.explain(func(c closedDrive) error {
+		dm.table.updateReasons(func(c closedDrive) error {
 			if c.ID == found.ID {
 				return err
 			}

@@ -17,7 +17,7 @@ import (
 // shows the current size, without this delay.
 const (
 	// The size must differ from the registered size by more than 1/resizeDivisor of it, about 3%.
-	resizeShare = 32
+	resizeDivisor = 32
 	// The difference must persist, in the same direction, for firstResizeDelay. Each update multiplies the delay
 	// by resizeBackoff, up to maxResizeDelay. The delay is reset once there has been no such difference for
 	// stableSizeTime.
@@ -39,7 +39,7 @@ type sizeTracker struct {
 // size.
 func (t *sizeTracker) due(registered, size int64, now time.Time) bool {
 	direction := 0
-	if tolerance := registered / resizeShare; size > registered+tolerance {
+	if tolerance := registered / resizeDivisor; size > registered+tolerance {
 		direction = 1
 	} else if size < registered-tolerance {
 		direction = -1
@@ -62,18 +62,18 @@ func (t *sizeTracker) resized(now time.Time) {
 // the space that the drive keeps in reserve, and registers the new size once the drive's sizeTracker allows that.
 func (dm *Manager) WatchSizes(ctx context.Context) error {
 	var trackers map[*Drive]*sizeTracker
-	return tick.Every(ctx, storeInterval, func() error {
+	return tick.Every(ctx, checkInterval, func() error {
 		topology, _ := dm.open.Registry.LocalTopology()
 		current := map[*Drive]*sizeTracker{}
-		for _, s := range dm.List() {
-			registered, known := topology.Store(s.ID())
+		for _, d := range dm.List() {
+			registered, known := topology.Store(d.ID())
 			if !known {
 				continue
 			}
-			if current[s] = trackers[s]; current[s] == nil {
-				current[s] = &sizeTracker{last: registered.CapacityBytes}
+			if current[d] = trackers[d]; current[d] == nil {
+				current[d] = &sizeTracker{last: registered.CapacityBytes}
 			}
-			dm.checkDriveSize(ctx, s, registered.CapacityBytes, current[s])
+			dm.checkDriveSize(ctx, d, registered.CapacityBytes, current[d])
 		}
 		trackers = current
 		return nil
@@ -82,11 +82,11 @@ func (dm *Manager) WatchSizes(ctx context.Context) error {
 
 // checkDriveSize does one round of WatchSizes for one drive. A failed measurement counts as no difference from the
 // registered size.
-func (dm *Manager) checkDriveSize(ctx context.Context, s *Drive, registered int64, t *sizeTracker) {
-	space, err := s.LastSpace()
+func (dm *Manager) checkDriveSize(ctx context.Context, d *Drive, registered int64, t *sizeTracker) {
+	space, err := d.LastSpace()
 	size := space.CapacityBytes
-	if s.absentFor() > 0 { // If the drive is unmounted, the measured size belongs to the file system of its mount point.
-		s.probes.volume.forget()
+	if d.absentFor() > 0 { // If the drive is unmounted, the measured size belongs to the file system of its mount point.
+		d.probes.volume.forget()
 		size = 0
 	}
 	if err != nil || size <= 0 {
@@ -95,15 +95,15 @@ func (dm *Manager) checkDriveSize(ctx context.Context, s *Drive, registered int6
 	}
 	if size != t.last {
 		t.last = size
-		s.SetReserve(layout.FixedReserve(size))
+		d.SetReserve(layout.FixedReserve(size))
 	}
 	if !t.due(registered, size, time.Now()) || !dm.open.Registry.Knows(metadata.Version9) {
 		return
 	}
-	if err := dm.open.Registry.ResizeStore(ctx, s.ID(), registered, size); err != nil {
-		dm.cfg.Logger.Debug("cannot register the new size of a drive; will retry", "store", s.ID(), "err", err)
+	if err := dm.open.Registry.ResizeStore(ctx, d.ID(), registered, size); err != nil {
+		dm.cfg.Logger.Debug("cannot register the new size of a drive; will retry", "store", d.ID(), "err", err)
 		return
 	}
 	t.resized(time.Now())
-	dm.cfg.Logger.Info("drive size changed", "store", s.ID(), "dir", s.Dir, "from_bytes", registered, "to_bytes", size)
+	dm.cfg.Logger.Info("drive size changed", "store", d.ID(), "dir", d.Dir, "from_bytes", registered, "to_bytes", size)
 }

@@ -72,7 +72,7 @@ func (ds *Set) OpenAll(id datadir.Identity) error {
 	var drives driveList
 	for _, s := range stores {
 		if s.Disk != nil {
-			drives.open = append(drives.open, ds.newLocalStore(s))
+			drives.open = append(drives.open, ds.newDrive(s))
 			continue
 		}
 		drives.closed = append(drives.closed, closedDrive{Store: s, since: ds.cfg.Started})
@@ -98,8 +98,8 @@ func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
 			tick.Wake(ds.changed)
 		},
 		OnDamage: func(store layout.StoreID, chunk layout.ChunkID) {
-			if s, open := ds.Get(store); open && s.Workers() != nil { // If the drive has no healer yet, the scrub finds the damage later.
-				s.Workers().Healer.Doubt(chunk)
+			if d, open := ds.Get(store); open && d.Workers() != nil { // If the drive has no healer yet, the scrub finds the damage later.
+				d.Workers().Healer.Doubt(chunk)
 			}
 		},
 		Observer: ds.observer, Budget: ds.cfg.Memory.Spare(), Type: chunkstore.DriveType(ds.cfg.DriveType), FS: ds.cfg.FS, Logger: ds.cfg.Logger,
@@ -112,8 +112,8 @@ func (ds *Set) observer(id layout.StoreID, dir string) func(do string, took time
 	observe := ds.cfg.Observer(id, dir)
 	return func(do string, took time.Duration) {
 		if do == "sync" {
-			if s, ok := ds.Get(id); ok {
-				s.probes.synced.Store(new(time.Now()))
+			if d, ok := ds.Get(id); ok {
+				d.probes.synced.Store(new(time.Now()))
 			}
 		}
 		observe(do, took)
@@ -128,9 +128,9 @@ func (ds *Set) List() []*Drive { return ds.table.open() }
 
 // Get returns the open drive with the given ID, and reports whether there is one.
 func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
-	for _, s := range ds.List() {
-		if s.ID() == id {
-			return s, true
+	for _, d := range ds.List() {
+		if d.ID() == id {
+			return d, true
 		}
 	}
 	return nil, false
@@ -138,8 +138,8 @@ func (ds *Set) Get(id layout.StoreID) (*Drive, bool) {
 
 // Served is like Get, but returns the drive as a chunkstore.Store.
 func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
-	if s, ok := ds.Get(id); ok {
-		return s, true
+	if d, ok := ds.Get(id); ok {
+		return d, true
 	}
 	return nil, false
 }
@@ -154,7 +154,7 @@ func (ds *Set) FirstDrive() layout.StoreID {
 }
 
 // knownDrives returns the IDs of all drives that node.json lists, whether or not they are open.
-func (ds *Set) knownStores() (known []layout.StoreID) {
+func (ds *Set) knownDrives() (known []layout.StoreID) {
 	id := ds.cfg.Dir.Identity()
 	if !id.Store.IsZero() {
 		known = append(known, id.Store)

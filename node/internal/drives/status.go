@@ -71,7 +71,7 @@ func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
 
 // Missing returns the IDs of this node's drives that are not open, for any reason.
 func (dm *Manager) Missing() (missing []layout.StoreID) {
-	for _, id := range dm.knownStores() {
+	for _, id := range dm.knownDrives() {
 		if _, open := dm.Get(id); !open {
 			missing = append(missing, id)
 		}

@@ -17,13 +17,12 @@ import (
 // without locking, and writers replace the snapshot while they hold mu.
 type table struct {
 	current atomic.Pointer[driveList]
-	tracing sync.Mutex
 
-	mu      sync.Mutex // guards the fields below and writes to current; never held during I/O on a drive
-	dirs    map[string]*driveDir
-	working context.Context // parent context of the workers of all drives; nil until Manager.Run starts
-	ended   bool            // true once the node is shutting down; insert and remove then fail
-	workers sync.WaitGroup  // counts the workers that Manager.Run waits for before it returns
+	mu        sync.Mutex // guards the fields below and writes to current; never held during I/O on a drive
+	dirs      map[string]*driveDir
+	workerCtx context.Context // parent context of the workers of all drives; nil until Manager.Run starts
+	ended     bool            // true once the node is shutting down; insert and remove then fail
+	workers   sync.WaitGroup  // counts the workers that Manager.Run waits for before it returns
 }
 
 // driveList is an immutable snapshot of the open and closed drives.
@@ -36,8 +35,8 @@ type driveList struct {
 // Disk is nil and Err is the reason.
 type closedDrive struct {
 	datadir.Store
-	since  time.Time
-	failed bool // true if the drive was fenced or hung when it was closed
+	since  time.Time // when the drive became unavailable
+	failed bool      // true if the drive was fenced or hung when it was closed
 }
 
 // fenced reports whether the drive was closed because it is fenced (read-only after a failed fsync) and its data
@@ -55,32 +54,32 @@ type driveDir struct {
 	retry time.Time
 }
 
-func (d *table) init() {
-	d.dirs = map[string]*driveDir{}
-	d.current.Store(&driveList{})
+func (t *table) init() {
+	t.dirs = map[string]*driveDir{}
+	t.current.Store(&driveList{})
 }
 
 // begin stores the drives that were found when the node started, and marks dirs as watched.
-func (d *table) begin(drives driveList, dirs []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.current.Store(&drives)
+func (t *table) begin(drives driveList, dirs []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.current.Store(&drives)
 	for _, dir := range dirs {
-		d.dirs[dir] = &driveDir{watched: true}
+		t.dirs[dir] = &driveDir{watched: true}
 	}
 }
 
-func (d *table) list() driveList { return *d.current.Load() }
+func (t *table) list() driveList { return *t.current.Load() }
 
-func (d *table) open() []*Drive { return d.list().open }
+func (t *table) open() []*Drive { return t.list().open }
 
-func (d *table) closed() []closedDrive { return d.list().closed }
+func (t *table) closed() []closedDrive { return t.list().closed }
 
 // openIn returns the drive that is open in a directory.
 func (l driveList) openIn(dir string) (*Drive, bool) {
-	for _, s := range l.open {
-		if datadir.SameDir(s.Dir, dir) {
-			return s, true
+	for _, d := range l.open {
+		if datadir.SameDir(d.Dir, dir) {
+			return d, true
 		}
 	}
 	return nil, false
@@ -88,25 +87,25 @@ func (l driveList) openIn(dir string) (*Drive, bool) {
 
 // insert adds a drive to the open drives, and marks its directory as watched. It calls start, with mu held, before
 // the drive becomes visible to readers. If insert returns an error, it has not called start.
-func (d *table) insert(s *Drive, start func(context.Context)) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l := d.list()
-	if d.ended || d.working == nil {
+func (t *table) insert(d *Drive, start func(context.Context)) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.list()
+	if t.ended || t.workerCtx == nil {
 		return errors.New("the node is starting or shutting down")
 	}
-	if i := slices.IndexFunc(l.open, func(other *Drive) bool { return other.ID() == s.ID() }); i >= 0 {
+	if i := slices.IndexFunc(l.open, func(other *Drive) bool { return other.ID() == d.ID() }); i >= 0 {
 		return errors.New("the same drive is open in " + l.open[i].Dir)
 	}
-	start(d.working)
-	if d.dirs[s.Dir] == nil { // Another goroutine took over the caller's claim, and its release deleted the entry.
-		d.dirs[s.Dir] = &driveDir{}
+	start(t.workerCtx)
+	if t.dirs[d.Dir] == nil { // Another goroutine took over the caller's claim, and its release deleted the entry.
+		t.dirs[d.Dir] = &driveDir{}
 	}
-	d.dirs[s.Dir].watched = true
-	d.current.Store(&driveList{
-		open: append(slices.Clone(l.open), s),
+	t.dirs[d.Dir].watched = true
+	t.current.Store(&driveList{
+		open: append(slices.Clone(l.open), d),
 		closed: slices.DeleteFunc(slices.Clone(l.closed), func(c closedDrive) bool {
-			return c.ID == s.ID() || c.ID.IsZero() && datadir.SameDir(c.Dir, s.Dir)
+			return c.ID == d.ID() || c.ID.IsZero() && datadir.SameDir(c.Dir, d.Dir)
 		}),
 	})
 	return nil
@@ -114,16 +113,16 @@ func (d *table) insert(s *Drive, start func(context.Context)) error {
 
 // remove stops the workers of an open drive and replaces the drive with the entry closed. It does nothing and
 // returns false if the drive is not open or the node is shutting down.
-func (d *table) remove(s *Drive, closed closedDrive) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l := d.list()
-	if d.ended || !slices.Contains(l.open, s) {
+func (t *table) remove(d *Drive, closed closedDrive) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.list()
+	if t.ended || !slices.Contains(l.open, d) {
 		return false
 	}
-	s.stop()
-	d.current.Store(&driveList{
-		open:   slices.DeleteFunc(slices.Clone(l.open), func(other *Drive) bool { return other == s }),
+	d.stop()
+	t.current.Store(&driveList{
+		open:   slices.DeleteFunc(slices.Clone(l.open), func(other *Drive) bool { return other == d }),
 		closed: append(slices.Clone(l.closed), closed),
 	})
 	return true
@@ -131,22 +130,22 @@ func (d *table) remove(s *Drive, closed closedDrive) bool {
 
 // updateReasons calls why for each closed drive. A non-nil result replaces the recorded reason why that drive is
 // closed.
-func (d *table) explain(why func(closedDrive) error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l := d.list()
+func (t *table) updateReasons(why func(closedDrive) error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.list()
 	l.closed = slices.Clone(l.closed)
 	for i, c := range l.closed {
 		if err := why(c); err != nil {
 			l.closed[i].Err = err
 		}
 	}
-	d.current.Store(&l)
+	t.current.Store(&l)
 }
 
 // findClosed returns the closed drive with the given ID, and reports whether there is one.
-func (d *table) findClosed(id layout.StoreID) (closedDrive, bool) {
-	for _, c := range d.closed() {
+func (t *table) findClosed(id layout.StoreID) (closedDrive, bool) {
+	for _, c := range t.closed() {
 		if c.ID == id {
 			return c, true
 		}
@@ -155,12 +154,12 @@ func (d *table) findClosed(id layout.StoreID) (closedDrive, bool) {
 }
 
 // vacantDirs returns the watched directories in which no drive is open.
-func (d *table) vacantDirs() (dirs []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	l := d.list()
-	for dir, state := range d.dirs {
-		if state.watched && !slices.ContainsFunc(l.open, func(s *Drive) bool { return s.Dir == dir }) {
+func (t *table) vacantDirs() (dirs []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.list()
+	for dir, state := range t.dirs {
+		if state.watched && !slices.ContainsFunc(l.open, func(d *Drive) bool { return d.Dir == dir }) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -173,44 +172,44 @@ func (d *table) vacantDirs() (dirs []string) {
 // If takeOver is true, claim replaces a claim that is older than OfflineTimeout, because a working drive may have
 // been mounted at that path in the meantime. The drive's lock file still prevents two goroutines from opening the
 // same drive.
-func (d *table) claim(dir string, takeOver bool) *driveDir {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	switch old := d.dirs[dir]; {
+func (t *table) claim(dir string, takeOver bool) *driveDir {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch old := t.dirs[dir]; {
 	case old == nil:
-		d.dirs[dir] = &driveDir{}
+		t.dirs[dir] = &driveDir{}
 	case old.claimed.IsZero():
 	case takeOver && time.Since(old.claimed) > OfflineTimeout:
-		d.dirs[dir] = &driveDir{watched: old.watched}
+		t.dirs[dir] = &driveDir{watched: old.watched}
 	default:
 		return nil
 	}
-	d.dirs[dir].claimed = time.Now()
-	return d.dirs[dir]
+	t.dirs[dir].claimed = time.Now()
+	return t.dirs[dir]
 }
 
 // release ends the claim that returned state. It forgets the directory unless the directory is watched.
-func (d *table) release(dir string, state *driveDir) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if state.claimed = (time.Time{}); !state.watched && d.dirs[dir] == state {
-		delete(d.dirs, dir)
+func (t *table) release(dir string, state *driveDir) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if state.claimed = (time.Time{}); !state.watched && t.dirs[dir] == state {
+		delete(t.dirs, dir)
 	}
 }
 
 // end makes all later calls of insert and remove fail.
-func (d *table) end() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.ended = true
+func (t *table) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = true
 }
 
 // close closes the open drives. It is called when the node shuts down.
-func (d *table) close() (err error) {
-	d.end()
-	for _, s := range slices.Backward(d.open()) {
-		s.probes.trial.Wait()
-		err = errors.Join(err, s.Close())
+func (t *table) close() (err error) {
+	t.end()
+	for _, d := range slices.Backward(t.open()) {
+		d.probes.trial.Wait()
+		err = errors.Join(err, d.Close())
 	}
 	return err
 }

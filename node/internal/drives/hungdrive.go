@@ -30,8 +30,8 @@ type driveProbes struct {
 }
 
 // LastSpace is like Space, but returns the previous result if the drive is slow to respond.
-func (s *Drive) LastSpace() (chunkstore.Space, error) {
-	space, err := s.probes.space.Start(s.Space).Result()
+func (d *Drive) LastSpace() (chunkstore.Space, error) {
+	space, err := d.probes.space.Start(d.Space).Result()
 	if errors.Is(err, probe.ErrPending) && space.CapacityBytes > 0 {
 		return space, nil
 	}
@@ -40,25 +40,25 @@ func (s *Drive) LastSpace() (chunkstore.Space, error) {
 
 // absence checks that the drive is still present, and returns nil if it is. It returns the reason if the drive is
 // no longer in its directory, and probe.ErrPending if the check has been blocked for longer than OfflineTimeout.
-func (s *Drive) absence() error {
-	call := s.probes.missing.Start(func() (struct{}, error) { s.checkPresence(); return struct{}{}, nil })
+func (d *Drive) absence() error {
+	call := d.probes.missing.Start(func() (struct{}, error) { d.checkPresence(); return struct{}{}, nil })
 	_, err := call.Result()
-	if why := s.gone.Load(); why != nil {
+	if why := d.gone.Load(); why != nil {
 		err = *why
 	} else if call.Age() <= OfflineTimeout {
 		err = nil
 	}
 	if err == nil {
-		s.absentSince.Store(nil)
+		d.absentSince.Store(nil)
 	} else {
-		s.absentSince.CompareAndSwap(nil, new(time.Now()))
+		d.absentSince.CompareAndSwap(nil, new(time.Now()))
 	}
 	return err
 }
 
 // absentFor returns how long absence has been returning an error, or 0 if its last result was nil.
-func (s *Drive) absentFor() time.Duration {
-	if since := s.absentSince.Load(); since != nil {
+func (d *Drive) absentFor() time.Duration {
+	if since := d.absentSince.Load(); since != nil {
 		return time.Since(*since)
 	}
 	return 0
@@ -68,8 +68,8 @@ func (s *Drive) absentFor() time.Duration {
 // returns false if the erasure coding scheme has no parity.
 func (dm *Manager) canSpare(id layout.StoreID) bool {
 	view, others := dm.open.View.Current(), 0
-	for _, s := range dm.List() {
-		if s.ID() != id && view.Writable(s.ID()) {
+	for _, d := range dm.List() {
+		if d.ID() != id && view.Writable(d.ID()) {
 			others++
 		}
 	}
@@ -81,9 +81,9 @@ func (dm *Manager) canSpare(id layout.StoreID) bool {
 // dir. If the node can spare the drive that holds dir, new uploads avoid that drive, so that they do not wait for
 // it too.
 func (dm *Manager) MirrorStalled(dir string, err error) {
-	for _, s := range dm.List() {
-		if s.MirrorDir() == dir && dm.canSpare(s.ID()) {
-			dm.avoidHung(s, err)
+	for _, d := range dm.List() {
+		if d.MirrorDir() == dir && dm.canSpare(d.ID()) {
+			dm.avoidHung(d, err)
 		}
 	}
 }
@@ -93,30 +93,30 @@ func (dm *Manager) MirrorStalled(dir string, err error) {
 // are enough for uploads. In that case, new uploads avoid the drive, and the registry stops waiting for its mirror
 // there.
 func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
-	s, ours := dm.Get(id)
+	d, ours := dm.Get(id)
 	if !ours {
 		return false
 	}
 	timeout := spinUpTimeout
-	if synced := s.probes.synced.Load(); synced != nil && since.Sub(*synced) < time.Minute {
+	if synced := d.probes.synced.Load(); synced != nil && since.Sub(*synced) < time.Minute {
 		timeout = awakeTimeout + max(0, synced.Sub(since)) // a drive that still completes syncs is busy, not hung
 	}
-	if at := s.probes.hungAt.Load(); at != nil && at.After(since) {
+	if at := d.probes.hungAt.Load(); at != nil && at.After(since) {
 		return true
 	}
 	if time.Since(since) < timeout || !dm.canSpare(id) {
 		return false
 	}
-	dm.open.Registry.AbandonMirror(s.MirrorDir())
-	dm.avoidHung(s, probe.ErrPending)
+	dm.open.Registry.AbandonMirror(d.MirrorDir())
+	dm.avoidHung(d, probe.ErrPending)
 	return true
 }
 
 // avoidHung marks a drive as hung and excludes it from new uploads. It refreshes the View (the node's snapshot of
 // which drives are writable) before it returns, because the abandoned writes immediately choose new drives from
 // that View.
-func (dm *Manager) avoidHung(s *Drive, err error) {
-	dm.open.View.Avoid.Add(s.ID(), err)
+func (dm *Manager) avoidHung(d *Drive, err error) {
+	dm.open.View.Avoid.Add(d.ID(), err)
 	dm.open.View.Refresh()
-	s.probes.hungAt.Store(new(time.Now()))
+	d.probes.hungAt.Store(new(time.Now()))
 }

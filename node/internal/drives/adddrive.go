@@ -24,7 +24,7 @@ import (
 // request is idempotent.
 type AddRequest struct {
 	Dir            string         `json:"dir"`
-	Replaces       layout.StoreID `json:"replaces,omitzero"`
+	Replaces       layout.StoreID `json:"replaces,omitzero"` // the drive that the new one replaces, or zero
 	AllowUnmounted bool           `json:"allow_unmounted,omitempty"`
 	DryRun         bool           `json:"dry_run,omitempty"`
 }
@@ -62,14 +62,14 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 		case err != nil:
 			done <- AddReply{Refused: err.Error()}
 		default:
-			done <- AddReply{Drive: drive, Replaced: dm.stateOfOwn(req.Replaces)}
+			done <- AddReply{Drive: drive, Replaced: dm.localState(req.Replaces)}
 		}
 	}()
 	select {
 	case reply := <-done:
-		if s, open := dm.Get(reply.Drive.ID); open && !req.DryRun {
+		if d, open := dm.Get(reply.Drive.ID); open && !req.DryRun {
 			reply.Drive.Done = true
-			return reply, dm.registerDrive(ctx, s)
+			return reply, dm.registerDrive(ctx, d)
 		}
 		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // if the drive was added but is already closed again, the caller must retry
 		return reply, nil
@@ -84,41 +84,41 @@ var errAskAgain = errors.New("the request has ended")
 // addDrive validates req.Dir. Unless req is a dry run, it then opens the drive in that directory, or creates a new
 // drive there. It does not start to open or create a drive after ctx has ended. Otherwise a slow drive could be
 // added after the operator's command has already failed.
-func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (d admin.AddedDrive, err error) {
+func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.AddedDrive, err error) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
 	if err != nil {
-		return d, err
+		return added, err
 	}
 	space, err := cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}).Space(req.Dir)
 	if err != nil {
-		return d, err
+		return added, err
 	}
-	d = admin.AddedDrive{
+	added = admin.AddedDrive{
 		ID: found.ID, Node: dm.open.View.Ref(dm.cfg.Self), Dir: req.Dir, Existing: !found.ID.IsZero(),
 		CapacityBytes: space.Capacity, FreeBytes: max(0, space.Free-layout.FixedReserve(space.Capacity)),
 	}
-	if !d.Existing {
-		d.Warnings = dm.sharingWarnings(req)
+	if !added.Existing {
+		added.Warnings = dm.sharingWarnings(req)
 	}
 	if _, open := dm.Get(found.ID); !open && !req.DryRun {
 		if ctx.Err() != nil {
-			return d, errAskAgain
+			return added, errAskAgain
 		}
-		if d.Existing {
+		if added.Existing {
 			found = cfg.Open(found)
 		} else {
 			found = cfg.Create(req.Dir, req.Replaces)
 		}
 		if err := dm.useDrive(found); err != nil {
-			return d, datadir.ExplainAccess(req.Dir, err)
+			return added, datadir.ExplainAccess(req.Dir, err)
 		}
-		d.ID = found.ID
+		added.ID = found.ID
 	}
 	if !req.DryRun && dm.cfg.Dir.WriteTrace() != nil {
-		d.Warnings = append(d.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
+		added.Warnings = append(added.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
 	}
-	return d, nil
+	return added, nil
 }
 
 // sharingWarnings returns a warning if the new drive would share a file system with the data directory, or a disk
@@ -150,9 +150,9 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 		return found, errors.New("it is not a directory; create a file system on the drive, mount it, and give the mount point")
 	}
 	found = cfg.Identify(req.Dir)
-	if s, open := dm.table.list().openIn(req.Dir); open && s.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
-		s.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // Drive.checkPresence may be blocked on the old mount
-		dm.closeDrive(s, *s.gone.Load())
+	if d, open := dm.table.list().openIn(req.Dir); open && d.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
+		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // Drive.checkPresence may be blocked on the old mount
+		dm.closeDrive(d, *d.gone.Load())
 	}
 	if found.Err == nil {
 		return found, dm.checkExisting(found, req)
@@ -161,8 +161,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 		return found, datadir.ExplainAccess(req.Dir, found.Err)
 	}
 	drive := datadir.NewDrive{Dir: req.Dir, Replaces: req.Replaces, AllowUnmounted: req.AllowUnmounted}
-	for _, s := range dm.List() {
-		drive.Others = append(drive.Others, s.realDir)
+	for _, d := range dm.List() {
+		drive.Others = append(drive.Others, d.realDir)
 	}
 	if len(drive.Others) >= cluster.MaxCompactStores {
 		return found, fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
@@ -174,7 +174,7 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 // this node. This is the normal case for a repeated request.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
-	s, open := dm.Get(found.ID)
+	d, open := dm.Get(found.ID)
 	switch {
 	case found.ID == req.Replaces:
 		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path; or run "partctl drive replace %[1]s", unmount the old drive, mount the new one, and run this command again`, found.ID)
@@ -182,8 +182,8 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
 	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:
 		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive drain" or "partctl drive replace" without --with`, found.ID, req.Replaces)
-	case open && s.realDir != vfs.Resolve(req.Dir):
-		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(s.Dir))
+	case open && d.realDir != vfs.Resolve(req.Dir):
+		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(d.Dir))
 	case !open && len(dm.List()) >= cluster.MaxCompactStores:
 		return fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
 	}
@@ -192,11 +192,11 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 
 // localState returns the state of one of this node's drives. It checks the drive directly, because the state in
 // gossip can be out of date.
-func (dm *Manager) stateOfOwn(id layout.StoreID) admin.StoreState {
-	switch s, open := dm.Get(id); {
-	case !open || s.absence() != nil:
+func (dm *Manager) localState(id layout.StoreID) admin.StoreState {
+	switch d, open := dm.Get(id); {
+	case !open || d.absence() != nil:
 		return admin.StoreDown
-	case s.Fenced() != nil:
+	case d.Fenced() != nil:
 		return admin.StoreFenced
 	}
 	return admin.StoreUp
