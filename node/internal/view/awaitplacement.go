@@ -16,7 +16,7 @@ import (
 const (
 	// reassignTimeout limits how long an upload waits for the leader to replace a failed drive in a placement
 	// group. It also limits how long an upload waits for this node to finish starting.
-	rescueTimeout = 8 * time.Second
+	reassignTimeout = 8 * time.Second
 	// slowDriveTimeout limits how long an upload waits for drives that are slow but have not failed.
 	slowDriveTimeout = 20 * time.Second
 	// StartPeriod is the longest time for which a node is treated as still starting. After that, uploads no longer
@@ -38,13 +38,13 @@ const (
 //     contains enough of them. The leader fixes this by assigning other drives to a group.
 func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 	tr.awaitStart(ctx)
-	tr.recheckStores(ctx)
+	tr.recheckDrives(ctx)
 	for began := time.Now(); ctx.Err() == nil; {
 		t, version := tr.cfg.Registry.LocalTopology()
 		switch view, waited := tr.Current(), time.Since(began); {
 		case waited < slowDriveTimeout && tr.needsSlowDrives(view):
 			tr.Avoid.AllowSlow()
-		case waited >= rescueTimeout || !rescuable(t, view):
+		case waited >= reassignTimeout || !needsReassignment(t, view):
 			return
 		}
 		select {
@@ -58,7 +58,7 @@ func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 // awaitStart waits, for at most reassignTimeout, until hasStarted returns true. It returns immediately if the node
 // has been serving clients for longer than StartPeriod.
 func (tr *Tracker) awaitStart(ctx context.Context) {
-	for began := time.Now(); time.Since(began) < rescueTimeout && time.Since(tr.cfg.ServingSince()) < StartPeriod; {
+	for began := time.Now(); time.Since(began) < reassignTimeout && time.Since(tr.cfg.ServingSince()) < StartPeriod; {
 		if tr.hasStarted() || tick.Sleep(ctx, startPoll) != nil {
 			return
 		}
@@ -95,7 +95,7 @@ func (tr *Tracker) needsSlowDrives(view *layout.View) bool {
 // needsReassignment reports whether uploads are refused only because no placement group has enough writable
 // drives, although the cluster as a whole does. It returns false if the drives are full or the scheme has no
 // parity.
-func rescuable(t metadata.Topology, view *layout.View) bool {
+func needsReassignment(t metadata.Topology, view *layout.View) bool {
 	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil || errors.Is(err, layout.ErrDrivesFull) {
 		return false
 	}
@@ -114,7 +114,7 @@ const refreshTimeout = 500 * time.Millisecond
 // recheckDrives brings the View up to date. It contacts the nodes whose drives seem to be offline, and tests the
 // drives that this node avoids after a failed write. Gossip alone is too slow: in a rolling restart, the next node
 // can stop before gossip reports that the previous node is back.
-func (tr *Tracker) recheckStores(ctx context.Context) {
+func (tr *Tracker) recheckDrives(ctx context.Context) {
 	var offline []layout.NodeID
 	for _, s := range tr.Current().Stores {
 		if !s.Alive {

@@ -59,8 +59,8 @@ type Tracker struct {
 // NewTracker returns a Tracker with its first View.
 func NewTracker(cfg Config) *Tracker {
 	tr := &Tracker{cfg: cfg, stale: make(chan struct{}, 1)}
-	tr.Avoid = object.NewAvoidance(tr.tryStore(object.TrialWrite), tr.invalidate, cfg.Logger.With("for", "writing"))
-	tr.AvoidReads = object.NewAvoidance(tr.tryStore(object.TrialRead), nil, cfg.Logger.With("for", "reading"))
+	tr.Avoid = object.NewAvoidance(tr.probeFunc(object.TrialWrite), tr.invalidate, cfg.Logger.With("for", "writing"))
+	tr.AvoidReads = object.NewAvoidance(tr.probeFunc(object.TrialRead), nil, cfg.Logger.With("for", "reading"))
 	tr.Holders = &holders.Lookup{View: tr.Current, Store: tr.Store, Links: cfg.Peers.Links(), Encrypted: cfg.PeerTLS}
 	tr.Refresh()
 	return tr
@@ -206,7 +206,7 @@ func (tr *Tracker) Nodes() []admin.NodeRef {
 
 // probeFunc returns the function with which an object.Avoidance tests whether an avoided drive works again. The
 // function runs trial, a test read or write, on the drive with a new attempt ID.
-func (tr *Tracker) tryStore(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.StoreID) error {
+func (tr *Tracker) probeFunc(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.StoreID) error {
 	return func(ctx context.Context, id layout.StoreID) error {
 		store, err := tr.Store(id)
 		if err != nil {

@@ -12,8 +12,8 @@ import (
 // TestObservedState checks how a failed write changes the state that a drive has announced. A drive that is full,
 // or fenced (read-only after a failed fsync), stays online. Any other error makes it count as offline, and no
 // error brings an offline drive online.
-func TestWhatAFailedWriteSaysOfAStore(t *testing.T) {
-	const gone = cluster.StoreState(0)
+func TestObservedState(t *testing.T) {
+	const offline = cluster.StoreState(0)
 	for _, tc := range []struct {
 		announced cluster.StoreState
 		err       error
@@ -23,10 +23,10 @@ func TestWhatAFailedWriteSaysOfAStore(t *testing.T) {
 		{cluster.StoreFull, nil, cluster.StoreFull},
 		{cluster.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFull), cluster.StoreFull},
 		{cluster.StoreWritable, fmt.Errorf("write: %w", chunkstore.ErrFenced), cluster.StoreFenced},
-		{cluster.StoreWritable, chunkstore.ErrUnavailable, gone},
-		{cluster.StoreFull, errors.New("slow"), gone},
-		{gone, nil, gone},
-		{gone, chunkstore.ErrFull, gone},
+		{cluster.StoreWritable, chunkstore.ErrUnavailable, offline},
+		{cluster.StoreFull, errors.New("slow"), offline},
+		{offline, nil, offline},
+		{offline, chunkstore.ErrFull, offline},
 	} {
 		if got := observedState(tc.announced, tc.err); got != tc.want {
 			t.Errorf("announced %s, %v: %s, want %s", tc.announced, tc.err, got, tc.want)
