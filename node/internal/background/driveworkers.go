@@ -24,35 +24,35 @@ import (
 //   - The scrub reads all chunks to find corruption.
 //
 // The new healer reports the drive as unchecked until the drive's chunks have been compared with the registry.
-func (w *Work) NewWorkers(s *drives.Drive) *drives.Workers {
+func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	var workers drives.Workers
-	tell := func(kind, reason string) { w.cfg.Events.Record(kind, s.ID(), reason) }
-	orphansFile, scrubFile := w.stateFile("orphans", s.ID()), w.stateFile("scrub", s.ID())
-	reencodeFile := w.stateFile("reencode", s.ID())
+	recordEvent := func(kind, reason string) { w.cfg.Events.Record(kind, d.ID(), reason) }
+	orphansFile, scrubFile := w.stateFile("orphans", d.ID()), w.stateFile("scrub", d.ID())
+	reencodeFile := w.stateFile("reencode", d.ID())
 	workers.Healer = repair.NewHealer(repair.HealerConfig{
-		Records: w.cfg.Registry, Engine: w.cfg.Engine, Self: s.ID(), Store: s, View: w.cfg.View.Current, Changed: w.cfg.Registry.TopologyChanged,
+		Records: w.cfg.Registry, Engine: w.cfg.Engine, Self: d.ID(), Store: d, View: w.cfg.View.Current, Changed: w.cfg.Registry.TopologyChanged,
 		Stores: w.cfg.View.Holders, Prefer: w.cfg.View.Holders.Prefer, Topology: w.cfg.Registry.Topology, Now: w.cfg.Registry.RunningTime, Grace: w.cfg.GCGrace, KeepsChunks: w.cfg.Holds.Active,
 		Attempt: w.cfg.Attempts.Next, Relabel: object.Relabel, Clients: w.cfg.Load.Clients, Lost: w.cfg.Registry.MarkDamaged, Unhealed: w.lostParts.Check,
-		Interval: w.cfg.HealInterval, Bandwidth: int64(w.cfg.HealBandwidth), Pacer: &w.Pacer, Tell: tell, Logger: w.cfg.Logger,
+		Interval: w.cfg.HealInterval, Bandwidth: int64(w.cfg.HealBandwidth), Pacer: &w.Pacer, Tell: recordEvent, Logger: w.cfg.Logger,
 		Budget: w.cfg.Memory.Spare(), MaxMemory: w.cfg.healMemory(), Prefetch: w.prefetch,
 	})
 	salvage := repair.NewSalvage(repair.SalvageConfig{Healer: workers.Healer, PartOf: object.PartOf, Reach: w.cfg.View.Store})
 	workers.Orphans = repair.NewOrphans(repair.OrphansConfig{
-		Cluster: w.cfg.Dir.Identity().Cluster, Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged}, Store: s, Freed: s.Freed.Add, Interval: w.cfg.OrphanInterval, Logger: w.cfg.Logger,
-		Schedule: w.orphanTask(s),
-		Needs:    w.keptOrphan(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return statefile.Save(orphansFile, state) },
+		Cluster: w.cfg.Dir.Identity().Cluster, Records: orphanRecords{w.cfg.Registry, w.cfg.Member.Diverged}, Store: d, Freed: d.Freed.Add, Interval: w.cfg.OrphanInterval, Logger: w.cfg.Logger,
+		Schedule: w.orphanTask(d),
+		Needs:    w.keepDuringHold(salvage.Needs), Owner: object.Owner, Save: func(state repair.OrphansState) error { return statefile.Save(orphansFile, state) },
 	}, statefile.Load[repair.OrphansState](w.cfg.Logger, orphansFile))
-	w.walker.Add(workers.Healer, workers.Orphans, func() int { return s.Usage().Chunks })
+	w.walker.Add(workers.Healer, workers.Orphans, func() int { return d.Usage().Chunks })
 	workers.Reencoder = repair.NewReencoder(repair.ReencoderConfig{
-		Healer: workers.Healer, Paused: w.SchemePaused, Roomy: func() bool { return w.hasSpaceToReencode(s) }, Logger: w.cfg.Logger,
+		Healer: workers.Healer, Paused: w.SchemePaused, Roomy: func() bool { return w.hasSpaceToReencode(d) }, Logger: w.cfg.Logger,
 		Save: func(state repair.ReencoderState) error { return statefile.Save(reencodeFile, state) },
 	}, statefile.Load[repair.ReencoderState](w.cfg.Logger, reencodeFile))
 	workers.Scrub = repair.NewScrub(repair.ScrubConfig{
-		Store: s, Owner: object.Owner, Healer: workers.Healer, Period: w.cfg.ScrubPeriod, Pick: rand.IntN, Tell: tell, Logger: w.cfg.Logger,
-		Now: w.cfg.Now, Sort: s.SortByPosition, Load: w.cfg.Load.Load, Finished: func() { w.cfg.Registry.VerifyMirror(s.MirrorDir()) },
+		Store: d, Owner: object.Owner, Healer: workers.Healer, Period: w.cfg.ScrubPeriod, Pick: rand.IntN, Tell: recordEvent, Logger: w.cfg.Logger,
+		Now: w.cfg.Now, Sort: d.SortByPosition, Load: w.cfg.Load.Load, Finished: func() { w.cfg.Registry.VerifyMirror(d.MirrorDir()) },
 		Capacity: func() int64 {
 			t, _ := w.cfg.Registry.LocalTopology()
-			registered, _ := t.Store(s.ID())
+			registered, _ := t.Store(d.ID())
 			return registered.CapacityBytes
 		},
 		Save: func(state repair.ScrubState) error { return statefile.Save(scrubFile, state) },
@@ -62,14 +62,14 @@ func (w *Work) NewWorkers(s *drives.Drive) *drives.Workers {
 
 // Forget implements drives.WorkerFactory. It removes a closed drive from the periodic comparison with the
 // registry, and keeps the drive's orphan scan from being reported as overdue.
-func (w *Work) Forget(s *drives.Drive) {
-	w.walker.Remove(s.Workers().Healer)
-	w.orphanTask(s).Skip()
+func (w *Work) Forget(d *drives.Drive) {
+	w.walker.Remove(d.Workers().Healer)
+	w.orphanTask(d).Skip()
 }
 
 // orphanTask returns the entry for the drive's orphan scan in the node's schedule of tasks.
-func (w *Work) orphanTask(s *drives.Drive) schedule.Task {
-	return w.Tasks.Add("orphan scan of drive " + s.ID().String())
+func (w *Work) orphanTask(d *drives.Drive) schedule.Task {
+	return w.Tasks.Add("orphan scan of drive " + d.ID().String())
 }
 
 // stateFile returns the path of the file, in the data directory, in which the named worker saves its progress on
@@ -97,15 +97,15 @@ func (w *Work) SchemePaused(class string) bool {
 
 // hasSpaceToReencode reports whether a drive has more free space than the share that background work must leave
 // for client uploads.
-func (w *Work) hasSpaceToReencode(s *drives.Drive) bool {
-	space, err := s.Space()
+func (w *Work) hasSpaceToReencode(d *drives.Drive) bool {
+	space, err := d.Space()
 	return err == nil && space.FreeBytes > layout.ClientShare(space.CapacityBytes)
 }
 
 // Reencoded returns the sums of the Parts and Moved counters of the re-encoders of all open drives.
 func (w *Work) Reencoded() (sum repair.ReencoderState) {
-	for _, s := range w.cfg.Drives.List() {
-		one := s.Workers().Reencoder.State()
+	for _, d := range w.cfg.Drives.List() {
+		one := d.Workers().Reencoder.State()
 		sum.Parts, sum.Moved = sum.Parts+one.Parts, sum.Moved+one.Moved
 	}
 	return sum
@@ -118,10 +118,10 @@ type ScrubRequest struct {
 
 // HandleScrub serves calls.Scrub. It starts the scrub without waiting for it, and fails if the drive is not open.
 func (w *Work) HandleScrub(_ context.Context, _ layout.NodeID, req ScrubRequest) (struct{}, error) {
-	s, ours := w.cfg.Drives.Get(req.Store)
+	d, ours := w.cfg.Drives.Get(req.Store)
 	if !ours {
 		return struct{}{}, errors.New("it is not open")
 	}
-	s.Workers().Scrub.Hurry()
+	d.Workers().Scrub.Hurry()
 	return struct{}{}, nil
 }

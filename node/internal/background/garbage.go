@@ -59,8 +59,8 @@ type dropReply struct {
 // Drop implements repair.Stores. It deletes chunks from a drive of this or another node, and reports for each
 // chunk whether it is gone.
 func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []repair.Chunk) ([]bool, error) {
-	if s, ours := w.cfg.Drives.Get(store); ours {
-		return w.drop(ctx, s, chunks), ctx.Err()
+	if d, ours := w.cfg.Drives.Get(store); ours {
+		return w.drop(ctx, d, chunks), ctx.Err()
 	}
 	state, ok := w.cfg.View.Current().Stores[store]
 	if !ok {
@@ -76,7 +76,7 @@ func (w chunkHolders) Drop(ctx context.Context, store layout.StoreID, chunks []r
 
 // HandleDrop serves calls.Drop, with which the leader deletes garbage from a drive of this node.
 func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest) (dropReply, error) {
-	s, ours := w.cfg.Drives.Get(req.Store)
+	d, ours := w.cfg.Drives.Get(req.Store)
 	if !ours {
 		return dropReply{}, fmt.Errorf("drive %s is not on this node: %w", req.Store, chunkstore.ErrUnavailable)
 	}
@@ -84,13 +84,13 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 	for i, c := range req.Chunks {
 		chunks[i] = repair.Chunk{ID: layout.ChunkID{Attempt: c.Attempt, Index: c.Index}, Bytes: c.Bytes}
 	}
-	return dropReply{w.drop(ctx, s, chunks)}, nil
+	return dropReply{w.drop(ctx, d, chunks)}, nil
 }
 
 // drop deletes chunks from a drive of this node, and reports for each chunk whether it is gone. It deletes nothing
 // during a hold (see package holds), or while the metadata has diverged, which means that another node's copy of
 // the registry has changes that this node's copy lacks.
-func (w *Work) drop(ctx context.Context, s *drives.Drive, chunks []repair.Chunk) []bool {
+func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
 	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader may not know about this node's hold or the divergence.
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
@@ -101,16 +101,16 @@ func (w *Work) drop(ctx context.Context, s *drives.Drive, chunks []repair.Chunk)
 		ids[i] = c.ID
 	}
 	var failed error
-	for i, err := range s.DeleteAll(ctx, ids) {
+	for i, err := range d.DeleteAll(ctx, ids) {
 		if gone[i] = err == nil || errors.Is(err, chunkstore.ErrNotFound); !gone[i] {
 			failed = err
 		}
 		if err == nil {
-			s.Freed.Add(chunks[i].Bytes)
+			d.Freed.Add(chunks[i].Bytes)
 		}
 	}
 	if failed != nil {
-		w.cfg.Logger.Warn("cannot delete garbage; will retry", "store", s.ID(), "err", failed)
+		w.cfg.Logger.Warn("cannot delete garbage; will retry", "store", d.ID(), "err", failed)
 	}
 	return gone
 }
@@ -119,8 +119,8 @@ func (w *Work) drop(ctx context.Context, s *drives.Drive, chunks []repair.Chunk)
 // returns zero if the queue cannot be read.
 func (w *Work) OwnGarbage() (all repair.Amount) {
 	survey, err := w.Garbage.RecentSurvey()
-	for _, s := range w.cfg.Drives.List() {
-		if own := survey.Stores[s.ID()]; err == nil && own != nil {
+	for _, d := range w.cfg.Drives.List() {
+		if own := survey.Stores[d.ID()]; err == nil && own != nil {
 			all.Chunks, all.Bytes = all.Chunks+own.Chunks, all.Bytes+own.Bytes
 		}
 	}
@@ -159,7 +159,7 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 // keepDuringHold wraps needs, which reports whether an orphan (a chunk that no record references) must be kept.
 // The returned function keeps every orphan during a hold. It still calls needs, because that call also recovers
 // parts from their orphans; see repair.Salvage.
-func (w *Work) keptOrphan(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
+func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
 		needed, err := needs(ctx, info)
 		return needed || w.cfg.Holds.Active(), err
@@ -171,8 +171,8 @@ func (w *Work) keptOrphan(needs func(context.Context, chunkstore.Info) (bool, er
 func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.Change) (struct{}, error) {
 	_, err := w.cfg.Holds.Handle(ctx, from, change)
 	if err == nil && change.Release {
-		for _, s := range w.cfg.Drives.List() {
-			s.Workers().Orphans.Wake()
+		for _, d := range w.cfg.Drives.List() {
+			d.Workers().Orphans.Wake()
 		}
 	}
 	return struct{}{}, err
@@ -182,12 +182,12 @@ func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.
 // chunk that has no record in this node's copy of the registry may then have a record in another node's copy.
 type orphanRecords struct {
 	*metadata.Raft
-	split func() error
+	diverged func() error // returns an error while the metadata has diverged
 }
 
 // Collectable implements repair.Records. It returns an error while the metadata has diverged.
 func (r orphanRecords) Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error) {
-	if err := r.split(); err != nil {
+	if err := r.diverged(); err != nil {
 		return nil, err
 	}
 	return r.Raft.Collectable(ctx, attempts)

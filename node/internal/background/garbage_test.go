@@ -10,8 +10,8 @@ import (
 
 // While copies of the registry have diverged, a chunk without a record in this node's copy may have a record in
 // another copy. No chunk may then be deleted as an orphan.
-func TestNothingIsAnOrphanWhileHistoriesDiffer(t *testing.T) {
-	records := orphanRecords{split: func() error { return metadata.ErrOtherHistory }}
+func TestNoOrphansWhileMetadataIsDiverged(t *testing.T) {
+	records := orphanRecords{diverged: func() error { return metadata.ErrOtherHistory }}
 	free, err := records.Collectable(t.Context(), []layout.AttemptID{{}})
 	if !errors.Is(err, metadata.ErrOtherHistory) || len(free) > 0 {
 		t.Errorf("Collectable = %v, %v", free, err)

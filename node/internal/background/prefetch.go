@@ -21,14 +21,14 @@ type prefetchChunk struct {
 	Index   uint8            `json:"index"`
 }
 
-// prefetch asks a drive of this or another node to read the given chunks ahead. It returns when the drive has
-// finished or ctx has ended.
+// prefetch asks a drive of this or another node to read the given chunks into the page cache. It does not wait for
+// the data.
 func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
-	if s, ours := w.cfg.Drives.Get(store); ours {
+	if d, ours := w.cfg.Drives.Get(store); ours {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			s.Prefetch(ctx, ids)
+			d.Prefetch(ctx, ids)
 		}()
 		select {
 		case <-done:
@@ -49,12 +49,12 @@ func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request pref
 	if len(request.Chunks) > repair.MaxPrefetchChunks {
 		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)
 	}
-	if s, ours := w.cfg.Drives.Get(request.Store); ours {
+	if d, ours := w.cfg.Drives.Get(request.Store); ours {
 		ids := make([]layout.ChunkID, len(request.Chunks))
 		for i, c := range request.Chunks {
 			ids[i] = layout.ChunkID{Attempt: c.Attempt, Index: c.Index}
 		}
-		s.Prefetch(ctx, ids)
+		d.Prefetch(ctx, ids)
 	}
 	return struct{}{}, nil
 }

@@ -75,7 +75,7 @@ func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, suspectTimeout)
 	defer cancel()
-	b, err := json.Marshal(suspectNote{Suspect: x, Attempt: x.Chunk.Attempt, Index: x.Chunk.Index})
+	b, err := json.Marshal(suspectReport{Suspect: x, Attempt: x.Chunk.Attempt, Index: x.Chunk.Index})
 	if err == nil {
 		_, err = w.cfg.Calls.Peers.Call(ctx, w.cfg.View.Current().Stores[holder].Node, calls.Suspect, b)
 	}
@@ -86,7 +86,7 @@ func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 
 // suspectReport is the message that reports a suspect chunk to the node that owns its drive. Attempt and Index
 // carry Suspect.Chunk, which is not encoded in JSON.
-type suspectNote struct {
+type suspectReport struct {
 	repair.Suspect
 	Attempt layout.AttemptID `json:"attempt"`
 	Index   uint8            `json:"index"`
@@ -94,21 +94,21 @@ type suspectNote struct {
 
 // HandleSuspect serves calls.Suspect. It decodes a suspectReport from b and queues the chunk for healing.
 func (w *Work) HandleSuspect(_ context.Context, _ layout.NodeID, b []byte) ([]byte, error) {
-	var note suspectNote
-	if err := json.Unmarshal(b, &note); err != nil {
+	var report suspectReport
+	if err := json.Unmarshal(b, &report); err != nil {
 		return nil, fmt.Errorf("suspect chunk: %w", err)
 	}
-	note.Chunk = layout.ChunkID{Attempt: note.Attempt, Index: note.Index}
-	w.cfg.Suspects.own.Add(note.Suspect)
+	report.Chunk = layout.ChunkID{Attempt: report.Attempt, Index: report.Index}
+	w.cfg.Suspects.own.Add(report.Suspect)
 	return nil, nil
 }
 
 // healSuspect passes a suspect chunk to the healer of each open drive. Only the healer of the drive that should
 // hold the chunk acts on it.
 func (w *Work) healSuspect(ctx context.Context, x repair.Suspect) {
-	for _, s := range w.cfg.Drives.List() {
-		if err := s.Workers().Healer.Mend(ctx, x); err != nil && ctx.Err() == nil {
-			w.cfg.Logger.Info("cannot heal a chunk that a read found missing or damaged", "chunk", x.Chunk, "store", s.ID(), "err", err)
+	for _, d := range w.cfg.Drives.List() {
+		if err := d.Workers().Healer.Mend(ctx, x); err != nil && ctx.Err() == nil {
+			w.cfg.Logger.Info("cannot heal a chunk that a read found missing or damaged", "chunk", x.Chunk, "store", d.ID(), "err", err)
 		}
 	}
 }

@@ -112,9 +112,9 @@ func (w *Work) saveTasks(ctx context.Context) error {
 // OverdueTasks returns the names of the background tasks that are far behind their schedule.
 func (w *Work) OverdueTasks() []string {
 	names := w.Tasks.Overdue()
-	for _, s := range w.cfg.Drives.List() {
-		if s.Workers().Scrub.Overdue() {
-			names = append(names, "scrub of drive "+s.ID().String())
+	for _, d := range w.cfg.Drives.List() {
+		if d.Workers().Scrub.Overdue() {
+			names = append(names, "scrub of drive "+d.ID().String())
 		}
 	}
 	return names
@@ -124,13 +124,13 @@ func (w *Work) OverdueTasks() []string {
 // start with All are totals since each drive was opened. The other counters of the healers describe their latest
 // pass.
 func (w *Work) HealStatus() (all admin.Heal) {
-	for _, s := range w.cfg.Drives.List() {
-		last, sum := s.Workers().Healer.Last()
+	for _, d := range w.cfg.Drives.List() {
+		last, sum := d.Workers().Healer.Last()
 		all.Chunks, all.Recorded, all.Rebuilt, all.Left = all.Chunks+last.Chunks, all.Recorded+last.Recorded, all.Rebuilt+last.Rebuilt, all.Left+last.Left
 		all.AllRecorded, all.AllRebuilt = all.AllRecorded+sum.Recorded, all.AllRebuilt+sum.Rebuilt
 		all.Narrow, all.AllWidened = all.Narrow+last.Narrow, all.AllWidened+sum.Widened
 		all.AllCopied, all.AllSettled, all.AllLetGo = all.AllCopied+sum.Copied, all.AllSettled+sum.Settled, all.AllLetGo+sum.LetGo
-		all.RebuildSeconds += s.Workers().Healer.Spent().Seconds()
+		all.RebuildSeconds += d.Workers().Healer.Spent().Seconds()
 	}
 	all.LostParts = w.lostParts.Count()
 	all.LimitedBy = w.Pacer.Limit().String()
