@@ -9,7 +9,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// prefetchRequest names chunks of a drive that are about to be read.
+// prefetchRequest lists chunks on one drive that a healer is about to read, so that the drive's node can read them
+// ahead into its cache.
 type prefetchRequest struct {
 	Store  layout.StoreID  `json:"store"`
 	Chunks []prefetchChunk `json:"chunks"`
@@ -20,17 +21,18 @@ type prefetchChunk struct {
 	Index   uint8            `json:"index"`
 }
 
-// prefetch has a drive of any node read chunks ahead.
+// prefetch asks a drive of this or another node to read the given chunks into the page cache. It does not wait for
+// the data.
 func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
-	if s, ours := w.cfg.Drives.Get(store); ours {
+	if d, ours := w.cfg.Drives.Get(store); ours {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			s.Prefetch(ctx, ids)
+			d.Prefetch(ctx, ids)
 		}()
 		select {
 		case <-done:
-		case <-ctx.Done(): // a hung drive must not stop the healing of others
+		case <-ctx.Done(): // a hung drive must not block the healer, which works for another drive
 		}
 		return ctx.Err()
 	}
@@ -42,16 +44,17 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 	return err
 }
 
+// HandlePrefetch serves calls.Prefetch. The request is only a hint, so it succeeds even if the drive is not open.
 func (w *Work) HandlePrefetch(ctx context.Context, _ layout.NodeID, request prefetchRequest) (struct{}, error) {
 	if len(request.Chunks) > repair.MaxPrefetchChunks {
 		return struct{}{}, fmt.Errorf("cannot prefetch %d chunks; the maximum is %d", len(request.Chunks), repair.MaxPrefetchChunks)
 	}
-	if s, ours := w.cfg.Drives.Get(request.Store); ours {
+	if d, ours := w.cfg.Drives.Get(request.Store); ours {
 		ids := make([]layout.ChunkID, len(request.Chunks))
 		for i, c := range request.Chunks {
 			ids[i] = layout.ChunkID{Attempt: c.Attempt, Index: c.Index}
 		}
-		s.Prefetch(ctx, ids)
+		d.Prefetch(ctx, ids)
 	}
 	return struct{}{}, nil
 }

@@ -15,30 +15,32 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// Announce announces the states of the drives by gossip until ctx ends. It is for a node without a
-// usable registry; other nodes call Manager.Watch.
+// Announce tells the other nodes through gossip whether each drive is writable, full, fenced (read-only after a
+// failed fsync) or missing. It runs until ctx ends. A node whose registry is unusable runs Announce; a node with a
+// working registry runs Manager.Watch instead.
 func (ds *Set) Announce(ctx context.Context) error {
 	var last announced
 	for {
 		ds.announce(&last, metadata.Topology{}, ds.minVersionAllowsManyDrives())
-		ds.reopenForFullStores()
+		ds.reopenIfSpaceFreed()
 		if !ds.awaitChange(ctx) {
 			return nil
 		}
 	}
 }
 
-// Watch announces the states of the drives until ctx ends, and keeps their reserved space and their
-// entries in node.json up to date.
+// Watch is like Set.Announce, but also does two tasks that need the registry. It updates the space that each drive
+// reserves for healing (keepFree), and the list of drives in node.json, the node's identity file
+// (saveDriveStates).
 func (dm *Manager) Watch(ctx context.Context) error {
-	defer dm.rememberStores() // operators stop the node right after they mark a drive dead
+	defer dm.saveDriveStates() // an operator may stop the node right after marking a drive dead
 	var last announced
 	for {
 		dm.keepFree()
 		t, _ := dm.open.Registry.LocalTopology()
 		dm.announce(&last, t, dm.allowsManyDrives(t))
-		dm.rememberStores()
-		dm.reopenForFullStores()
+		dm.saveDriveStates()
+		dm.reopenIfSpaceFreed()
 		if !dm.awaitChange(ctx) {
 			return nil
 		}
@@ -51,34 +53,35 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	case <-ds.changed:
-	case <-tick.EndOf(storeInterval):
+	case <-tick.EndOf(checkInterval):
 	}
 	return true
 }
 
-// announced is the result of the previous call of announce.
+// announced holds the drive states from the previous call of announce.
 type announced struct {
-	states   []cluster.StoreInfo // of all drives
-	gossiped []cluster.StoreInfo // what the other nodes were told
+	states   []cluster.StoreInfo // states of all open drives, and of closed drives that are fenced
+	gossiped []cluster.StoreInfo // the list that was sent to the other nodes; see Set.announcement
 }
 
-// announce checks the drives, and logs and gossips what has changed since last.
+// announce checks the drives, logs the states that differ from last, gossips the list if it has changed, and
+// updates last. manyDrives says whether the cluster version allows announcing more than cluster.MaxStores drives.
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
 	var infos []cluster.StoreInfo
-	for _, s := range drives.open {
-		before := s.fill
-		info := cluster.StoreInfo{ID: s.ID(), State: s.state()}
+	for _, d := range drives.open {
+		before := d.fill
+		info := cluster.StoreInfo{ID: d.ID(), State: d.state()}
 		if infos = append(infos, info); info.State == cluster.StoreMissing {
-			ds.reportMissing(s)
+			ds.reportMissing(d)
 		} else {
-			s.reportedMissing.Store(false)
+			d.reportedMissing.Store(false)
 		}
 		if !slices.Contains(last.states, info) {
-			ds.cfg.Logger.Info("drive status", "store", s.ID(), "dir", s.Dir, "state", info.State)
+			ds.cfg.Logger.Info("drive status", "store", d.ID(), "dir", d.Dir, "state", info.State)
 		}
-		if s.fill > before {
-			ds.cfg.Logger.Warn("drive is filling up", "store", s.ID(), "dir", s.Dir, "taken", s.fill)
+		if d.fill > before {
+			ds.cfg.Logger.Warn("drive is filling up", "store", d.ID(), "dir", d.Dir, "taken", d.fill)
 		}
 	}
 	for _, c := range drives.closed {
@@ -95,45 +98,46 @@ func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	}
 }
 
-// reportMissing tells the operator once that a drive has gone.
-func (ds *Set) reportMissing(s *Drive) {
+// reportMissing logs an error and records an event for a missing drive, unless this absence has already been
+// reported.
+func (ds *Set) reportMissing(d *Drive) {
 	why := chunkstore.ErrMissing
-	if gone := s.gone.Load(); gone != nil {
+	if gone := d.gone.Load(); gone != nil {
 		why = *gone
 	}
-	if !s.reportedMissing.Swap(true) {
-		ds.cfg.Logger.Error("drive is missing; check that it is mounted", "store", s.ID(), "dir", s.Dir, "err", why)
-		ds.cfg.Events.Record(metadata.EventStoreMissing, s.ID(), fmt.Sprintf("%s: %v", s.Dir, why))
+	if !d.reportedMissing.Swap(true) {
+		ds.cfg.Logger.Error("drive is missing; check that it is mounted", "store", d.ID(), "dir", d.Dir, "err", why)
+		ds.cfg.Events.Record(metadata.EventStoreMissing, d.ID(), fmt.Sprintf("%s: %v", d.Dir, why))
 	}
 }
 
-// state is what others hear of the store. One that is missing is the same to them as if
-// the node had started without it, until it is back.
-func (s *Drive) state() cluster.StoreState {
-	if s.absence() != nil {
+// state returns the state to announce for the drive, and updates its fill level. Other nodes treat a missing drive
+// as if this node had started without it, until the drive returns.
+func (d *Drive) state() cluster.StoreState {
+	if d.absence() != nil {
 		return cluster.StoreMissing
 	}
-	if err := s.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
+	if err := d.Fenced(); errors.Is(err, chunkstore.ErrFenced) {
 		return cluster.StoreFenced
-	} else if err != nil { // it has just been closed
+	} else if err != nil { // the drive has just been closed
 		return cluster.StoreMissing
 	}
-	if space, err := s.LastSpace(); err == nil {
-		space.FreeBytes -= s.KeptFree()
-		s.fill = s.fill.next(space)
+	if space, err := d.LastSpace(); err == nil {
+		space.FreeBytes -= d.KeptFree()
+		d.fill = d.fill.next(space)
 	}
-	if s.fill == fillFull {
+	if d.fill == fillFull {
 		return cluster.StoreFull
 	}
 	return cluster.StoreWritable
 }
 
-// rememberStores brings node.json up to date with what the registry says of this
-// node's stores, for the next start: it opens them all, and makes others only in the
-// place of those that were declared lost for good.
-func (dm *Manager) rememberStores() {
+// saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
+// dead. The next start needs this information before it opens the registry: it expects to find every listed drive
+// that is not dead, and creates no new drive while one of those is missing.
+func (dm *Manager) saveDriveStates() {
 	topology, _ := dm.open.Registry.LocalTopology()
-	dm.rememberRetired(topology)
+	dm.saveRetired(topology)
 	for _, s := range topology.Stores {
 		if s.Node != dm.cfg.Self {
 			continue
@@ -154,8 +158,9 @@ func (dm *Manager) rememberStores() {
 	}
 }
 
-// rememberRetired records whether the next start can do without the store in the data directory.
-func (dm *Manager) rememberRetired(t metadata.Topology) {
+// saveRetired records in node.json whether the drive in the data directory is retired, which means that it is
+// marked dead and has no slots (positions in placement groups) left. The node can then start without that drive.
+func (dm *Manager) saveRetired(t metadata.Topology) {
 	id := dm.cfg.Dir.Identity()
 	var retired layout.StoreID
 	if t.Duty(id.Store).State == metadata.DutyDead {

@@ -10,12 +10,13 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// fillLevel is how much of the room that chunks may take is taken.
+// fillLevel says roughly how full a drive is. The node logs a warning when the level rises, and announces a drive
+// at fillFull as full.
 type fillLevel int
 
 const (
 	fillLow fillLevel = iota
-	fill80            // percent are taken
+	fill80            // more than 80% of the capacity is used or reserved
 	fill90
 	fillFull
 )
@@ -24,61 +25,61 @@ func (l fillLevel) String() string {
 	return [...]string{"less than 80 %", "80 %", "90 %", "all"}[l]
 }
 
-// next returns the level after a look at the room. It falls only once a hundredth of
-// the drive, or 64 MiB, has been freed on top, so that neither the announcement of a
-// store nor the log goes to and fro.
-func (l fillLevel) next(s chunkstore.Space) fillLevel {
+// next returns the level that follows l, given the drive's current free space. The level rises immediately. It
+// falls only when the free space exceeds the threshold by 1% of the capacity or 64 MiB, whichever is less. This
+// hysteresis keeps the announced state and the log from flapping.
+func (l fillLevel) next(space chunkstore.Space) fillLevel {
 	level := func(free int64) fillLevel {
 		switch {
 		case free <= 0:
 			return fillFull
-		case free < s.CapacityBytes/10:
+		case free < space.CapacityBytes/10:
 			return fill90
-		case free < s.CapacityBytes/5:
+		case free < space.CapacityBytes/5:
 			return fill80
 		}
 		return fillLow
 	}
-	if risen := level(s.FreeBytes); risen >= l {
+	if risen := level(space.FreeBytes); risen >= l {
 		return risen
 	}
-	return min(l, level(s.FreeBytes-min(s.CapacityBytes/100, 64<<20)))
+	return min(l, level(space.FreeBytes-min(space.CapacityBytes/100, 64<<20)))
 }
 
 // Space returns the size and the free space of a drive, or zeros if they are not known.
-func (ds *Set) Space(s *Drive) chunkstore.Space {
-	space, err := s.LastSpace()
+func (ds *Set) Space(d *Drive) chunkstore.Space {
+	space, err := d.LastSpace()
 	if err != nil {
 		ds.cfg.Logger.Debug("cannot read the free space of a drive", "err", err)
 	}
 	return space
 }
 
-// reopenForFullStores has the node opened again once there is space for a store that could
-// not be created on a full volume.
-func (ds *Set) reopenForFullStores() {
-	for _, s := range ds.table.closed() {
-		if !s.ID.IsZero() || !vfs.IsFull(s.Err) || membership.TrySpace(s.Dir) != nil {
+// reopenIfSpaceFreed restarts the node within its process (Config.Reopen) if a drive could not be created because
+// its file system was full, and the file system now has free space. The restart creates the drive.
+func (ds *Set) reopenIfSpaceFreed() {
+	for _, c := range ds.table.closed() {
+		if !c.ID.IsZero() || !vfs.IsFull(c.Err) || membership.TrySpace(c.Dir) != nil {
 			continue
 		}
-		ds.cfg.Reopen(fmt.Errorf("the drive at %s can be opened now; it failed with: %w", s.Dir, s.Err))
+		ds.cfg.Reopen(fmt.Errorf("the drive at %s can be opened now; it failed with: %w", c.Dir, c.Err))
 	}
 }
 
-// keepFree has each drive refuse uploads that would take the space of the slots that are moving to it,
-// or the reserve for healing.
+// keepFree tells each drive how much free space uploads must leave unused. The amount is the sum of the data that
+// is still to be moved to the drive, and a reserve for healing (rebuilding lost chunks).
 func (dm *Manager) keepFree() {
 	t, _ := dm.open.Registry.LocalTopology()
 	chunks := map[layout.StoreID]int{}
-	for _, s := range dm.List() {
-		chunks[s.ID()] = s.Usage().Chunks
+	for _, d := range dm.List() {
+		chunks[d.ID()] = d.Usage().Chunks
 	}
 	pending := plan.Pending(t.Groups, dm.open.Tallies(), chunks)
-	for _, s := range dm.List() {
-		bytes := pending[s.ID()]
-		if registered, _ := t.Store(s.ID()); layout.Heals(t.Groups, len(t.Stores)) {
+	for _, d := range dm.List() {
+		bytes := pending[d.ID()]
+		if registered, _ := t.Store(d.ID()); layout.Heals(t.Groups, len(t.Stores)) {
 			bytes += layout.HealReserve(registered.CapacityBytes)
 		}
-		s.KeepFree(bytes)
+		d.KeepFree(bytes)
 	}
 }

@@ -14,40 +14,45 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// A drive that has left its directory is closed, and never used again as it was: what comes back
-// may be a copy or an older state. It is opened as at a start, and is unchecked until it has been
-// compared with the registry.
+// This file detects that a drive was unmounted or exchanged, and opens it again when it returns.
+//
+// A drive that has left its directory is closed, and its in-memory state is discarded, because the drive that
+// returns may be a copy or may hold older data. The returning drive is opened in the same way as when the node
+// starts. It is reported as unchecked until its chunks have been compared with the registry; see "Checking a drive
+// that comes back" in node/repair/DESIGN.md.
 
-// checkPresence sets s.gone if the directory no longer holds the files that were opened. Only one
-// call runs at a time, in the drive's probe.
-func (s *Drive) checkPresence() {
-	if s.gone.Load() != nil {
+// checkPresence sets Drive.gone if the directory no longer holds the files that were opened. It is called only
+// through the probe in Drive.absence, which runs one call at a time.
+func (d *Drive) checkPresence() {
+	if d.gone.Load() != nil {
 		return
 	}
-	info, err := chunkstore.StatIdentity(s.Dir)
+	info, err := chunkstore.StatIdentity(d.Dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return // the open files still work
-	case errors.Is(err, fs.ErrNotExist), s.Missing() != nil:
+		return // a permission change does not affect the files that are already open
+	case errors.Is(err, fs.ErrNotExist), d.Missing() != nil:
 		err = chunkstore.ErrMissing
 	case err != nil: // for example, the file system has shut down
 		err = fmt.Errorf("cannot be read: %w", err)
-	case !os.SameFile(info, s.identityFile): // some file systems number their files anew
-		s.identityFile, err = info, s.SameFiles()
+	case !os.SameFile(info, d.identityFile): // Some file systems change inode numbers, so let the chunk store compare its files.
+		d.identityFile, err = info, d.SameFiles()
 	}
 	if err != nil {
-		s.gone.Store(&err)
+		d.gone.Store(&err)
 	}
 }
 
-// maxReopenPause is the longest pause between attempts to open a drive that fails. Each may read all of its segments.
+// maxReopenPause is the longest pause between two attempts to open a drive. The pause grows to this length because
+// each attempt may read all of the drive's segment files.
 const maxReopenPause = 10 * time.Minute
 
-// scanDirs opens the node's drives that have appeared in its directories. It does not wait for them.
+// scanDirs checks each watched directory that has no open drive, and opens a drive of this node that has appeared
+// there. It does not wait for the result.
 func (dm *Manager) scanDirs() {
 	for _, dir := range dm.table.vacantDirs() {
 		if state := dm.table.claim(dir, false); state != nil {
-			go func() { // a drive may hang, so nobody waits for this
+			go func() { // The drive may hang, so nothing waits for this goroutine.
 				defer dm.table.release(dir, state)
 				dm.scanDir(dir, state)
 			}()
@@ -55,12 +60,14 @@ func (dm *Manager) scanDirs() {
 	}
 }
 
+// scanDir opens the drive in dir, if there is one and the cluster needs it. After a failure, it backs off
+// exponentially. The caller must have claimed dir; state is the result of table.claim.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found := cfg.Identify(dir)
 	if found.Err != nil {
 		state.pause, state.retry = 0, time.Time{}
-		dm.table.explain(func(c closedDrive) error { return whyNotFound(c, found) })
+		dm.table.updateReasons(func(c closedDrive) error { return whyNotFound(c, found) })
 		return
 	}
 	closed, _ := dm.table.findClosed(found.ID)
@@ -77,14 +84,14 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 		return
 	}
 	if err := dm.useDrive(cfg.Open(found)); err != nil {
-		if state.pause = min(max(2*state.pause, storeInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
-			state.pause = min(state.pause, 5*storeInterval) // these fail at once
+		if state.pause = min(max(2*state.pause, checkInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
+			state.pause = min(state.pause, 5*checkInterval) // these failures are cheap, so retry sooner
 		}
 		state.retry = time.Now().Add(state.pause)
 		if err = datadir.ExplainAccess(dir, err); closed.Err == nil || closed.Err.Error() != err.Error() {
 			dm.cfg.Logger.Error("cannot open a drive; will retry", "store", found.ID, "dir", dir, "err", err)
 		}
-		dm.table.explain(func(c closedDrive) error {
+		dm.table.updateReasons(func(c closedDrive) error {
 			if c.ID == found.ID {
 				return err
 			}
@@ -93,7 +100,8 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 }
 
-// whyNotFound returns the new reason for a closed drive after its directory was found without a usable one, or nil.
+// whyNotFound returns a new reason why the drive c is closed, or nil to keep the current reason. found is the
+// result of a scan that could not identify a drive in found.Dir.
 func whyNotFound(c closedDrive, found datadir.Store) error {
 	switch {
 	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):
@@ -101,7 +109,7 @@ func whyNotFound(c closedDrive, found datadir.Store) error {
 	case !errors.Is(found.Err, fs.ErrNotExist):
 		return datadir.ExplainAccess(found.Dir, found.Err)
 	case c.ID.IsZero() || errors.Is(c.Err, chunkstore.ErrMissing):
-		return nil // the start has said more
+		return nil // keep the existing reason, which is at least as specific
 	}
 	return chunkstore.ErrMissing
 }

@@ -20,24 +20,28 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// AddRequest asks a node to add a drive. It can be repeated.
+// AddRequest asks a running node to add the drive in Dir, for "partctl drive add" or "partctl drive replace". The
+// request is idempotent.
 type AddRequest struct {
 	Dir            string         `json:"dir"`
-	Replaces       layout.StoreID `json:"replaces,omitzero"`
+	Replaces       layout.StoreID `json:"replaces,omitzero"` // the drive that the new one replaces, or zero
 	AllowUnmounted bool           `json:"allow_unmounted,omitempty"`
 	DryRun         bool           `json:"dry_run,omitempty"`
 }
 
+// AddReply is the response to an AddRequest.
 type AddReply struct {
 	Drive    admin.AddedDrive `json:"drive"`
-	Replaced admin.StoreState `json:"replaced,omitempty"` // the state of the drive to be replaced
-	Refused  string           `json:"refused,omitempty"`  // why the directory cannot be used
-	Pending  bool             `json:"pending,omitempty"`  // the drive is slow; ask again
+	Replaced admin.StoreState `json:"replaced,omitempty"` // state of the drive named by AddRequest.Replaces
+	Refused  string           `json:"refused,omitempty"`  // why the directory cannot be used; empty if it can
+	Pending  bool             `json:"pending,omitempty"`  // true if there is no result yet; the caller must repeat the request
 }
 
-// addWait is how long one request waits for the drive: less than a call between nodes may take.
+// addWait is how long HandleAdd waits for the drive. It is shorter than the timeout of a call between nodes.
 const addWait = 3 * time.Second
 
+// HandleAdd serves calls.AddDrive. It opens or creates the drive and registers it, unless req is a dry run. If the
+// directory is busy or does not respond within addWait, the reply is Pending.
 func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddRequest) (AddReply, error) {
 	if !dm.open.Attempts.Begun() {
 		return AddReply{}, calls.ErrStarting
@@ -49,7 +53,7 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 	ctx, cancel := context.WithTimeout(ctx, addWait)
 	defer cancel()
 	done := make(chan AddReply, 1)
-	go func() { // a drive may hang, so nobody waits long for this
+	go func() { // The drive may hang, so access it in a goroutine that can outlive the request.
 		defer dm.table.release(req.Dir, state)
 		drive, err := dm.addDrive(ctx, req)
 		switch {
@@ -58,64 +62,67 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 		case err != nil:
 			done <- AddReply{Refused: err.Error()}
 		default:
-			done <- AddReply{Drive: drive, Replaced: dm.stateOfOwn(req.Replaces)}
+			done <- AddReply{Drive: drive, Replaced: dm.localState(req.Replaces)}
 		}
 	}()
 	select {
 	case reply := <-done:
-		if s, open := dm.Get(reply.Drive.ID); open && !req.DryRun {
+		if d, open := dm.Get(reply.Drive.ID); open && !req.DryRun {
 			reply.Drive.Done = true
-			return reply, dm.registerDrive(ctx, s)
+			return reply, dm.registerDrive(ctx, d)
 		}
-		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // it was closed at once
+		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // if the drive was added but is already closed again, the caller must retry
 		return reply, nil
 	case <-ctx.Done():
 		return AddReply{Pending: true}, nil
 	}
 }
 
+// errAskAgain means that the request timed out before addDrive began to open or create the drive.
 var errAskAgain = errors.New("the request has ended")
 
-// addDrive examines a directory, and unless this is a dry run, leaves a drive open in it. Once ctx has
-// ended it begins nothing, so a drive that responds late does not surprise an operator who has given up.
-func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (d admin.AddedDrive, err error) {
+// addDrive validates req.Dir. Unless req is a dry run, it then opens the drive in that directory, or creates a new
+// drive there. It does not start to open or create a drive after ctx has ended. Otherwise a slow drive could be
+// added after the operator's command has already failed.
+func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.AddedDrive, err error) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
 	if err != nil {
-		return d, err
+		return added, err
 	}
 	space, err := cmp.Or[vfs.FS](dm.cfg.FS, vfs.OS{}).Space(req.Dir)
 	if err != nil {
-		return d, err
+		return added, err
 	}
-	d = admin.AddedDrive{
+	added = admin.AddedDrive{
 		ID: found.ID, Node: dm.open.View.Ref(dm.cfg.Self), Dir: req.Dir, Existing: !found.ID.IsZero(),
 		CapacityBytes: space.Capacity, FreeBytes: max(0, space.Free-layout.FixedReserve(space.Capacity)),
 	}
-	if !d.Existing {
-		d.Warnings = dm.sharingWarnings(req)
+	if !added.Existing {
+		added.Warnings = dm.sharingWarnings(req)
 	}
 	if _, open := dm.Get(found.ID); !open && !req.DryRun {
 		if ctx.Err() != nil {
-			return d, errAskAgain
+			return added, errAskAgain
 		}
-		if d.Existing {
+		if added.Existing {
 			found = cfg.Open(found)
 		} else {
 			found = cfg.Create(req.Dir, req.Replaces)
 		}
 		if err := dm.useDrive(found); err != nil {
-			return d, datadir.ExplainAccess(req.Dir, err)
+			return added, datadir.ExplainAccess(req.Dir, err)
 		}
-		d.ID = found.ID
+		added.ID = found.ID
 	}
 	if !req.DryRun && dm.cfg.Dir.WriteTrace() != nil {
-		d.Warnings = append(d.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
+		added.Warnings = append(added.Warnings, "the node cannot write its marker file beside the data directory; if you lose that directory, add "+req.Dir+" to store_dirs before you recover the node")
 	}
-	return d, nil
+	return added, nil
 }
 
-// sharingWarnings says with what a new drive would fail together.
+// sharingWarnings returns a warning if the new drive would share a file system with the data directory, or a disk
+// with another drive, because the two would then fail together.
 func (dm *Manager) sharingWarnings(req AddRequest) []string {
 	if !datadir.OnOtherDrive(req.Dir, dm.cfg.DataDir) {
 		return []string{req.Dir + " is on the same file system as the data directory, so they would fail together"}
@@ -130,7 +137,9 @@ func (dm *Manager) sharingWarnings(req AddRequest) []string {
 	return nil
 }
 
-// examineDir returns the node's drive in a directory, or the zero ID if a new one can be made there.
+// examineDir checks that req.Dir can be used. If the directory already holds a drive of this node, examineDir
+// returns that drive. If a new drive can be created there, the result has a zero ID. If a drive is open at that
+// path but the directory no longer holds it, examineDir closes that drive.
 func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found datadir.Store, err error) {
 	switch info, err := os.Stat(req.Dir); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -141,9 +150,9 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 		return found, errors.New("it is not a directory; create a file system on the drive, mount it, and give the mount point")
 	}
 	found = cfg.Identify(req.Dir)
-	if s, open := dm.table.list().openIn(req.Dir); open && s.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
-		s.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // its own check may hang on the old mount
-		dm.closeDrive(s, *s.gone.Load())
+	if d, open := dm.table.list().openIn(req.Dir); open && d.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
+		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // Drive.checkPresence may be blocked on the old mount
+		dm.closeDrive(d, *d.gone.Load())
 	}
 	if found.Err == nil {
 		return found, dm.checkExisting(found, req)
@@ -152,8 +161,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 		return found, datadir.ExplainAccess(req.Dir, found.Err)
 	}
 	drive := datadir.NewDrive{Dir: req.Dir, Replaces: req.Replaces, AllowUnmounted: req.AllowUnmounted}
-	for _, s := range dm.List() {
-		drive.Others = append(drive.Others, s.realDir)
+	for _, d := range dm.List() {
+		drive.Others = append(drive.Others, d.realDir)
 	}
 	if len(drive.Others) >= cluster.MaxCompactStores {
 		return found, fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
@@ -161,10 +170,11 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	return found, cfg.CheckNew(drive)
 }
 
-// checkExisting returns nil if a request can go on with a drive that the node already has.
+// checkExisting returns nil if req can proceed although its directory already holds found, which is a drive of
+// this node. This is the normal case for a repeated request.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
-	s, open := dm.Get(found.ID)
+	d, open := dm.Get(found.ID)
 	switch {
 	case found.ID == req.Replaces:
 		return fmt.Errorf(`it still holds drive %s. Mount the new drive at another path; or run "partctl drive replace %[1]s", unmount the old drive, mount the new one, and run this command again`, found.ID)
@@ -172,20 +182,21 @@ func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 		return fmt.Errorf(`it holds drive %s, which is marked dead. Mount an empty drive there, or return this one to service with "partctl drive in %[1]s"`, found.ID)
 	case !req.Replaces.IsZero() && dm.cfg.Dir.Identity().Known(found.ID).Replaces != req.Replaces:
 		return fmt.Errorf(`it holds drive %s, which is already in use. To retire drive %s without another new drive, use "partctl drive drain" or "partctl drive replace" without --with`, found.ID, req.Replaces)
-	case open && s.realDir != vfs.Resolve(req.Dir):
-		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(s.Dir))
+	case open && d.realDir != vfs.Resolve(req.Dir):
+		return fmt.Errorf("it holds drive %s, which is open in %s", found.ID, terminal.Word(d.Dir))
 	case !open && len(dm.List()) >= cluster.MaxCompactStores:
 		return fmt.Errorf("a node can have at most %d drives; remove one first", cluster.MaxCompactStores)
 	}
 	return nil
 }
 
-// stateOfOwn returns the state of one of this node's drives, without the delay of gossip.
-func (dm *Manager) stateOfOwn(id layout.StoreID) admin.StoreState {
-	switch s, open := dm.Get(id); {
-	case !open || s.absence() != nil:
+// localState returns the state of one of this node's drives. It checks the drive directly, because the state in
+// gossip can be out of date.
+func (dm *Manager) localState(id layout.StoreID) admin.StoreState {
+	switch d, open := dm.Get(id); {
+	case !open || d.absence() != nil:
 		return admin.StoreDown
-	case s.Fenced() != nil:
+	case d.Fenced() != nil:
 		return admin.StoreFenced
 	}
 	return admin.StoreUp
