@@ -14,7 +14,8 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Of asks a node for what only it knows.
+// Of returns the Report of the node with the given ID. It calls that node over the network, unless the ID is this
+// node's own.
 func (cl *Cluster) Of(ctx context.Context, id layout.NodeID) (Report, error) {
 	if id == cl.cfg.Self {
 		return cl.Own(), nil
@@ -22,7 +23,7 @@ func (cl *Cluster) Of(ctx context.Context, id layout.NodeID) (Report, error) {
 	return calls.Ask[Report](ctx, cl.cfg.Calls, id, calls.Status, struct{}{})
 }
 
-// Try returns the status of a node, or nil if it does not respond within calls.StatusTimeout.
+// Try is like Of, but returns nil if the call fails or takes longer than calls.StatusTimeout.
 func (cl *Cluster) Try(ctx context.Context, id layout.NodeID) *Report {
 	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 	defer cancel()
@@ -34,13 +35,15 @@ func (cl *Cluster) Try(ctx context.Context, id layout.NodeID) *Report {
 	return &s
 }
 
-// ClockOf asks a node for the time on its clock.
+// ClockOf returns the current time on the wall clock of a node. The time is zero if the node runs an old release
+// that does not report it.
 func (cl *Cluster) ClockOf(ctx context.Context, node layout.NodeID) (time.Time, error) {
 	s, err := cl.Of(ctx, node)
 	return s.Clock, err
 }
 
-// DrivesOf implements membership.DriveLister.
+// DrivesOf returns the ID and directory of each drive of a node. It returns nil if the node does not respond or
+// reports no drives. It implements membership.DriveLister.
 func (cl *Cluster) DrivesOf(ctx context.Context, node layout.NodeID) *[]datadir.PeerDrive {
 	s := cl.Try(ctx, node)
 	if s == nil || len(s.Stores) == 0 {
@@ -55,8 +58,8 @@ func (cl *Cluster) DrivesOf(ctx context.Context, node layout.NodeID) *[]datadir.
 	return &drives
 }
 
-// OtherKeyUsers lists the members that do not say that they seal with the key that this
-// node seals with.
+// OtherKeyUsers returns the members that encrypt new secrets with a different key-encryption key than this node
+// does. Members that do not respond are included, because their key is unknown.
 func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 	servers := cl.open.Registry.Status().Servers
 	same := fanout.Map(servers, func(server metadata.Server) bool {
@@ -71,8 +74,12 @@ func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 	return others
 }
 
-// RestoreHeld reports whether any node has the hold that follows a restore. The others are asked
-// because a node that has joined since has no hold of its own, and may lead.
+// RestoreHeld reports whether a restore hold is in effect in the registry or on any node that responds. A restore
+// hold stops the deletion of data after the registry was restored from a backup, until an operator releases the
+// hold.
+//
+// Checking only this node would not be enough: a node that joined after the restore has no hold of its own, and
+// can become the leader.
 func (cl *Cluster) RestoreHeld(ctx context.Context) bool {
 	if cl.cfg.Dir.Identity().RestoreHold || holds.VersionsHeld(cl.open.Registry) {
 		return true

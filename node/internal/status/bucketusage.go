@@ -19,25 +19,29 @@ import (
 )
 
 const (
-	quotaWarnAt  = 0.8 // fraction of a limit at which an event is recorded
-	quotaRearmAt = 0.7 // usage must fall below this before the next event
+	quotaWarnAt  = 0.8 // fraction of a quota at which a warning event is recorded
+	quotaRearmAt = 0.7 // fraction below which usage must fall before the quota is warned about again
 
-	// maxQuotaMetrics bounds the number of series: only the fullest quotas are exported.
+	// maxQuotaMetrics limits the number of Prometheus series: only this many quotas are exported, the fullest
+	// first.
 	maxQuotaMetrics = 250
-	// maxBucketMetrics does the same for buckets: only the largest are exported.
+	// maxBucketMetrics limits the per-bucket series in the same way: only the largest buckets are exported.
 	maxBucketMetrics = 100
 )
 
-// usageReport is what the usage metrics export.
+// usageReport is the usage of buckets and quotas that WatchUsage last read. usageGauges exports it.
 type usageReport struct {
 	manage.Usage
-	largest []string // the buckets that get their own metrics
+	largest []string // names of the buckets that have their own metrics
 }
 
-// WatchUsage reads usage for the metrics and warns of nearly full quotas, while this node leads.
+// WatchUsage runs until ctx ends. While this node is the leader, it periodically reads the usage of all buckets
+// and quotas for the metrics, and records a warning event for each quota that has become nearly full.
 func (cl *Cluster) WatchUsage(ctx context.Context) error {
-	var warned quotaWarnings      // nil: this node does not lead
-	var budget events.HourlyQuota // clients control usage, and must not push other events out of the registry
+	var warned quotaWarnings // nil until this node, as the leader, has read the earlier warnings
+	// The registry keeps a limited number of events. The budget stops clients from evicting other events by
+	// causing many warnings.
+	var budget events.HourlyQuota
 	reset := func() {
 		warned = nil
 		cl.bucketUsage.Store(nil)
@@ -78,10 +82,12 @@ func largestBuckets(usages map[string]metadata.Usage) []string {
 	return names[:min(len(names), maxBucketMetrics)]
 }
 
-// quotaWarnings is the set of quotas whose warning still holds.
+// quotaWarnings is the set of quotas that have been warned about, and whose usage has not fallen below
+// quotaRearmAt since.
 type quotaWarnings map[admin.QuotaSubject]bool
 
-// recordedWarnings returns the nearly full quotas that an earlier leader has warned of.
+// recordedWarnings returns the quotas that are nearly full and already have a warning in events. A new leader uses
+// it to avoid repeating the warnings of the previous leader.
 func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quotaWarnings {
 	subjects := map[string]bool{}
 	for _, e := range events {
@@ -98,8 +104,8 @@ func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quota
 	return warned
 }
 
-// update calls warn for each quota that has become nearly full, and returns the new set. If warn
-// returns false, the next update calls it again.
+// update calls warn for each quota that is nearly full and not in w, and returns the new set. If warn returns
+// false, the quota is not added, so the next update calls warn for it again.
 func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
 	next := quotaWarnings{}
 	for _, q := range quotas {
@@ -110,7 +116,8 @@ func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaS
 	return next
 }
 
-// quotaVerb separates the subject of a warning from its figures.
+// quotaVerb follows the quota's label in the text of a warning. recordedWarnings splits the text at it to recover
+// the label.
 const quotaVerb = " uses "
 
 func quotaLabel(q admin.QuotaStatus) string { return fmt.Sprintf("%s %q", q.Kind(), q.Name()) }
@@ -129,7 +136,8 @@ func quotaWarning(q admin.QuotaStatus) string {
 	return quotaLabel(q) + quotaVerb + q.Percent() + " of its quota: " + strings.Join(figures, ", ")
 }
 
-// usageGauges implements prometheus.Collector. Only the leader exports them.
+// usageGauges is a prometheus.Collector for the usage of buckets and quotas. It exports nothing unless this node
+// is the leader.
 type usageGauges struct{ cluster *Cluster }
 
 var (

@@ -22,7 +22,7 @@ func TestQuotaWarningsDoNotRepeat(t *testing.T) {
 	for _, percent := range []int64{79, 80, 100, 75, 81, 69, 75, 85, 86, 87} {
 		warned = warned.update([]admin.QuotaStatus{quotaAt("b", percent)}, func(q admin.QuotaStatus) bool {
 			warnedAt = append(warnedAt, q.UsedBytes)
-			return q.UsedBytes != 85 // no event could be recorded
+			return q.UsedBytes != 85 // at 85%, simulate a failure to record the event
 		})
 	}
 	if want := []int64{80, 85, 86}; !slices.Equal(warnedAt, want) {

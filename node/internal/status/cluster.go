@@ -15,14 +15,16 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// Status describes the cluster as this node sees it.
+// Status returns the status of the whole cluster as this node sees it, for the admin API. It asks every online
+// node for its Report.
 func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	topology, _ := cl.open.Registry.LocalTopology()
 	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
 }
 
-// status adds what nodes said of themselves to what this one knows. The nodes must come from the
-// same topology, or its groups could be healthy while they show a drive that is still needed.
+// status combines the descriptions of the nodes with this node's own state. The caller must have built nodes from
+// the same topology that it passes. Otherwise the result could be inconsistent: it could show all placement groups
+// as healthy, and also a lost drive that a group still needs.
 func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
@@ -49,7 +51,9 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
-	if len(s.Voters) > 1 || len(s.Copies) == 0 { // else FaultTolerance says how to recover from the copy
+	// The Raft majority also limits what the cluster survives. The exception is a single voter whose registry is
+	// copied to other nodes: admin.Status.FaultTolerance then explains how to recover from a copy.
+	if len(s.Voters) > 1 || len(s.Copies) == 0 {
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
 	s.Survives = survives.String()
@@ -121,9 +125,11 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	if cl.cfg.Dir.Identity().Damage != "" && !slices.Contains(s.Damaged, s.Node) {
-		s.Damaged = append(s.Damaged, s.Node) // it does not know the nodes yet, not even itself
+		// A node whose registry is being rebuilt may not be in its own topology yet, so the loop above missed it.
+		s.Damaged = append(s.Damaged, s.Node)
 	}
-	s.Alone = s.Alone || s.OthersDown() && s.Mirror == "" // which the leader finds out with the next write
+	// The leader itself reports Alone only after its next write, so also infer it from the nodes that are down.
+	s.Alone = s.Alone || s.OthersDown() && s.Mirror == ""
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
 	}
@@ -137,8 +143,11 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 	return s
 }
 
-// forTolerance returns a view in which a moving slot counts as lost, unless the registry remembers
-// its first holder. Before version 9, it forgets one that is dead, whose chunks the others may lack.
+// forTolerance returns the view from which fault tolerance is computed.
+//
+// While a slot moves to a new drive, some of its chunks may exist only on the drive that first held it. From
+// cluster version 9 on, the registry remembers that drive, and the view is returned unchanged. Before version 9,
+// the registry forgets the drive once it is marked dead, so the result treats every moving slot as lost.
 func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	if cl.open.Registry.Knows(metadata.Version9) {
 		return view
@@ -156,8 +165,9 @@ func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	return &strict
 }
 
-// withoutIncomplete returns a view in which the drives that lack chunks have failed, as they have for
-// the worst part.
+// withoutIncomplete returns a copy of view without the drives that lack chunks which the cluster needs. For a part
+// whose chunk is missing, such a drive is no better than a failed drive, and fault tolerance is reported for the
+// part that is worst off.
 func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
@@ -171,13 +181,14 @@ func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	return &left
 }
 
-// backsRegistry reports whether the only voter waits for this node's copy of the registry. The
-// registry says that of other nodes only.
+// holdsSecondCopy reports whether a sole voter would rely on this node to store a second copy of acknowledged
+// registry writes. It is computed from the topology because metadata.Server.Backs is set only for other nodes.
 func (cl *Cluster) backsRegistry(t metadata.Topology) bool {
 	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(plan.Candidates(t), func(c layout.Candidate) bool { return c.Node == cl.cfg.Self })
 }
 
-// registryAudit is nil before the first.
+// registryAudit converts the result of the registry's last consistency check for the admin API. It returns nil if
+// there has been no check yet.
 func registryAudit(a metadata.Audit) *admin.RegistryAudit {
 	if a.Index == 0 {
 		return nil
@@ -188,7 +199,8 @@ func registryAudit(a metadata.Audit) *admin.RegistryAudit {
 	}
 }
 
-// digest is nil before the first.
+// digest converts the latest registry digest for the admin API. A digest is a hash of the registry's rows, which
+// nodes compare to detect diverged copies. It returns nil if there is no digest yet.
 func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
 	if d.Index == 0 {
 		return nil
@@ -202,22 +214,25 @@ func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
 
 func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Started) }
 
-// forecast plans the moves that are left.
+// forecast predicts the slot moves that the leader has yet to make among the drives in f.
 func (cl *Cluster) forecast(f *layout.Fleet, t metadata.Topology) layout.Forecast {
 	return f.Forecast(t.Groups, cl.open.Rebalance)
 }
 
-// usableCache keeps the usable space of a large cluster, so that status can be polled.
+// usableCache holds the last result of Cluster.usable. The result is expensive to compute in a large cluster, and
+// status is polled frequently.
 type usableCache struct {
 	mu     sync.Mutex
 	usable *admin.Usable
 	until  time.Time
 }
 
-// With more than smallCluster groups, a result is kept for forecastRest times as long as it took.
+// In a cluster with more than smallCluster placement groups, the usable space is cached for usableCacheFactor
+// times as long as it took to compute. In a smaller cluster it is not cached.
 const smallCluster, forecastRest = 256, 20
 
-// usable returns nil while the cluster forms.
+// usable estimates how much object data the cluster can store. It returns nil if the cluster has no erasure coding
+// scheme yet, which is the case during bootstrap.
 func (cl *Cluster) usable(t metadata.Topology, nodes []admin.Node) *admin.Usable {
 	if t.Scheme().Data == 0 {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"github.com/partstore/partstore/node/internal/census"
 )
 
-// toleranceGauges implements prometheus.Collector. They are all of one view, so one explains the others.
+// toleranceGauges is a prometheus.Collector for the cluster's fault tolerance. A scrape computes all three gauges
+// from the same view of the cluster, so that they are consistent with each other.
 type toleranceGauges struct {
 	cluster                  *Cluster // nil until the registry is open
 	groups, parts, unreached *prometheus.Desc
@@ -42,7 +43,9 @@ func (g toleranceGauges) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// spaceGauges implements prometheus.Collector. Unlike a sum over the drives, they count shared space once.
+// spaceGauges is a prometheus.Collector for the capacity and free space of the whole cluster. If several drives
+// share a file system or storage pool, these gauges count its space once, whereas a sum of the per-drive gauges
+// would count it for each drive. Only the leader exports them.
 type spaceGauges struct{ cluster *Cluster }
 
 var (

@@ -12,11 +12,15 @@ import (
 	"github.com/partstore/partstore/node/internal/manage"
 )
 
-// maxConsumerMetrics bounds the number of series.
+// maxConsumerMetrics is the maximum number of feed consumers that have metrics. It limits the number of Prometheus
+// series.
 const maxConsumerMetrics = 100
 
-// feedGauges implements prometheus.Collector. Every node computes them from its own rows, so a
-// worker that is stuck or absent shows as lag.
+// feedGauges is a prometheus.Collector for the change feeds. A feed lists the undelivered changes of a bucket, and
+// a consumer delivers them to one notification or replication target.
+//
+// Every node computes the gauges from its own copy of the registry, without asking the consumers. A consumer that
+// is stuck or not running therefore shows up as growing lag.
 type feedGauges struct{ manager *manage.Operator }
 
 var (
@@ -60,8 +64,9 @@ func (g feedGauges) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// exportedConsumers returns the consumers that are furthest behind. A deleted bucket and its
-// successor have the same labels, so they are added up.
+// exportedConsumers returns up to maxConsumerMetrics consumers, those with the most lag first. If a bucket was
+// deleted and created again with the same name, the consumers of both buckets have the same labels. Prometheus
+// rejects duplicate series, so such consumers are merged.
 func exportedConsumers(all []admin.FeedConsumer) (merged []admin.FeedConsumer) {
 	index := map[[3]string]int{}
 	for _, c := range all {

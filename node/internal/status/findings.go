@@ -14,14 +14,15 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// findInterval is how often the leader looks for what is wrong, or more often if the
-// grace is short.
+// findingsInterval is the longest time between the leader's health checks. The checks run more often if OutGrace,
+// the time after which an offline drive is marked out, is short.
 const findInterval = 10 * time.Second
 
-// WatchFindings has events say, while this node leads, what begins to be wrong with the
-// cluster and when it ends.
+// WatchFindings runs until ctx ends. While this node is the leader, it periodically checks the cluster for
+// findings, which are the problems that `partctl health` reports. It stores them for the metrics, and records an
+// event when a finding begins and when it ends.
 func (cl *Cluster) WatchFindings(ctx context.Context) error {
-	var lasting *admin.Lasting // nil: this node does not lead
+	var lasting *admin.Lasting // the findings in progress; nil until this node, as the leader, has read them from the events
 	reset := func() {
 		lasting = nil
 		cl.found.Store(nil)
@@ -29,12 +30,14 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	}
 	interval := findInterval
 	if cl.open.Standalone {
-		interval /= 2 // it asks no other node, and records its first findings before it becomes idle
+		// A standalone node makes no network calls for a check. Checking sooner lets it record its first findings
+		// before it becomes idle.
+		interval /= 2
 	}
 	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, interval), reset, func(ctx context.Context) {
 		s, err := cl.Status(ctx)
-		if err != nil || ctx.Err() != nil { // canceled calls make nodes look unresponsive
-			return // the next look may say more
+		if err != nil || ctx.Err() != nil { // if ctx was canceled, healthy nodes appear unresponsive in s
+			return // try again at the next interval
 		}
 		s.Assess()
 		cl.driveCounts.Store(&s.Stores)
@@ -56,11 +59,11 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	})
 }
 
-// expectedWhileStopped are the findings that stopping a node causes without affecting clients.
+// expectedWhileStopped lists the findings that are a normal result of stopping a node, and do not affect clients.
 var expectedWhileStopped = []string{admin.ReasonNodeDown, admin.ReasonGroupDegraded, admin.ReasonWithoutMargin}
 
-// findingLevel returns the log level for a new finding. plannedStop says that the offline nodes
-// were all shut down gracefully.
+// findingLevel returns the log level for a new finding. plannedStop is true if all offline nodes were shut down
+// gracefully.
 func findingLevel(r admin.Reason, plannedStop bool) slog.Level {
 	switch {
 	case r.Severity == admin.SeverityInfo, r.Code == admin.ReasonDriveUnchecked, plannedStop && slices.Contains(expectedWhileStopped, r.Code):
@@ -71,7 +74,7 @@ func findingLevel(r admin.Reason, plannedStop bool) slog.Level {
 	return slog.LevelWarn
 }
 
-// plannedStop reports whether some members are offline and all of these were shut down gracefully.
+// plannedStop reports whether at least one member is offline, and every offline member was shut down gracefully.
 func (cl *Cluster) plannedStop() bool {
 	stopped := false
 	for _, s := range cl.open.Registry.Status().Servers {
@@ -85,8 +88,9 @@ func (cl *Cluster) plannedStop() bool {
 	return stopped
 }
 
-// findingGauge implements prometheus.Collector. The leader shows what is wrong with the
-// cluster, and without a leader every node shows that.
+// findingGauge is a prometheus.Collector with one series for each current finding. Normally only the leader
+// exports findings. Any other node exports them only if it has no leader, cannot connect to the leader, or cannot
+// use its own registry.
 type findingGauge struct {
 	agent   *membership.Agent
 	cluster *Cluster // nil until the registry is open
@@ -110,10 +114,10 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// findings returns what findingGauge exports on a node with an open registry.
+// findings returns the findings that findingGauge exports on a node with an open registry.
 func (cl *Cluster) findings() []admin.Reason {
 	switch s, found := cl.open.Registry.Status(), cl.found.Load(); {
-	case s.CutOff: // it does not lead, so it has no other findings
+	case s.CutOff: // this node cannot connect to the leader; as a follower, it has no other findings
 		return []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
 	case s.Leader.IsZero():
 		return []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}

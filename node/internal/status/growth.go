@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/node/internal/statefile"
 )
 
-// usage is how many bytes all object versions of the cluster had, now and then; oldest first. It
-// is taken from the registry, so chunks that move between drives are no growth.
+// usageHistory is a series of samples of the total size of all object versions in the cluster, oldest first. It is
+// used to estimate how fast the drives fill up. The sizes come from the registry and not from the drives, so
+// chunks that are being copied between drives do not appear as growth.
 type usage []usageAt
 
 type usageAt struct {
@@ -21,13 +22,13 @@ type usageAt struct {
 }
 
 const (
-	usageFile = "usage.json" // in the data directory
+	usageFile = "usage.json" // stores the usageHistory, in the node's data directory
 	day       = 24 * time.Hour
 	usageKept = 14 * day
 )
 
-// WatchGrowth notes the usage until ctx ends. So that an idle disk can sleep, it saves the history only
-// at shutdown, and at most hourly if the usage has changed.
+// WatchGrowth adds samples to the usage history until ctx ends. It saves the history when it returns. Before that,
+// it saves at most once an hour and only if the usage has changed, so that an idle disk can spin down.
 func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 	file := filepath.Join(cl.cfg.DataDir, usageFile)
 	kept := statefile.Load[usage](cl.cfg.Logger, file)
@@ -51,7 +52,7 @@ func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 		}
 		buckets, err := cl.open.Registry.Usages(ctx)
 		if err != nil {
-			return nil // it stays due
+			return nil // the sample is still due, so the next tick tries again
 		}
 		for _, bucket := range buckets {
 			now.Bytes += bucket.Bytes + bucket.NoncurrentBytes
@@ -72,7 +73,7 @@ func (u usage) last() usageAt {
 	return u[len(u)-1]
 }
 
-// span is from the first entry to the last.
+// span returns the time between the first and the last sample.
 func (u usage) span() time.Duration {
 	if len(u) == 0 {
 		return 0
@@ -80,13 +81,14 @@ func (u usage) span() time.Duration {
 	return u[len(u)-1].Time.Sub(u[0].Time)
 }
 
-// due reports whether it is time for another entry: each hour, and sooner while there are few.
+// due reports whether it is time for another sample. Samples are an hour apart, or a quarter of the history's span
+// if that is shorter, so that a new cluster gets an estimate quickly.
 func (u usage) due(now time.Time) bool {
 	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
 }
 
-// with returns u with a last entry, and without those that are too old or, by a clock that was
-// wrong, not older.
+// with returns a copy of u with last appended. It drops samples that are older than usageRetention. It also drops
+// samples that are not older than last, which exist if the clock was set back.
 func (u usage) with(last usageAt) usage {
 	return append(slices.DeleteFunc(slices.Clone(u), func(e usageAt) bool {
 		age := last.Time.Sub(e.Time)
@@ -94,8 +96,8 @@ func (u usage) with(last usageAt) usage {
 	}), last)
 }
 
-// growth is the slope from the first entry to the last, on drives that take so many bytes for
-// one of an object.
+// growth returns the average rate at which drive usage grew between the first and the last sample. overhead is the
+// number of bytes that the drives store for each byte of object data.
 func (u usage) growth(overhead float64) admin.Growth {
 	if u.span() <= 0 {
 		return admin.Growth{}

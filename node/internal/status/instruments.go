@@ -14,10 +14,11 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// Instruments record a node's client requests and latencies. They are safe for concurrent use.
+// Instruments records metrics as events happen on a node: client requests, and the latency of drives, other nodes
+// and the registry. It is safe for concurrent use.
 type Instruments struct {
-	Tap  traffic.Tap  // for partctl trace and top
-	Hour traffic.Hour // for the overview
+	Tap  traffic.Tap  // passes live requests to `partctl trace` and `partctl top`
+	Hour traffic.Hour // per-minute request statistics of the last hour, for the status page
 
 	node      string
 	registry  *prometheus.Registry
@@ -30,7 +31,7 @@ type Instruments struct {
 	latencies latencies
 }
 
-// NewInstruments returns the instruments of the node with the given name.
+// NewInstruments returns the Instruments for the node with the given name.
 func NewInstruments(node string) *Instruments {
 	m := &Instruments{
 		node:     node,
@@ -85,17 +86,19 @@ func (m *Instruments) Request(a *dialect.Access) {
 	m.Tap.Add((*traffic.Request)(a))
 }
 
-// PeerObserver returns a function that records the latency of requests to other nodes.
+// PeerObserver returns a function that records the latency of a request to another node. Its argument do names the
+// kind of operation, and becomes the value of the metric's "do" label.
 func (m *Instruments) PeerObserver() func(do string, took time.Duration) {
 	return observer(m.latencies.peers)
 }
 
-// RegistryObserver returns a function that records the latency of the registry.
+// RegistryObserver is like PeerObserver, but for operations of the registry (the metadata store).
 func (m *Instruments) RegistryObserver() func(do string, took time.Duration) {
 	return observer(m.latencies.registry)
 }
 
-// DriveObserver returns a function that records the latency of one drive.
+// DriveObserver is like PeerObserver, but for operations of the drive with the given ID and directory. The
+// returned function also passes each operation to m.Tap.
 func (m *Instruments) DriveObserver(id layout.StoreID, dir string) func(do string, took time.Duration) {
 	measure := observer(m.latencies.stores.MustCurryWith(prometheus.Labels{"store": id.String()}))
 	return func(do string, took time.Duration) {
@@ -104,27 +107,29 @@ func (m *Instruments) DriveObserver(id layout.StoreID, dir string) func(do strin
 	}
 }
 
-// latencies are how long a node waits for its drives, its peers and the registry.
+// latencies holds the histograms of how long a node waits for its drives (stores), for other nodes (peers) and for
+// the registry.
 type latencies struct {
 	stores, peers, registry *prometheus.HistogramVec
 }
 
 func newLatencies(r prometheus.Registerer) latencies {
 	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
-		// From a read out of the page cache to 13 s, by when every timeout has struck.
+		// The buckets range from 0.1 ms, for a read from the page cache, to 13 s, by which time these operations
+		// have timed out.
 		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18)}, labels)
 		r.MustRegister(h)
 		return h
 	}
 	return latencies{
 		stores: histogram("partstore_store_duration_seconds", "Drive latency: to read blocks of a chunk, including page cache hits (read), and to sync new chunks (sync).", "store", "do"),
-		// No label for the peer: that would be a million histograms in a cluster of a thousand nodes.
+		// There is no label for the peer, because a cluster of 1,000 nodes would then export a million histograms.
 		peers:    histogram("partstore_peer_duration_seconds", "Latency of other nodes, including failures: to respond to a call (call), to start reading a chunk (read), and to commit a chunk (commit).", "do"),
 		registry: histogram("partstore_registry_duration_seconds", "Registry latency: to commit a command (commit) or confirm a read (read), including the round trip to the leader, and to append to this node's log in data_dir (log).", "do"),
 	}
 }
 
-// observer feeds a histogram whose only open label is "do".
+// observer returns a function that records a duration in h. All labels of h except "do" must already have values.
 func observer(h prometheus.ObserverVec) func(do string, took time.Duration) {
 	return func(do string, took time.Duration) { h.WithLabelValues(do).Observe(took.Seconds()) }
 }

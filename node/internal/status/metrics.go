@@ -13,14 +13,15 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// Metrics returns the metrics of a node that has not opened its registry. It has the same gauges and
-// counters as a running node; those that need the registry are 0.
+// Metrics returns the metrics of a node that has not opened its registry (the metadata store). The gauges and
+// counters that need the registry report 0. The metrics of individual drives, bucket usage, change feeds and
+// cluster space are absent.
 func (rp *Reporter) Metrics() prometheus.Gatherer { return newMetrics(rp, nil) }
 
 // Metrics returns all metrics of the node. docs/reference/metrics.md is generated from their help texts.
 func (cl *Cluster) Metrics() prometheus.Gatherer { return newMetrics(cl.Reporter, cl) }
 
-// newMetrics takes a nil Cluster for a node that has not opened its registry.
+// newMetrics builds the metrics for both Metrics methods. cl is nil if the node has not opened its registry.
 func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
 	own := &metrics{registry: registry}
@@ -35,10 +36,11 @@ func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	return prometheus.Gatherers{rp.cfg.Instruments.registry, registry}
 }
 
-// metrics adds gauges and counters to a registry. Their functions are called at each scrape.
+// metrics adds gauges and counters to a Prometheus registry. Each metric has a value function, which is called at
+// every scrape.
 type metrics struct {
 	registry *prometheus.Registry
-	zero     bool // report 0, and no drives, instead of calling the functions
+	zero     bool // if true, the value functions are never called: metrics report 0, and per-drive gauges are omitted
 }
 
 func (m *metrics) gauge(name, help string, value func() float64) {
@@ -59,7 +61,7 @@ func (m *metrics) counter(name, help string, value func() int64) {
 	m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 }
 
-// addNode adds the metrics that need no registry.
+// addNode adds the metrics that are available before the node has opened its registry.
 func (m *metrics) addNode(rp *Reporter) {
 	m.gauge("partstore_http_in_flight", "Client requests in progress.", func() float64 { return float64(rp.cfg.Servers.InFlight()) })
 	m.counter("partstore_access_log_lost_total", "Access log lines dropped because they arrived faster than they could be written.", rp.cfg.AccessLog.Lost)
@@ -84,7 +86,8 @@ func (m *metrics) payloadMemory(rp *Reporter) {
 	}
 }
 
-// addCluster adds the metrics that need the registry.
+// addCluster adds the metrics that need an open registry. cl may be nil if m.zero is true, so only the value
+// functions may dereference it.
 func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_registry_applied_index", "Highest Raft log index that this node has applied.", func() float64 {
 		return float64(cl.open.Registry.Status().AppliedIndex)
@@ -116,7 +119,7 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	})
 	m.ofStores(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *drives.Drive) float64 { return float64(cl.open.Drives.Space(s).FreeBytes) })
 	m.ofStores(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *drives.Drive) float64 {
-		space, _ := s.LastSpace() // 0 if it is not known, as the room is
+		space, _ := s.LastSpace() // on an error the capacity is reported as 0, like the free space
 		return float64(space.CapacityBytes)
 	})
 	m.ofStores(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *drives.Drive) float64 { return float64(s.Usage().LiveBytes) })
@@ -216,7 +219,7 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	}
 }
 
-// healLimits adds a gauge for each thing that can limit healing.
+// addHealLimits adds one series for each factor that can limit the speed of healing.
 func (m *metrics) healLimits(cl *Cluster) {
 	for limit := repair.LimitPaused; limit <= repair.LimitHardware; limit++ {
 		m.labeledGauge("partstore_heal_limited", "1 for what limits healing, moves and re-encoding on this node now: paused, bandwidth, concurrency, clients, memory or hardware. All are 0 if there is no such work.",
@@ -229,15 +232,16 @@ func (m *metrics) healLimits(cl *Cluster) {
 	}
 }
 
-// ofStores adds a gauge with a value for each open store of the node.
+// driveGauge adds a gauge that has one series for each open drive of this node.
 func (m *metrics) ofStores(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
 	if !m.zero {
 		m.registry.MustRegister(storeGauge{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
 	}
 }
 
-// sumOfStores adds up a counter of the node's stores. One that was closed keeps its last value, so
-// that the sum never falls.
+// sumOverDrives returns a function that sums a counter over the drives of this node. A drive that has been closed
+// still contributes its last value, because a Prometheus counter must never decrease. The weak pointers allow
+// closed drives to be garbage-collected.
 func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
 	var mu sync.Mutex
 	last := map[weak.Pointer[drives.Drive]]int64{}
@@ -254,7 +258,7 @@ func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
 	}
 }
 
-// storeGauge implements prometheus.Collector.
+// driveCollector is a prometheus.Collector that calls value for each open drive.
 type storeGauge struct {
 	drives *drives.Set
 	desc   *prometheus.Desc

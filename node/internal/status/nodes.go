@@ -19,12 +19,14 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// Nodes describes every node that the registry knows. It asks each online node for its Report.
+// Nodes describes every node in the registry, sorted by name, for the admin API. It asks each online node for its
+// Report.
 func (cl *Cluster) Nodes(ctx context.Context) []admin.Node {
 	topology, _ := cl.open.Registry.LocalTopology()
 	return cl.nodesIn(ctx, topology)
 }
 
+// nodesIn is like Nodes, but describes the nodes of the given topology.
 func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []admin.Node {
 	reg := cl.open.Registry.Status()
 	slots, now := plan.CountSlots(topology), cl.open.Clock.Now()
@@ -59,6 +61,7 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 	return nodes
 }
 
+// storeState returns the state of a drive according to gossip. A state of 0 means that the node does not announce the drive.
 func storeState(alive bool, m cluster.Member, id layout.StoreID) admin.StoreState {
 	switch state := m.StoreState(id); {
 	case !alive || state == 0:
@@ -84,11 +87,11 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 	}
 }
 
-// askStatus fills in what only the node itself knows; a node that does not
-// answer leaves the gaps.
+// askStatus asks a node for its Report, and copies the contents into node. If the node does not respond, those
+// fields stay empty, and its drives are marked as unchecked, meaning that they may lack chunks.
 func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	s := cl.Try(ctx, node.ID)
-	for i := range node.Stores { // gossip can still call the drives of a hung or restarting node up
+	for i := range node.Stores { // gossip may still report the drives of a hung or restarting node as up
 		node.Stores[i].Unchecked = node.Stores[i].State != admin.StoreDown && (s == nil || len(s.Stores) == 0 && s.FreeBytes == 0)
 	}
 	if s == nil {
@@ -117,7 +120,9 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.Addresses.Gossip = calls.WithPort(node.Addresses.Peer, s.GossipPort)
 	node.Addresses.S3 = reachableAt(s.S3Listen, node.Addresses.Peer)
 	if len(s.Stores) == 0 && s.FreeBytes == 0 {
-		s.FreeBytes = -1 // it starts, or waits for a newer program, and has not looked
+		// Report the free space as unknown. The node has not opened its drives, because it is starting or needs a
+		// newer binary.
+		s.FreeBytes = -1
 	}
 	for i := range node.Stores {
 		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = s.FreeBytes, node.Freed, node.Scrub
@@ -125,7 +130,7 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	for _, told := range s.Stores {
 		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == told.ID })
 		if i < 0 {
-			if told.Fault != "" { // else this node has not heard of it yet
+			if told.Fault != "" { // without a fault, it is a new drive that is not in this node's topology yet
 				node.Refused = append(node.Refused, admin.RefusedDir{Dir: told.Dir, Fault: told.Fault})
 			}
 			continue
@@ -134,17 +139,18 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
 		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
 		x.UncompactedBytes = told.UncompactedBytes
-		if told.MissingSeconds > 0 { // its free space is that of the file system below the mount point
+		if told.MissingSeconds > 0 { // the drive is not mounted, so FreeBytes describes the file system that contains the mount point
 			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
 		} else {
 			x.CapacityBytes = max(cmp.Or(told.CapacityBytes, x.CapacityBytes), x.FreeBytes)
 		}
-		// Gossip may not know yet that the drive is missing.
+		// A missing drive counts as unchecked while gossip still reports it as up.
 		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
 	}
 }
 
-// reachableAt returns the address of a listener. If it listens on all interfaces, the host is that of peerAddr.
+// reachableAt returns the address at which another node's listener can be reached. If the listener is bound to all
+// interfaces, the result has the host of peerAddr and the port of the listener.
 func reachableAt(listener, peerAddr string) string {
 	if at, err := netip.ParseAddrPort(listener); err == nil && at.Addr().IsUnspecified() {
 		return calls.WithPort(peerAddr, int(at.Port()))
@@ -152,7 +158,8 @@ func reachableAt(listener, peerAddr string) string {
 	return listener
 }
 
-// addHardware adds what a node has last reported.
+// addHardware fills in the host and the volumes from the node's most recent Report. That information stays
+// available while the node is offline.
 func (cl *Cluster) addHardware(node *admin.Node) {
 	reported, _ := cl.hardware.Load(node.ID)
 	h, _ := reported.(drives.Hardware)
@@ -164,7 +171,8 @@ func (cl *Cluster) addHardware(node *admin.Node) {
 	}
 }
 
-// MembersAndNodes lists the members, and the nodes from which their state was taken.
+// MembersAndNodes returns the members of the registry's Raft group. It also returns the result of Nodes, from
+// which it took each member's liveness and applied index.
 func (cl *Cluster) MembersAndNodes(ctx context.Context) (admin.MemberList, []admin.Node, error) {
 	m, err := cl.open.Member.List(ctx)
 	if err != nil {

@@ -10,11 +10,12 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// witnesses is how many other nodes are asked where they last saw the offline nodes.
+// lastSeenPeers is the maximum number of other nodes that LastSeen asks.
 const witnesses = 3
 
-// LastSeen returns the latest record of each offline node. While a member of the registry is
-// down it also asks a few other nodes, because this one may have been offline or not yet joined.
+// LastSeen returns, for each offline node, the most recent record of when and at which address it was seen. Every
+// node keeps such records. If any member is offline, LastSeen also asks a few other nodes for their records,
+// because this node may itself have been offline, or not yet a member, when that member was last online.
 func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
 	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, false
 	for _, node := range cl.open.View.Nodes() {
@@ -40,7 +41,8 @@ func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer 
 	return latest
 }
 
-// Locate adds to a node that is down where it was last seen.
+// Locate copies the last known address, time and drive directories of an offline node from last into node. It does
+// nothing if the node is online.
 func Locate(node *admin.Node, last datadir.Peer) {
 	if node.Alive {
 		return

@@ -16,15 +16,18 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// nodeFigures is what a node adds to an overview, besides its status. Nodes ask each other for
-// that all the time, and for this only while somebody looks.
+// nodeFigures holds the statistics that one node contributes to Overview. They are not part of Report because
+// nodes request Reports constantly, whereas these statistics are needed only while an operator has the overview
+// open.
 type nodeFigures struct {
 	Node    layout.NodeID   `json:"node"` // earlier releases omit it
 	Minutes traffic.Minutes `json:"minutes"`
 	Heal    census.Progress `json:"heal"`
-	Chunks  int64           `json:"chunk_bytes"` // on its stores
+	Chunks  int64           `json:"chunk_bytes"` // total size of the chunks on the node's drives
 }
 
+// HandleFigures serves calls.Figures, which Overview sends to every node. It also makes this node count its parts
+// more often, so that the progress of healing stays current while an operator is watching.
 func (cl *Cluster) HandleFigures(context.Context, layout.NodeID, struct{}) (nodeFigures, error) {
 	cl.open.Census.Watched()
 	heal, _ := cl.open.Census.Backlog()
@@ -35,11 +38,12 @@ func (cl *Cluster) HandleFigures(context.Context, layout.NodeID, struct{}) (node
 	return f, nil
 }
 
-// Overview returns the figures of the status page and of the console's overview.
+// Overview collects the data for the status page and for the overview page of the web console: the cluster's
+// status, traffic, growth and background work.
 func (cl *Cluster) Overview(ctx context.Context) (look admin.Look) {
 	var figures []nodeFigures
 	var asked sync.WaitGroup
-	asked.Go(func() { // who is silent shows in Nodes
+	asked.Go(func() { // errors are ignored, because look.Nodes shows which nodes do not respond
 		figures, _ = calls.Question[struct{}, nodeFigures]{Service: calls.Figures, Local: cl.HandleFigures, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, cl.open.View.Nodes(), struct{}{})
 	})
 	asked.Go(func() { look.Stored = cl.totalUsage(ctx) })
@@ -64,7 +68,7 @@ func (cl *Cluster) Overview(ctx context.Context) (look admin.Look) {
 	return look
 }
 
-// s3Endpoint returns the URL at which clients reach this node's S3 API, or "" if that is off.
+// s3Endpoint returns the URL at which clients reach this node's S3 API, or "" if the S3 API is disabled.
 func (cl *Cluster) s3Endpoint() string {
 	host, port, err := net.SplitHostPort(cl.cfg.Servers.Addrs().S3)
 	if err != nil {
@@ -82,7 +86,8 @@ func (cl *Cluster) s3Endpoint() string {
 	return "http://" + net.JoinHostPort(host, port)
 }
 
-// totalUsage adds up the counters of the buckets. It returns nil if the registry does not respond soon.
+// totalUsage sums the usage of all buckets. It returns nil if the registry does not respond within
+// calls.StatusTimeout.
 func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
 	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 	defer cancel()
@@ -101,8 +106,11 @@ func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
 	return &all
 }
 
-// growth expects new objects to take as many bytes of chunks as those there are: between one
-// copy, and one more for each parity chunk, as small ones do.
+// growth estimates how fast the drives fill up. chunkBytes is the size of all chunks in the cluster.
+//
+// It assumes that new objects have the same storage overhead (chunk bytes per object byte) as the existing
+// objects. The overhead is clamped between 1 and parity+1. The upper limit is the overhead of small objects, which
+// are stored as parity+1 full copies.
 func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
 	u := cl.usage.Load()
 	if u == nil || len(*u) == 0 {
@@ -112,14 +120,17 @@ func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
 	return u.growth(min(max(overhead, 1), float64(scheme.Parity+1)))
 }
 
-// healing is what the healers of all nodes have to do, including the moves that have not begun.
+// healing returns the progress and the estimated remaining time of healing in the whole cluster. The work includes
+// moving slots to other drives, even if a move has not begun yet.
 func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []admin.Node, figures []nodeFigures) admin.Work {
-	policy, _ := cl.open.Registry.RepairPolicy() // without it, the settings apply
+	policy, _ := cl.open.Registry.RepairPolicy() // on an error, the zero policy leaves the node's configured limits in effect
 	w := admin.Work{Kind: "heal", What: "healing", Unit: "bytes", Paused: policy.Paused}
 	fleet, measured := plan.Fleet(t, nodes, cl.open.Census.Tallies()), map[layout.NodeID]float64{}
 	for _, f := range figures {
 		w.Done, measured[f.Node] = w.Done+f.Heal.Done, f.Heal.Rate
-		// A node to which nothing is moving knows better what it lacks. Any of its drives can stand for it.
+		// The forecast below estimates the data of slots that are moving. If no slot is moving to a node, use the
+		// node's own count of the bytes that it lacks. That count covers the whole node, so it is attributed to
+		// the node's first drive.
 		i := slices.IndexFunc(nodes, func(node admin.Node) bool { return node.ID == f.Node && len(node.Stores) > 0 })
 		if i < 0 {
 			w.Left += f.Heal.Left
@@ -135,7 +146,7 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 	if len(forecast.Steps)+len(forecast.Waiting) > 0 || slices.ContainsFunc(plan.NeededGroups(t), layout.Group.AnyUnsettled) {
 		w.Kind, w.What = "move", "moving slots to other drives"
 	}
-	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // slots that fit nowhere have no end
+	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // no time can be estimated while a slot is waiting for a drive that can take it
 		speed := cl.open.Load.Speed(ctx, policy, max(cl.open.View.Current().Holding(), 1))
 		speed.Measured = measured
 		w.SecondsLeft = new(forecast.Seconds(speed))
@@ -143,7 +154,7 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 	return w
 }
 
-// reencoding is what a change of scheme has to do.
+// reencoding returns the progress of re-encoding existing parts after the erasure coding scheme was changed.
 func (cl *Cluster) reencoding(to layout.Scheme) admin.Work {
 	_, p := cl.open.Census.Backlog()
 	return withEnd(admin.Work{
@@ -157,6 +168,8 @@ func (cl *Cluster) healingPaused() bool {
 	return err == nil && policy.Paused
 }
 
+// withTimeLeft returns w with an estimate of the remaining time, given a pace in bytes per second. It makes no
+// estimate if the work is paused or the pace is 0.
 func withEnd(w admin.Work, pace float64) admin.Work {
 	if pace > 0 && !w.Paused {
 		w.SecondsLeft = new(float64(w.Left) / pace)

@@ -7,12 +7,14 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// queues are where requests wait, by what they wait for.
+// queues returns a statistics function for each queue in which client requests wait on this node. The key is what
+// the requests wait for: "memory" for buffers for their bodies, and "turn" for permission to write, because the
+// number of concurrent writes is limited.
 func (rp *Reporter) queues() map[string]func() shares.QueueStats {
 	return map[string]func() shares.QueueStats{"memory": rp.cfg.Memory.Stats, "turn": rp.cfg.Engine.TurnStats}
 }
 
-// queueStatus describes the requests that wait on this node.
+// queueStatus returns the combined statistics of this node's queues.
 func (rp *Reporter) queueStatus() (q admin.Queue) {
 	for _, stats := range rp.queues() {
 		s := stats()
@@ -21,6 +23,7 @@ func (rp *Reporter) queueStatus() (q admin.Queue) {
 	return q
 }
 
+// addQueues adds the metrics of each queue, with the queue's key as the "for" label.
 func (m *metrics) queues(rp *Reporter) {
 	for name, stats := range rp.queues() {
 		labels := prometheus.Labels{"for": name}

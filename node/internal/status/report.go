@@ -13,27 +13,28 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Report is what a node tells its peers of itself when asked.
+// Report is a node's description of its own state. Nodes request it from each other as JSON, and combine the
+// Reports into the status of the cluster. In the field names, a store is a drive.
 type Report struct {
 	AppliedIndex uint64           `json:"applied_index"`
 	Version      string           `json:"version"`
-	FreeBytes    int64            `json:"free_bytes"` // of its first store; older programs have no Stores
+	FreeBytes    int64            `json:"free_bytes"` // free space of the first drive, for old releases that do not know Stores
 	GossipPort   int              `json:"gossip_port"`
 	S3Listen     string           `json:"s3_listen,omitempty"`
-	Clock        time.Time        `json:"clock"`            // the node's wall clock; older programs do not tell
-	Damage       string           `json:"damage,omitempty"` // why it has no whole registry yet
-	Fault        string           `json:"fault,omitempty"`  // of the registry's disk
-	Room         string           `json:"room,omitempty"`   // for the registry, on its disk
-	Mirror       string           `json:"mirror,omitempty"` // of the data directory
+	Clock        time.Time        `json:"clock"`            // the node's wall clock; zero from old releases
+	Damage       string           `json:"damage,omitempty"` // why the node's copy of the registry is incomplete or unusable
+	Fault        string           `json:"fault,omitempty"`  // the error of the disk that stores the registry, if it has failed
+	Room         string           `json:"room,omitempty"`   // free space for the registry: "enough", "low" or "none"
+	Mirror       string           `json:"mirror,omitempty"` // path of the mirror, a copy of the data directory on another drive
 	MirrorFault  string           `json:"mirror_fault,omitempty"`
-	Alone        bool             `json:"alone,omitempty"`   // no other node has all that is in its registry
-	CutOff       bool             `json:"cut_off,omitempty"` // it cannot call the leader
+	Alone        bool             `json:"alone,omitempty"`   // the node is the leader, and no other node has stored all its log entries
+	CutOff       bool             `json:"cut_off,omitempty"` // the node hears from the leader but cannot call it
 	StallSeconds float64          `json:"stall_seconds,omitempty"`
-	OtherHistory string           `json:"other_history,omitempty"` // why the node stands aside
+	OtherHistory string           `json:"other_history,omitempty"` // if the node is quarantined because its metadata has diverged, the reason
 	FreedChunks  int64            `json:"freed_chunks"`
-	Fenced       []layout.StoreID `json:"fenced,omitempty"`   // of its stores
-	Missing      []layout.StoreID `json:"missing,omitempty"`  // that are not open
-	Outdated     string           `json:"outdated,omitempty"` // why the registry needs a newer program
+	Fenced       []layout.StoreID `json:"fenced,omitempty"`   // drives that refuse writes because an fsync failed
+	Missing      []layout.StoreID `json:"missing,omitempty"`  // drives of the node that are not open
+	Outdated     string           `json:"outdated,omitempty"` // why the node needs a newer binary to open its registry
 	FreedBytes   int64            `json:"freed_bytes"`
 	Stores       []drives.Status  `json:"stores,omitempty"`
 
@@ -45,12 +46,14 @@ type Report struct {
 	Certificate *admin.Certificate `json:"certificate,omitempty"`
 	Backup      *admin.Backup      `json:"backup,omitempty"`
 
-	// Of the cluster's version; programs of the first do not tell.
+	// Knows is the highest cluster version that the node's binary supports. Pledged is the node's minimum version:
+	// it has promised never to run a binary that supports less. Holds is true while an operator has blocked
+	// raising that minimum. Releases that support only the first cluster version omit all three.
 	Knows   metadata.Version `json:"knows"`
 	Pledged metadata.Version `json:"pledged"`
 	Holds   bool             `json:"holds,omitempty"`
 
-	Seals string `json:"seals,omitempty"` // which key it seals with
+	Seals string `json:"seals,omitempty"` // ID of the key-encryption key with which the node encrypts new secrets
 
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
@@ -69,7 +72,7 @@ type Report struct {
 	Hardware drives.Hardware `json:"hardware,omitzero"`
 }
 
-// Own returns the report of a node that has not opened its registry.
+// Own returns this node's Report, with only the fields that are known without an open registry.
 func (rp *Reporter) Own() Report {
 	id, agent := rp.cfg.Dir.Identity(), rp.cfg.Agent
 	s := Report{
@@ -85,7 +88,7 @@ func (rp *Reporter) Own() Report {
 	return s
 }
 
-// Own returns this node's full report.
+// Own returns this node's complete Report.
 func (cl *Cluster) Own() Report {
 	reg, freed := cl.open.Registry.Status(), cl.freed()
 	s := cl.Reporter.Own()
@@ -113,7 +116,8 @@ func (cl *Cluster) Own() Report {
 	return s
 }
 
-// Spaces returns, for each drive, the name of the pool of free space that it uses.
+// Spaces returns, for each drive, the name of the file system or storage pool that provides its free space. Drives
+// with the same name share their free space.
 func (s Report) Spaces() map[layout.StoreID]string {
 	Spaces := map[layout.StoreID]string{}
 	for _, d := range s.Hardware.Drives {
@@ -122,7 +126,7 @@ func (s Report) Spaces() map[layout.StoreID]string {
 	return Spaces
 }
 
-// freed is what was freed on this node's stores since it started.
+// freed returns how much garbage collection has freed on this node's open drives since they were opened.
 func (cl *Cluster) freed() (all admin.Amount) {
 	for _, s := range cl.open.Drives.List() {
 		one := s.Freed.Amount()
@@ -131,7 +135,8 @@ func (cl *Cluster) freed() (all admin.Amount) {
 	return all
 }
 
-// scrubbed is how far this node's scrubs have come: as far as the last of them.
+// scrubStatus combines the scrub progress of this node's drives. It sums the counts, and takes the earliest times
+// and the longest period, so the times describe the drive that is furthest behind.
 func (cl *Cluster) scrubbed() (all admin.Scrub) {
 	for i, s := range cl.open.Drives.List() {
 		one := s.ScrubStatus()
@@ -147,7 +152,7 @@ func (cl *Cluster) scrubbed() (all admin.Scrub) {
 	return all
 }
 
-// Backup is nil for a node that makes no backups, or has not opened its registry.
+// Backup returns the state of this node's scheduled registry backups, or nil if the node makes no backups.
 func (cl *Cluster) Backup() *admin.Backup {
 	if cl.open.Backups == nil {
 		return nil

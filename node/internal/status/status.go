@@ -1,8 +1,9 @@
-// Package status produces what the admin API and the metrics report about nodes and the cluster. It
-// reads the node's other components and changes none of them.
+// Package status produces what the admin API and the metrics report about nodes and the cluster. It mostly reads
+// the node's other components. The leader also records events about health problems and nearly full quotas.
 //
-// A Reporter describes a node that has not opened its registry. A Cluster adds what the registry and
-// the other nodes know. Instruments record requests and latencies in both phases.
+// A node starts in two phases, before and after it opens the registry (the Raft-replicated metadata store). In the
+// first phase, a Reporter describes the node. In the second, a Cluster adds what the registry and the other nodes
+// know. Instruments records requests and latencies in both phases.
 package status
 
 import (
@@ -36,12 +37,12 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Config is what a Reporter needs.
+// Config holds the dependencies of a Reporter. All of them exist before the registry is open.
 type Config struct {
 	Self        layout.NodeID
 	Name        string
 	DataDir     string
-	Started     time.Time // when the node started, by Now
+	Started     time.Time // when the node started, according to Now
 	Now         func() time.Time
 	Logger      *slog.Logger
 	Dir         *membership.Dir
@@ -56,9 +57,9 @@ type Config struct {
 	Memory        *shares.Pool
 	PayloadMemory int // the size of Memory, in MiB
 
-	AccessLog    *accesslog.Log // nil if it is off
+	AccessLog    *accesslog.Log // nil if the access log is disabled
 	BucketLog    *bucketlog.Log
-	HasBackupDir bool // the setting backup_dir is not empty
+	HasBackupDir bool // true if the backup_dir setting is not empty
 }
 
 // Reporter reports what a node knows about itself without a registry. It is safe for concurrent use.
@@ -67,7 +68,8 @@ type Reporter struct{ cfg Config }
 // NewReporter returns a Reporter.
 func NewReporter(cfg Config) *Reporter { return &Reporter{cfg} }
 
-// ClusterConfig is what a Cluster needs in addition to its Reporter. The settings are those of node.Config.
+// ClusterConfig holds the dependencies that a Cluster needs in addition to its Reporter. Scheme, Rebalance,
+// OutGrace and HealInterval are copies of the settings with the same names in node.Config.
 type ClusterConfig struct {
 	Registry   *metadata.Raft
 	Member     *membership.Member
@@ -82,13 +84,13 @@ type ClusterConfig struct {
 	Manager    *manage.Operator
 	Objects    *object.Service
 	Lifecycle  *object.Lifecycle
-	Backups    *backups.Schedule // nil if the node makes none
+	Backups    *backups.Schedule // nil if the node makes no backups
 	Events     *events.Recorder
 
 	Scheme                 layout.Scheme
 	Rebalance              bool
-	Standalone             bool   // the settings name no other nodes
-	S3URL                  string // in its normal form, or ""
+	Standalone             bool   // true if the node's configuration lists no other nodes
+	S3URL                  string // the configured public URL of the S3 API, normalized; "" if there is none
 	OutGrace, HealInterval time.Duration
 }
 
@@ -96,21 +98,21 @@ type ClusterConfig struct {
 // concurrent use.
 type Cluster struct {
 	*Reporter
-	open ClusterConfig
+	open ClusterConfig // the dependencies that need an open registry; the others are in Reporter.cfg
 
-	// hardware has the last drives.Hardware of each layout.NodeID, so that shared space is still
-	// counted once while a node is offline.
+	// hardware maps each layout.NodeID to the drives.Hardware that the node last reported. It shows which drives
+	// share a file system, so their space is not counted twice even while the node is offline.
 	hardware    sync.Map
 	usableCache usableCache
 	usage       atomic.Pointer[usage]
 
-	// These are nil unless this node is the leader.
-	found       atomic.Pointer[[]admin.Reason]    // the current findings
-	driveCounts atomic.Pointer[admin.StoreCounts] // of the whole cluster
-	bucketUsage atomic.Pointer[usageReport]       // with the fullest quotas first
+	// WatchFindings and WatchUsage set the following fields. They are nil unless this node is the leader.
+	found       atomic.Pointer[[]admin.Reason]    // the cluster's current health problems
+	driveCounts atomic.Pointer[admin.StoreCounts] // drive counts and space of the whole cluster
+	bucketUsage atomic.Pointer[usageReport]       // usage of buckets and quotas, the fullest quotas first
 }
 
-// NewCluster returns a Cluster.
+// NewCluster returns a Cluster that extends self, the Reporter of this node.
 func NewCluster(self *Reporter, cfg ClusterConfig) *Cluster {
 	return &Cluster{Reporter: self, open: cfg}
 }
