@@ -12,25 +12,29 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// backlog is what a census found left to do, in bytes.
+// backlog is the background work that remains, in bytes, according to one census (a count of all parts; see
+// Counter).
 type backlog struct {
-	heal   Progress // chunks that this node's stores lack
-	queued int64    // chunks, of any node, in slots that are yet to be given to other stores
-	scheme Progress // parts in old groups, of the whole cluster
+	heal Progress // chunks that are missing from this node's drives
+	// chunks on any node whose slots have yet to be reassigned, because their drive is draining, out or dead
+	queued int64
+	scheme Progress // parts in the whole cluster that must be re-encoded, because their placement group is old
 }
 
-// Progress is how far some work has come since a node last saw none of it.
+// Progress describes one kind of background work, such as healing. Left and Done are in bytes. Done and Seconds
+// restart from zero whenever a census finds that no work remains.
 type Progress struct {
 	Left    int64   `json:"left"`
 	Done    int64   `json:"done"`
-	Seconds float64 `json:"seconds"` // that it took
-	// Rate is what was recently done in a second, if the work has lasted long enough to tell.
+	Seconds float64 `json:"seconds"` // time spent on Done, without intervals in which nothing was done
+	// Rate is a moving average of the bytes done per second. It is 0 until the work has run long enough to be
+	// measured.
 	Rate float64 `json:"rate,omitempty"`
 
-	working bool // something was done since the previous census
+	working bool // true if Done increased since the previous census
 }
 
-// Pace is what is done in a second.
+// Pace returns the average number of bytes done per second since the work began, or 0 if that is unknown.
 func (p Progress) Pace() float64 {
 	if p.Seconds <= 0 {
 		return 0
@@ -38,15 +42,16 @@ func (p Progress) Pace() float64 {
 	return float64(p.Done) / p.Seconds
 }
 
-// backlogCounter finds the backlog in one census after the other.
+// backlogCounter measures progress by comparing the backlog of each census with the previous backlog. A census
+// calls begin, computes its backlog with scan, and passes the result to end.
 type backlogCounter struct {
 	cfg Config
 
 	last    backlog
-	at      time.Time // of the last
-	written int64     // by the node's healers until then
+	at      time.Time // when last was computed or confirmed
+	written int64     // bytes that this node's healers had written when last was computed
 
-	scan backlogScan // of the census under way
+	scan backlogScan // for the census in progress
 }
 
 func (c *backlogCounter) begin() {
@@ -66,15 +71,19 @@ type chunkIndex interface {
 	Usage() chunkstore.Usage
 }
 
-// backlogScan compares parts with the cluster and this node's drives. It causes no I/O.
+// backlogScan computes a backlog from the layouts of parts, without any I/O. own holds this node's drives, and
+// leaving is true for every drive in the cluster that is draining, out or dead.
 type backlogScan struct {
 	view    *layout.View
 	own     map[layout.StoreID]chunkIndex
 	leaving map[layout.StoreID]bool
 }
 
-// estimate returns the backlog of counted parts. What a drive lacks is the chunks that are not
-// recorded as durable, or the difference from the number that it should have if that is more.
+// estimate computes the backlog from tallies, each of which counts the parts that share a layout.
+//
+// It does not look up individual chunks, so it estimates the bytes that a local drive lacks as the larger of two
+// values. The first is the size of the drive's chunks that the registry does not record as durable. The second is
+// the number of chunks that the drive should have minus the number that it has, times the average chunk size.
 func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	type expected struct{ chunks, bytes, notDurable int64 }
 	drives := map[layout.StoreID]*expected{}
@@ -105,7 +114,8 @@ func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	return b
 }
 
-// missing returns exactly how many bytes of a part this node's drives lack.
+// missing returns exactly how many bytes of the part with layout l are missing from this node's drives. It ignores
+// drives in s.leaving.
 func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
 	group, known := s.view.GroupOf(l)
 	if !known {
@@ -121,8 +131,10 @@ func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
 	return bytes
 }
 
-// end returns what was found, with what was done since the work began. While slots move that is
-// one work for all nodes, also for those that have nothing left.
+// end adds the progress since the previous census to b, stores the result for the next census, and returns it.
+//
+// While slots are moving anywhere in the cluster, a node keeps its healing progress even if it has nothing left to
+// do. Otherwise the cluster's total of bytes done would drop each time a node finished its share.
 func (c *backlogCounter) end(b backlog) backlog {
 	var written int64
 	for _, s := range c.cfg.Drives.List() {
@@ -139,18 +151,18 @@ func (c *backlogCounter) end(b backlog) backlog {
 	return b
 }
 
-// rateMemory is about how long a progress remembers an earlier rate.
+// rateWindow is the time constant of the moving average in Progress.Rate.
 const rateMemory = 20 * time.Second
 
-// follow goes on from earlier progress. A time in which nothing was done, as in a pause, says
-// nothing of the pace.
+// advance sets p to the progress before, plus done bytes in an interval of the given length. p.Left must already
+// be set. An interval in which nothing was done, such as a pause, affects neither Pace nor Rate.
 func (p *Progress) follow(before Progress, done int64, seconds float64) {
 	p.Done, p.Seconds = before.Done+done, before.Seconds
 	if done > 0 {
 		p.Seconds += seconds
 	}
 	p.working = done > 0
-	if p.Rate = before.Rate; p.working && before.working && before.Left > 0 && p.Left > 0 { // the work went on all the time
+	if p.Rate = before.Rate; p.working && before.working && before.Left > 0 && p.Left > 0 { // update Rate only if the work ran for the whole interval
 		rate := float64(done) / seconds
 		p.Rate = rate + (cmp.Or(before.Rate, rate)-rate)*math.Exp(-seconds/rateMemory.Seconds())
 	}

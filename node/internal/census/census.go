@@ -1,6 +1,7 @@
-// Package census periodically counts the cluster's parts by layout. Status uses the count to report
-// fault tolerance, and to estimate how much healing, moving and re-encoding is left. A census reads
-// the registry's index and causes no I/O on the drives.
+// Package census periodically counts the cluster's parts by layout, that is, by where their chunks are stored. One
+// such count is called a census. Package status uses it to report fault tolerance, and to estimate how much
+// healing, moving and re-encoding is left. A census reads the registry's index, and causes no I/O on the drives
+// that store chunks.
 package census
 
 import (
@@ -29,42 +30,45 @@ type Config struct {
 	Logger   *slog.Logger
 
 	HealInterval time.Duration
-	// HealSoon is called for a part that has less redundancy than its group provides.
+	// HealSoon requests immediate healing of an exposed part. A part is exposed if it has less redundancy than the
+	// state of its placement group implies; see redundancy.Exposed.
 	HealSoon func(*layout.View, metadata.OwnedPart)
 }
 
 // Counter keeps the latest census of one node. It is safe for concurrent use.
 type Counter struct {
 	cfg     Config
-	last    atomic.Pointer[census] // nil before the first
-	watched atomic.Bool            // an operator has asked for the overview since the last census
+	last    atomic.Pointer[census] // nil before the first census
+	watched atomic.Bool            // true if an operator has requested the overview since the last census
 }
 
-// NewCounter returns a Counter without a census. Run takes them.
+// NewCounter returns a Counter that has no census until Run or TakeNow takes the first.
 func NewCounter(cfg Config) *Counter { return &Counter{cfg: cfg} }
 
-// Watched notes that an operator is following the figures, so the next census comes sooner.
+// Watched records that an operator is viewing the status overview, so that Run takes the next census sooner.
 func (ct *Counter) Watched() { ct.watched.Store(true) }
 
-// TakeNow takes a census at once. It does not add to the progress that Run measures.
+// TakeNow takes a census immediately. That census has the work that is left, but no progress, which only Run
+// tracks.
 func (ct *Counter) TakeNow(ctx context.Context) error {
 	return ct.take(ctx, &backlogCounter{cfg: ct.cfg})
 }
 
-// census is what the part records said at a time.
+// census is the result of counting the part records once.
 type census struct {
 	parts   layout.Census
 	tallies []layout.Tally
-	exposed bool // some part is; see redundancy.Exposed
+	exposed bool // true if any part is exposed; see Config.HealSoon
 	backlog backlog
 	began   time.Time
 	of      censusBasis
 }
 
-// censusBasis is the same for as long as a census would be.
+// censusBasis summarizes the inputs of a census. If the basis has not changed, a new census would give the same
+// result.
 type censusBasis struct {
 	records, topology uint64
-	chunks            int // on the node's stores
+	chunks            int // number of chunks on this node's drives
 }
 
 func (ct *Counter) censusBasis() censusBasis {
@@ -75,18 +79,18 @@ func (ct *Counter) censusBasis() censusBasis {
 	return b
 }
 
-// A node counts the parts every censusInterval, as long as that takes no more than one
-// censusShare-th of a core, and at least as often as its healers look at them. While an
-// operator looks at the overview it may take one watchedShare-th.
+// Run takes a census every censusInterval, or less often if that would use more than 1/censusShare of a CPU core.
+// While an operator is viewing the overview, the limit is 1/watchedShare of a core. These limits never delay a
+// census by more than half of Config.HealInterval, the time between healing passes.
 const (
 	censusInterval = 5 * time.Second
 	censusShare    = 1000
 	watchedShare   = 50
 )
 
-// Run keeps the census fresh until ctx ends.
+// Run takes a census periodically until ctx ends.
 func (ct *Counter) Run(ctx context.Context) error {
-	var ended time.Time // the last one
+	var ended time.Time // when the last census ended
 	var took time.Duration
 	backlog := backlogCounter{cfg: ct.cfg}
 	return tick.Every(ctx, min(censusInterval, ct.cfg.HealInterval), func() error {
@@ -111,7 +115,8 @@ func (ct *Counter) Run(ctx context.Context) error {
 	})
 }
 
-// renewCensus reports whether the last census still holds, and dates it now if so.
+// renewCensus avoids a new census if nothing has changed. If the last census has the current basis and found no
+// work and no exposed part, renewCensus sets its time to now and returns true.
 func (ct *Counter) renewCensus() bool {
 	last, now := ct.last.Load(), time.Now()
 	if last == nil || last.of != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
@@ -136,18 +141,19 @@ func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 	return nil
 }
 
-// censusRecords is what a census needs of the registry.
+// censusRecords is the subset of the registry's methods that a census uses.
 type censusRecords interface {
 	plan.PartRecords
 	repair.GarbageLister
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 }
 
-// fewParts is the number of parts up to which a census also looks at each of them.
+// fewParts is the number of parts up to which a census also examines each part individually.
 const fewParts = 4096
 
-// read counts the parts. If they are few, it also returns those that are exposed, so that
-// they are healed at once. Otherwise they wait for the next healing pass.
+// read counts the parts and estimates the backlog. If there are at most fewParts parts, it also computes the
+// healing backlog exactly, and returns the exposed parts so that the caller can have them healed immediately. In a
+// larger cluster, exposed parts wait for the next healing pass.
 func read(ctx context.Context, records censusRecords, scan *backlogScan) (c census, weak []metadata.OwnedPart, err error) {
 	tallies, err := records.PartTallies(ctx)
 	if err != nil {
@@ -164,7 +170,7 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	if total > fewParts {
 		return c, nil, nil
 	}
-	const limit = 3 * fewParts // garbage and empty parts have rows too
+	const limit = 3 * fewParts // AllParts also returns deleted and empty parts, which total does not include
 	filter := repair.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
 	if err != nil || len(parts) == limit {
@@ -182,7 +188,8 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	return c, weak, err
 }
 
-// Tolerance evaluates the last census by the stores that are alive in a view.
+// Tolerance counts the placement groups and the parts by how many more drives they can lose, given the drives that
+// are up in view. The counts of parts come from the last census.
 func (ct *Counter) Tolerance(view *layout.View) (m admin.Margins) {
 	var parts map[int]int64
 	if c := ct.last.Load(); c != nil {
@@ -198,8 +205,9 @@ func (ct *Counter) Tolerance(view *layout.View) (m admin.Margins) {
 	return m
 }
 
-// Survives is the widest failure that loses no part: what the groups survive, unless the last
-// census found a part with fewer copies than its group provides.
+// Survives returns the largest failure domain, such as a drive, node or zone, that can fail without the loss of
+// any part. The result normally follows from the placement groups in view. It is layout.LevelNone if the last
+// census found an exposed part.
 func (ct *Counter) Survives(view *layout.View) layout.Level {
 	if c := ct.last.Load(); c != nil && c.exposed {
 		return layout.LevelNone
@@ -207,7 +215,8 @@ func (ct *Counter) Survives(view *layout.View) layout.Level {
 	return view.Survives()
 }
 
-// Tallies are those of the last census.
+// Tallies returns the number and size of the parts with each layout according to the last census, or nil before
+// the first census.
 func (ct *Counter) Tallies() []layout.Tally {
 	if c := ct.last.Load(); c != nil {
 		return c.tallies
@@ -215,7 +224,7 @@ func (ct *Counter) Tallies() []layout.Tally {
 	return nil
 }
 
-// Backlog returns the progress of healing on this node, and that of re-encoding in the whole cluster.
+// Backlog returns the progress of healing on this node, and the progress of re-encoding in the whole cluster.
 func (ct *Counter) Backlog() (heal, reencode Progress) {
 	if c := ct.last.Load(); c != nil {
 		return c.backlog.heal, c.backlog.scheme

@@ -15,7 +15,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// randomPart is empty, small, narrow or full, and may lack a chunk.
+// randomPart returns a part that is empty, small enough to be stored as full copies, encoded as 2+2, or encoded
+// with routineScheme. One of its chunks may be recorded as not durable.
 func (r *routineRegistry) randomPart(rng *rand.Rand) metadata.Part {
 	size, s := int64(layout.BlockSize+1+rng.IntN(1<<20)), routineScheme
 	switch rng.IntN(8) {
@@ -33,7 +34,8 @@ func (r *routineRegistry) randomPart(rng *rand.Rand) metadata.Part {
 	return r.newPart(rng.IntN(2), size, s, slots, (1<<s.Total()-1)&^(1<<rng.IntN(12)))
 }
 
-// randomChange overwrites or deletes an object, or leaves an upload open, aborted or completed.
+// randomChange writes or deletes a random object, or starts a multipart upload that it then aborts, completes or
+// leaves open.
 func (r *routineRegistry) randomChange(rng *rand.Rand) {
 	ctx, key := r.t.Context(), routineKey(rng.IntN(30))
 	switch rng.IntN(4) {
@@ -62,7 +64,8 @@ func (r *routineRegistry) randomChange(rng *rand.Rand) {
 	}
 }
 
-// liveParts lists each part that is not garbage, without any use of the index.
+// liveParts returns one tally for each part that is neither empty nor queued for garbage collection, and the
+// number of all part rows. It reads the rows themselves, not the registry's index.
 func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 	discarded, err := repair.ReadDiscards(r.Garbage)
 	r.must(err)
@@ -76,7 +79,7 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 	return live, len(parts)
 }
 
-// verdicts describes everything that the census and the checks conclude from some tallies.
+// conclusions returns everything that the census and the safety checks of package plan compute from tallies.
 func verdicts(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
 	left := plan.ViewWithout(t, nodes, []layout.StoreID{{2}, {3}})
 	census := layout.Census{}
@@ -124,14 +127,16 @@ func TestCountsFromTheIndexEqualAScan(t *testing.T) {
 		indexed, estimated, err := r.RowCounts(ctx)
 		r.must(errors.Join(err, r.Reindex(ctx)))
 		scanned, _, err := r.RowCounts(ctx)
-		indexed.Internal, scanned.Internal, scanned.Memory = 0, 0, scanned.Memory-1 // the index, and the command that cleared it
+		indexed.Internal, scanned.Internal, scanned.Memory = 0, 0, scanned.Memory-1 // ignore the rows of the index, and the record of the Reindex command that cleared it
 		if indexed != scanned || estimated || err != nil {
 			t.Errorf("seed %d: counters give %+v (estimated: %v), and a scan %+v, %v", seed, indexed, estimated, scanned, err)
 		}
 	}
 }
 
-// Garbage beyond the sample counts as live, so a stop is refused until the queue is shorter.
+// PartTallies subtracts only a limited number of the deleted parts in the garbage queue, and counts the rest as
+// live. With a long queue, the check before stopping a node may therefore refuse because of a part that was
+// already deleted. This errs on the safe side, and ends once the queue is shorter.
 func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	t.Parallel()
 	r, ctx := newRoutineRegistry(t), t.Context()
@@ -150,10 +155,10 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	got := map[string]int{
 		"stop": problems(r.PartTallies),
 		"out":  problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyOut)),
-		"dead": problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // reads the primary rows
+		"dead": problems(plan.CounterFor(r, topology, layout.StoreID{2}, metadata.DutyDead)), // this check scans the part records instead of the index
 	}
 	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 1, IndexProblems: []string{"a wrong counter"}}))
-	got["stop, after a failed audit"] = problems(r.PartTallies) // reads the primary rows
+	got["stop, after a failed audit"] = problems(r.PartTallies) // the index is no longer trusted, so the part records are scanned
 	r.must(r.RecordAudit(ctx, metadata.AuditResult{Index: 2}))
 	got["stop, after a clean audit"] = problems(r.PartTallies)
 	r.freeAll()
@@ -166,7 +171,7 @@ func TestALongQueueErrsTowardRefusing(t *testing.T) {
 	}
 }
 
-// countedDrive has a number of chunks.
+// countedDrive is a fake drive that reports only its number of chunks.
 type countedDrive struct {
 	chunkIndex
 	chunks int
@@ -192,7 +197,7 @@ func TestBacklogOfALargeDriveIsEstimated(t *testing.T) {
 func TestTheHealingRateIgnoresTheIntervalInWhichWorkBegan(t *testing.T) {
 	last := Progress{Left: 1000}
 	for _, step := range []struct {
-		done int64 // in ten seconds
+		done int64 // bytes done in an interval of ten seconds
 		want float64
 	}{{0, 0}, {10, 0}, {100, 10}, {0, 10}, {1, 10}} {
 		next := Progress{Left: last.Left - step.done}

@@ -21,8 +21,9 @@ import (
 
 var routineObjects = flag.Int("routine-objects", 100_000, "objects in the larger registry of TestRoutineWorkDoesNotGrow")
 
-// Each routine task reads the same number of rows in a small registry and in a large one with a
-// longer garbage queue. With -v, the test prints the rows and the time of each task.
+// Routine tasks, such as the census or a healing pass, must not get slower as the registry grows. Each task must
+// read the same number of rows in a small registry as in a large registry with a longer garbage queue. With -v,
+// the test prints the rows and the time of each task.
 func TestRoutineWorkDoesNotGrow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("not with -short: shares no memory")
@@ -39,7 +40,8 @@ func TestRoutineWorkDoesNotGrow(t *testing.T) {
 	}
 }
 
-// The comparison above fails for every task that relies on the index, if the index is cleared.
+// This test shows that TestRoutineWorkDoesNotGrow can detect growth. Once the registry's index is cleared, every
+// task that relies on the index must read more rows in the larger registry.
 func TestRoutineWorkGrowsWithoutTheIndex(t *testing.T) {
 	t.Parallel()
 	r := newRoutineRegistry(t)
@@ -61,15 +63,16 @@ const (
 
 var routineScheme = layout.Scheme{Data: 4, Parity: 2}
 
-// routineRegistry is the real state machine, for a healthy cluster of seven nodes.
+// routineRegistry is the registry's real state machine, set up as a healthy cluster of seven nodes with one drive
+// each.
 type routineRegistry struct {
 	*metadatatest.Registry
 	t           *testing.T
 	nodes       []admin.Node
 	incarnation layout.Incarnation
 	attempts    uint64
-	chunks      map[layout.ChunkID]bool // on the first drive
-	first, next int                     // the keys of its objects
+	chunks      map[layout.ChunkID]bool // the chunks on the first drive
+	first, next int                     // the objects have the keys routineKey(first) to routineKey(next-1)
 }
 
 func newRoutineRegistry(t *testing.T) *routineRegistry {
@@ -112,7 +115,9 @@ func (r *routineRegistry) newPart(group int, size int64, s layout.Scheme, slots 
 func (r *routineRegistry) fill(objects int) {
 	for ; r.next-r.first < objects; r.next++ {
 		p := r.newPart(r.next%routineGroups, routinePartSize, routineScheme, []uint8{0, 1, 2, 3, 4, 5}, 0b111111)
-		r.chunks[p.Layout.Chunk((7-r.next%routineGroups%7)%7)] = true // index 6 does not exist: that group lacks the drive
+		// Record the chunk that belongs on the first drive. If the group does not use that drive, the index is 6,
+		// which no chunk has.
+		r.chunks[p.Layout.Chunk((7-r.next%routineGroups%7)%7)] = true
 		_, err := r.PutObject(r.t.Context(), metadata.PutObject{Bucket: "b", Key: routineKey(r.next), ID: layout.NewUploadID(), Part: p})
 		r.must(err)
 	}
@@ -148,7 +153,8 @@ func (r *routineRegistry) freeAll() {
 	}
 }
 
-// measure grows the registry, and returns how many rows each task reads.
+// measure grows the registry to the given number of live objects, with queued deleted objects awaiting garbage
+// collection. It returns how many rows each routine task reads.
 func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
 	rows := map[string]int64{}
 	run := func(name string, task func()) {
@@ -221,7 +227,7 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	}
 }
 
-// wholeDrive has every chunk of its slots.
+// completeDrive is a fake drive that has every chunk that it should have, so that it needs no healing.
 type wholeDrive struct {
 	*chunkstore.Memory
 	chunks map[layout.ChunkID]bool
@@ -231,7 +237,8 @@ func (d wholeDrive) Size(id layout.ChunkID) (int64, bool) {
 	return routineScheme.ChunkSize(routinePartSize), d.chunks[id]
 }
 
-// onePass stops a healer when its second pass asks the index for the first group.
+// onePass wraps the registry to stop a healer after one pass. It detects the start of the second pass when the
+// healer asks for the pending parts of group 0 again.
 type onePass struct {
 	*metadatatest.Registry
 	passes int
@@ -248,7 +255,8 @@ func (o *onePass) PendingParts(group layout.GroupID, slot uint8, after *metadata
 	return o.Registry.PendingParts(group, slot, after, limit)
 }
 
-// healerPass runs a healer for one routine pass. Its walker, which is the paced audit, does not run.
+// healerPass runs a healer for one routine pass. It does not run the repair.Walker, whose slow background scan
+// reads every part record by design.
 func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, drive layout.StoreID) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
