@@ -10,7 +10,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// Speed is how fast each of so many nodes heals, if all are configured like this one.
+// Speed returns how fast a node can rebuild and copy chunks. nodes is the number of nodes that store data. Speed
+// assumes that they all have this node's settings and network link.
 func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed {
 	return layout.Speed{
 		Rebuild: mo.healLimit(policy, nodes),
@@ -19,19 +20,22 @@ func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, node
 	}
 }
 
-// healLimit is how many bytes per second each of so many nodes may read and write, or +Inf.
+// healLimit returns how many bytes per second one node may read and write for healing, or +Inf if there is no
+// limit. A cluster-wide limit in policy is divided equally among the given number of nodes.
 func (mo *Monitor) healLimit(policy metadata.RepairPolicy, nodes int) float64 {
 	return cmp.Or(float64(policy.BandwidthOr(int64(mo.cfg.HealBandwidth), nodes)), math.Inf(1))
 }
 
-// Seconds estimates how long so many nodes take to move so many bytes: at the speed of
-// their hardware or the repair bandwidth, plus the rests that the current client load calls for. Each piece of the work keeps
-// so many stores busy.
+// Seconds estimates how long the given number of nodes need to read and write a total of bytes as background work.
+// The estimate includes the pauses that the work makes for clients at the current load. stores is the number of
+// drives that each step of the work keeps busy.
 func (mo *Monitor) Seconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
 	return int64(math.Round(float64(bytes) / float64(nodes) / mo.yieldingRate(ctx, policy, nodes, stores)))
 }
 
-// yieldingRate is how many bytes a second each of those nodes moves.
+// yieldingRate returns how many bytes per second one node reads and writes for background work that yields to
+// clients. The rate is limited by the hardware and by healLimit. It is reduced further according to the current
+// client load, unless policy.Hurries gives the work high priority. The arguments are as for Seconds.
 func (mo *Monitor) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, stores int) float64 {
 	view := mo.cfg.View()
 	hardware := layout.Speed{Link: mo.cfg.LinkSpeed()}.NodeRate(len(view.Stores), len(view.Nodes))

@@ -8,43 +8,49 @@ import (
 )
 
 const (
-	// A request counts once for each requestBytes that it transfers, so that large and small ones are comparable.
+	// A request that transfers more than requestBytes counts as one request per requestBytes, so that the
+	// latencies of large and small requests are comparable.
 	requestBytes = 1 << 20
 
-	// The histogram has four buckets for each doubling, from minLatency to 26 s.
+	// The histogram of latencies starts at minLatency and has four buckets for each doubling, up to about 26 s.
 	minLatency     = 100 * time.Microsecond
 	latencyBuckets = 72
 
-	// Old requests count half after each usualHalfLife. With fewer than minUsualRequests left, the usual
-	// latency is unknown. All requests then count as late, so healing backs off until it is known again.
+	// The weight of a request in the histogram halves every usualHalfLife. If the total weight falls below
+	// minUsualRequests, the usual latency is unknown. All requests then count as late, which slows healing down
+	// until the usual latency has been measured again.
 	usualHalfLife    = time.Minute
 	minUsualRequests = 20
-	assumedLatency   = 20 * time.Millisecond // a read from a spinning drive
+	assumedLatency   = 20 * time.Millisecond // used while the usual latency is unknown; about one read from a spinning drive
 
-	// A request is late if it takes lateFactor times the usual p99, and at least minLateness longer.
+	// A request is late if its latency is at least lateFactor times the usual 99th percentile, and also exceeds
+	// that percentile by at least minLateness.
 	lateFactor  = 1.2
 	minLateness = 500 * time.Microsecond
 
-	// The last second is counted in recentSlices slices.
+	// The requests of the last second are counted in recentSlices time slices of length recentSlice.
 	recentSlices = 8
 	recentSlice  = time.Second / recentSlices
 )
 
-// latencyMeter compares the latency of a node's client requests with their usual latency, which it
-// learns while no node heals faster than its minimum. The zero value is ready to use. It is not safe
-// for concurrent use.
+// latencyMeter detects whether healing slows down a node's client requests. It compares their latency with the
+// usual latency. It learns the usual latency only from requests that are undisturbed, meaning that no node is
+// healing faster than its minimum rate at the time.
+//
+// The zero value is ready to use. A latencyMeter is not safe for concurrent use.
 type latencyMeter struct {
 	usual          [latencyBuckets]float64
 	usualRequests  float64
 	usualSeconds   float64
-	lateAfter      time.Duration // 0: unknown
+	lateAfter      time.Duration // latency from which a request is late; 0 if the usual latency is unknown
 	disturbedUntil time.Time
 
-	recent [recentSlices]repair.Clients // the slice in progress comes first
-	began  time.Time                    // that slice
+	recent [recentSlices]repair.Clients // the current slice is at index 0
+	began  time.Time                    // when the current slice began
 }
 
-// observe counts the time that the node worked on a request, and the bytes that it transferred meanwhile.
+// observe records a request, or a portion of a long request. worked is the time that the node spent on it, and
+// bytes is the amount of data transferred in that time.
 func (m *latencyMeter) observe(now time.Time, worked time.Duration, bytes int64) {
 	m.advance(now)
 	requests := max(1, float64(bytes)/requestBytes)
@@ -60,7 +66,8 @@ func (m *latencyMeter) observe(now time.Time, worked time.Duration, bytes int64)
 	}
 }
 
-// advance starts a new slice if that is due.
+// advance starts a new time slice if the current slice has ended. It then also decays the histogram and recomputes
+// lateAfter.
 func (m *latencyMeter) advance(now time.Time) {
 	age := now.Sub(m.began)
 	if age < recentSlice {
@@ -82,7 +89,7 @@ func (m *latencyMeter) advance(now time.Time) {
 	}
 }
 
-// usualP99 returns the upper bound of the bucket with the 99th percentile.
+// usualP99 returns the upper bound of the histogram bucket that contains the 99th percentile.
 func (m *latencyMeter) usualP99() time.Duration {
 	bucket := latencyBuckets - 1
 	for slower := m.usual[bucket]; bucket > 0 && slower <= m.usualRequests/100; slower += m.usual[bucket] {
@@ -91,7 +98,8 @@ func (m *latencyMeter) usualP99() time.Duration {
 	return time.Duration(float64(minLatency) * math.Exp2(float64(bucket)/4))
 }
 
-// lastSecond describes the requests of the last second, without their load.
+// lastSecond returns the statistics of the requests in the last second. It leaves the field Load for the caller to
+// set.
 func (m *latencyMeter) lastSecond(now time.Time) (c repair.Clients) {
 	m.advance(now)
 	for _, slice := range m.recent {

@@ -16,7 +16,8 @@ import (
 func TestRequestsAreLateComparedWithTheTimeBeforeHealing(t *testing.T) {
 	var m latencyMeter
 	now := time.Unix(1e9, 0)
-	// 100 requests a second, of which every tenth takes five times as long.
+	// serve simulates 100 requests per second for the given length of time. Every tenth request takes five times
+	// the given latency.
 	serve := func(length, latency time.Duration, healing bool) repair.Clients {
 		for i := range length / (10 * time.Millisecond) {
 			if now = now.Add(10 * time.Millisecond); healing {
@@ -35,7 +36,7 @@ func TestRequestsAreLateComparedWithTheTimeBeforeHealing(t *testing.T) {
 		name            string
 		length, latency time.Duration
 		healing         bool
-		late            float64 // share of the requests
+		late            float64 // expected fraction of late requests
 	}{
 		{"clients arrive during healing", 2 * time.Second, 10 * ms, true, 1},
 		{"healing has backed off", 30 * time.Second, 10 * ms, false, 0},

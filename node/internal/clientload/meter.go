@@ -1,6 +1,6 @@
-// Package clientload measures how busy clients keep the cluster, so that healing, scrubbing and
-// rebalancing can yield to them. A Meter measures one node. A Monitor adds a sample of the other nodes,
-// and estimates how fast background work can go.
+// Package clientload measures how busy the cluster is with client requests, so that healing, scrubbing and
+// rebalancing can yield to them. A Meter measures one node. A Monitor adds a sample of the other nodes, and
+// estimates how fast background work can run.
 package clientload
 
 import (
@@ -17,9 +17,11 @@ import (
 // loadWindow is the time constant of the moving average of the client load.
 const loadWindow = 2 * time.Second
 
-// Meter measures the client load of a node: the average number of requests that it is working
-// on. Time spent waiting for a slow client does not count. It needs no timer, so an idle node
-// stays idle. The zero value is ready to use.
+// Meter measures the client load of a node, which is the average number of requests that the node is working on.
+// Time spent waiting for a slow client does not count. A Meter also tracks the latency of the requests.
+//
+// A Meter uses no timer, so it never wakes an idle node. The zero value is ready to use, and is safe for
+// concurrent use.
 type Meter struct {
 	mu      sync.Mutex
 	average float64
@@ -31,13 +33,13 @@ type Meter struct {
 // meteredRequest is a request in flight.
 type meteredRequest struct {
 	ctx     context.Context
-	counted time.Time     // up to when its work is in the average
-	waited  time.Duration // for its client, up to then
-	worked  time.Duration // that the latency does not include yet
-	bytes   int64         // of its connection, when that work began
+	counted time.Time     // the request's work up to this time is included in Meter.average
+	waited  time.Duration // total time spent waiting for the client, as of counted
+	worked  time.Duration // working time that has not been passed to Meter.latency yet
+	bytes   int64         // the connection's byte count when worked was last 0
 }
 
-// Track counts a request until the returned function is called.
+// Track counts the request with the context ctx as in flight until the caller calls done.
 func (m *Meter) Track(ctx context.Context) (done func()) {
 	r := &meteredRequest{ctx: ctx, counted: time.Now(), waited: front.WaitedForClient(ctx), bytes: front.ClientBytes(ctx)}
 	m.mu.Lock()
@@ -56,7 +58,8 @@ func (m *Meter) Track(ctx context.Context) (done func()) {
 	}
 }
 
-// observe adds a request to the latency, if it has transferred so many bytes since it was last added.
+// observe passes the work of r since the previous observation to the latency meter. It does nothing if r has
+// transferred fewer than minBytes since then.
 func (m *Meter) observe(r *meteredRequest, least int64) {
 	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= least {
 		m.latency.observe(m.at, r.worked, bytes-r.bytes)
@@ -64,8 +67,9 @@ func (m *Meter) observe(r *meteredRequest, least int64) {
 	}
 }
 
-// clients describes the last second, including long transfers in flight. Requests do not count
-// as usual while the node is disturbed.
+// clients returns the current load and the request statistics of the last second, including long transfers that
+// are still in flight. If disturbed is positive, healing may slow requests down for that long from now, so the
+// latency meter does not learn the usual latency from them.
 func (m *Meter) clients(disturbed time.Duration) repair.Clients {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,7 +86,7 @@ func (m *Meter) clients(disturbed time.Duration) repair.Clients {
 	return c
 }
 
-// load returns the moving average, including the requests in flight.
+// load returns the moving average of the load, including the requests in flight.
 func (m *Meter) load() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,14 +97,15 @@ func (m *Meter) load() float64 {
 	return m.average
 }
 
-// decay brings the average up to the present.
+// decay ages the moving average by the time since its last update. The caller must hold m.mu.
 func (m *Meter) decay() {
 	now := time.Now()
 	m.average *= 1 - loadWeight(now.Sub(m.at))
 	m.at = now
 }
 
-// count adds the work that a request has caused since it was last counted.
+// count adds the time that the node has worked on r since r.counted to the moving average. The caller must hold
+// m.mu, and must have called decay first.
 func (m *Meter) count(r *meteredRequest) {
 	span, waited := m.at.Sub(r.counted), front.WaitedForClient(r.ctx)
 	if worked := span - (waited - r.waited); worked > 0 {
@@ -110,25 +115,29 @@ func (m *Meter) count(r *meteredRequest) {
 	r.counted, r.waited = m.at, waited
 }
 
-// loadWeight is the share of the moving average that the most recent span of time has.
+// loadWeight returns the weight, from 0 to 1, that the most recent span of time has in the moving average.
 func loadWeight(span time.Duration) float64 {
 	return -math.Expm1(-float64(span) / float64(loadWindow))
 }
 
-// HandleLoad serves calls.Load.
+// HandleLoad serves calls.Load, with which another node asks for this node's load.
 func (m *Meter) HandleLoad(context.Context, layout.NodeID, struct{}) (float64, error) {
 	return m.load(), nil
 }
 
-// HandleClients serves calls.Clients on a node that does not know the size of its cluster yet.
+// HandleClients serves calls.Clients while the node is starting and does not know the size of its cluster yet.
+// Afterwards, Monitor.HandleClients serves the call.
 func (m *Meter) HandleClients(_ context.Context, _ layout.NodeID, request clientsRequest) (repair.Clients, error) {
 	return m.answer(request, 0), nil
 }
 
-// answer describes this node's clients to a healing node, in a cluster with the given number of nodes.
+// respond returns this node's request statistics for a node that is healing. nodes is the number of nodes in the
+// cluster.
 func (m *Meter) answer(request clientsRequest, nodes int) repair.Clients {
 	var disturbed time.Duration
-	if request.Disturbs { // until the caller is likely to have asked again
+	// The disturbance is assumed to last until the caller is likely to have asked again. That takes longer in a
+	// large cluster, because the caller asks only about sampleSize nodes at a time.
+	if request.Disturbs {
 		disturbed = 2500 * time.Millisecond * time.Duration(1+nodes/(sampleSize+2))
 	}
 	return m.clients(disturbed)

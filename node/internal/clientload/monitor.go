@@ -17,12 +17,12 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// A node without clients of its own, as a new one is, must not take the cluster for idle. While
-// it has work that can wait, it asks some of the others.
+// A node that has no clients of its own, such as a new node, must not conclude that the whole cluster is idle.
+// While it has low-priority work, it therefore asks a sample of the other nodes for their load.
 
 const (
-	sampleAge     = time.Second // for which an answer holds
-	sampleSize    = 16          // nodes that are asked at a time
+	sampleAge     = time.Second // how long Load reuses the responses of a sample
+	sampleSize    = 16          // number of randomly chosen nodes in a sample
 	sampleTimeout = time.Second / 2
 )
 
@@ -34,26 +34,27 @@ type Config struct {
 	Calls    *calls.Client
 	View     func() *layout.View
 
-	HealBandwidth int            // the setting, in bytes per second; 0 if there is no limit
-	LinkSpeed     func() float64 // of this node's network interface, in bytes per second; 0 if unknown
+	HealBandwidth int            // this node's configured limit for healing, in bytes per second; 0 if there is no limit
+	LinkSpeed     func() float64 // returns the speed of this node's network interface in bytes per second, or 0 if it is unknown
 }
 
 // Monitor measures the client load of the whole cluster. It is safe for concurrent use.
 type Monitor struct {
 	cfg     Config
-	slowest atomic.Pointer[layout.NodeID] // the node that had the most late requests when it was last asked
+	slowest atomic.Pointer[layout.NodeID] // the node that last reported the most late requests; Clients adds it to every sample
 
 	mu      sync.Mutex
 	asked   time.Time
-	others  float64       // the sum of the loads of the nodes that were asked
-	busiest layout.NodeID // the one of them with the highest load; zero if none had any
+	others  float64       // sum of the loads in the last sample
+	busiest layout.NodeID // the node with the highest load in the last sample, which Load asks again; zero if all were idle
 }
 
 // NewMonitor returns a Monitor.
 func NewMonitor(cfg Config) *Monitor { return &Monitor{cfg: cfg} }
 
-// Load is the share of the time in which the cluster works for clients, from 0 to 1.
-// A request on one node uses the drives of others, so the loads of the nodes add up.
+// Load estimates the fraction of time, from 0 to 1, in which the cluster is working on client requests. It sums
+// the loads of this node and of a sample of the other nodes, because a request on one node also uses the drives of
+// the others.
 func (mo *Monitor) Load(ctx context.Context) float64 {
 	own := mo.cfg.Own.load()
 	if own >= 1 {
@@ -72,7 +73,7 @@ func (mo *Monitor) Load(ctx context.Context) float64 {
 	return min(own+mo.others, 1)
 }
 
-// someOthers is a random sample of the other nodes that are alive.
+// sampleNodes returns up to sampleSize other nodes that are online, chosen at random.
 func (mo *Monitor) someOthers() (nodes []layout.NodeID) {
 	for id, node := range mo.cfg.View().Nodes {
 		if node.Alive && id != mo.cfg.Self {
@@ -83,7 +84,7 @@ func (mo *Monitor) someOthers() (nodes []layout.NodeID) {
 	return nodes[:min(len(nodes), sampleSize)]
 }
 
-// loadOf asks nodes at the same time, and returns the sum of their loads and the busiest of them.
+// loadOf asks the nodes concurrently, and returns the sum of their loads and the node with the highest load.
 func (mo *Monitor) loadOf(ctx context.Context, nodes []layout.NodeID) (sum float64, busiest layout.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
@@ -97,8 +98,8 @@ func (mo *Monitor) loadOf(ctx context.Context, nodes []layout.NodeID) (sum float
 	return sum, busiest
 }
 
-// askLoad returns the load of another node, or 0 if it does not respond. Before Version7 a node
-// only says whether it has clients, which then count as full load.
+// askLoad returns the load of another node, or 0 if that node does not respond. Before cluster version 7, a node
+// reports only whether it has any clients. If it does, its load counts as 1.
 func (mo *Monitor) askLoad(ctx context.Context, id layout.NodeID) float64 {
 	if mo.cfg.Registry.Knows(metadata.Version7) {
 		load, _ := calls.Ask[float64](ctx, mo.cfg.Calls, id, calls.Load, struct{}{})
@@ -110,14 +111,17 @@ func (mo *Monitor) askLoad(ctx context.Context, id layout.NodeID) float64 {
 	return 0
 }
 
-// clientsRequest asks a node how its clients are doing.
+// clientsRequest is the request of calls.Clients, which asks a node for the load and latency of its client
+// requests.
 type clientsRequest struct {
-	// Disturbs says that the asker heals faster than its minimum, so that latency is not as usual.
+	// Disturbs is true if the caller is healing faster than its minimum rate. The receiver must then not take its
+	// current latency as the usual latency, against which it decides whether a request is late.
 	Disturbs bool `json:"disturbs"`
 }
 
-// Clients describes the clients of this node and of a sample of the others, whose requests use the
-// same drives and links.
+// Clients sums the request statistics of this node and of a sample of the other nodes. Healing uses the result to
+// adjust its speed. The other nodes matter because their requests use the same drives and network links. For
+// disturbs, see clientsRequest.Disturbs.
 func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
@@ -135,16 +139,17 @@ func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	return sum
 }
 
-// askClients counts a node that does not respond as one without clients, so that it cannot slow down healing.
+// askClients returns the request statistics of another node. A node that does not respond is treated as having no
+// clients, so that it cannot slow down healing.
 func (mo *Monitor) askClients(ctx context.Context, id layout.NodeID, request clientsRequest) repair.Clients {
 	c, err := calls.Ask[repair.Clients](ctx, mo.cfg.Calls, id, calls.Clients, request)
-	if errors.Is(err, peer.ErrUnknownService) { // an earlier release
+	if errors.Is(err, peer.ErrUnknownService) { // the node runs an older release, which reports only its load
 		return repair.ClientsAt(mo.askLoad(ctx, id))
 	}
 	return c
 }
 
-// HandleClients serves calls.Clients.
+// HandleClients serves calls.Clients, which the Clients method of another node sends.
 func (mo *Monitor) HandleClients(_ context.Context, _ layout.NodeID, request clientsRequest) (repair.Clients, error) {
 	return mo.cfg.Own.answer(request, len(mo.cfg.View().Nodes)), nil
 }
