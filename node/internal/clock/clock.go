@@ -1,5 +1,5 @@
-// Package clock compares the wall clocks of the nodes, so that a single wrong clock can neither delete
-// data early nor make a node reject valid signatures.
+// Package clock compares the wall clocks of the nodes, so that a single wrong clock can neither cause data to be
+// deleted early nor make a node reject valid request signatures.
 package clock
 
 import (
@@ -17,56 +17,60 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// Clock is the wall clock of the cluster: what the clocks of several nodes agree on.
-// What is deleted for its age goes by it, so that no single clock can delete
-// anything, wherever it stands and however it jumps. A node whose own clock is far
-// off refuses the signatures of all clients, so it must know that it is.
+// Clock tracks the cluster time, which is the time that the wall clocks of a majority of the reference nodes agree
+// on (see Reference). Data that expires by age is deleted according to the cluster time, so one clock that is
+// wrong or that jumps cannot cause a deletion.
 //
-// Such a node reports that it is not ready, and returns 503 for requests that it would reject as
-// expired. Without a majority that agrees, no clock counts as wrong. If most clocks are wrong by
-// the same amount, the correct ones are taken for wrong, which the cluster cannot detect.
+// Request signatures contain a timestamp, so a node whose own clock is far off would reject all of them as
+// expired. Clock lets the node detect this. The node then reports that it is not ready, and responds to those
+// requests with 503. If no majority agrees, no clock is considered wrong. If most clocks are wrong by the same
+// amount, the correct clocks are considered wrong; the cluster cannot detect that case.
 //
-// Verifying signatures with the cluster's time would hide the fault while the wrong clock still
-// dates objects. Using the clients' timestamps would let any key take nodes out of service.
-// Refusing to start does not work for a node that starts alone, and its chunks are valid anyway.
+// Three alternatives would be worse:
+//   - Verifying signatures against the cluster time would hide the fault, while the wrong clock would still set
+//     the timestamps of objects.
+//   - Checking the clock against the timestamps of clients would let anyone with an access key take nodes out of
+//     service.
+//   - Refusing to start is impossible for a node that starts before the others, because it has no clock to compare
+//     with. It would also make the node's chunks unavailable, although they are valid.
 type Clock struct {
-	now func() time.Time // the clock of this node
+	now func() time.Time // this node's own wall clock
 
 	mu     sync.Mutex
-	last   time.Time // what most clocks said when they last agreed
-	at     time.Time // when that was
-	differ bool      // they did not agree when they were asked last, though most answered
+	last   time.Time // the cluster time in the last comparison that found a majority
+	at     time.Time // local time of that comparison, with a monotonic reading; zero if there was none
+	differ bool      // true if a majority responded in the latest comparison, but no majority agreed
 }
 
-// New returns a Clock that has not been compared yet. now is this node's own clock.
+// New returns a Clock that has made no comparison yet. now is this node's own wall clock.
 func New(now func() time.Time) *Clock { return &Clock{now: now} }
 
-// Peers reads the clocks of the nodes.
+// Peers provides access to the wall clocks of the reference nodes, which may include this node.
 type Peers struct {
-	Nodes func() []layout.NodeID                                  // the nodes whose clocks count
-	Ask   func(context.Context, layout.NodeID) (time.Time, error) // returns the zero time for a release that does not report it
+	Nodes func() []layout.NodeID                                  // returns the nodes whose clocks are compared
+	Ask   func(context.Context, layout.NodeID) (time.Time, error) // reads a node's clock; an old release yields the zero time
 }
 
 const (
-	// Tolerance is how far a clock may be from the others and agree with them.
+	// Tolerance is the largest difference from the median clock at which a clock still agrees with the others.
 	Tolerance = time.Minute
-	// maxSkew is how far a node's clock may be from the others while it serves
-	// clients. It refuses those that differ by 15 minutes from itself.
+	// maxSkew is how far a node's clock may be from the cluster time while the node serves clients. It is well
+	// below the 15 minutes by which the timestamp of a signature may differ from the node's clock.
 	maxSkew = 5 * time.Minute
-	// compareInterval is how often a node compares.
+	// compareInterval is how often a node compares the clocks.
 	compareInterval = 10 * time.Second
-	// comparisonLifetime is for how long it goes by a comparison when the others are away. It is
-	// short because the time in between is counted by a clock that may rest when the
-	// machine does.
+	// comparisonLifetime is how long a node relies on its last successful comparison if later comparisons fail. It
+	// is short because the time since the comparison is measured with the monotonic clock, which may stop while
+	// the machine is suspended.
 	comparisonLifetime = 10 * time.Minute
 )
 
-// errClocksDiffer reports that most clocks are known, and no majority agrees: nobody
-// can say which are wrong.
+// errClocksDiffer means that a majority of the nodes responded, but no majority agrees. It is then impossible to
+// tell which clocks are wrong.
 var errClocksDiffer = errors.New("the clocks of the nodes differ, and no majority agrees")
 
-// Agree asks the nodes what time it is. An error means that no more than half of them
-// say the same.
+// Agree reads the clocks of the nodes and returns the cluster time, which is the median of the readings. It
+// returns an error unless more than half of all the nodes are within Tolerance of the median.
 func (p Peers) Agree(ctx context.Context) (time.Time, error) {
 	began := time.Now()
 	agreed, err := p.agreeAt(ctx, began)
@@ -76,7 +80,7 @@ func (p Peers) Agree(ctx context.Context) (time.Time, error) {
 	return agreed.Add(time.Since(began)), nil
 }
 
-// agreeAt is like agree, but returns the cluster's time at the instant began.
+// agreeAt is like Agree, but returns the cluster time as it was at the local instant began.
 func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) {
 	nodes := p.Nodes()
 	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
@@ -91,7 +95,7 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	known := slices.DeleteFunc(clocks, time.Time.IsZero)
 	agree := 0
 	for _, at := range known {
-		if at.Sub(known[len(known)/2]).Abs() <= Tolerance { // if most agree, the middle one does
+		if at.Sub(known[len(known)/2]).Abs() <= Tolerance { // if a majority of the clocks agree, the median is one of them
 			agree++
 		}
 	}
@@ -104,8 +108,9 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	return time.Time{}, fmt.Errorf("cannot determine the cluster time: of %d nodes, %d responded and %d agree", len(nodes), len(known), agree)
 }
 
-// clockAtRequest estimates what a clock showed when a request began, from a reading taken at some
-// point during the request. A difference that the request's duration explains is not skew.
+// clockAtRequest estimates what a remote clock showed when a request began. The clock was read at an unknown point
+// during the request, which began at the local time began and lasted took. If the reading lies within that
+// interval, the network delay explains the difference, and the clocks are considered equal.
 func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 	if d := reading.Sub(began); d >= 0 && d <= took {
 		return began
@@ -113,7 +118,7 @@ func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 	return reading.Add(-took)
 }
 
-// compare asks the nodes, and keeps what they agree on.
+// compare reads the clocks of the nodes, and stores the cluster time if a majority agrees.
 func (c *Clock) compare(ctx context.Context, peers Peers) {
 	began := time.Now()
 	agreed, err := peers.agreeAt(ctx, began)
@@ -125,34 +130,34 @@ func (c *Clock) compare(ctx context.Context, peers Peers) {
 	}
 }
 
-// Ahead is how far a clock that shows a time now is ahead of what most clocks agree
-// on; 0 if it is not known what that is.
+// Ahead returns how far a clock is ahead of the cluster time, given that clock's current reading. The result is
+// negative if the clock is behind, and 0 if the cluster time is unknown.
 func (c *Clock) Ahead(shown time.Time) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	since := time.Since(c.at) // by the monotonic clock, which does not jump
+	since := time.Since(c.at) // uses the monotonic clock, so a jump of the wall clock has no effect
 	if c.at.IsZero() || since > comparisonLifetime {
 		return 0
 	}
 	return shown.Round(0).Sub(c.last.Add(since))
 }
 
-// Undecided reports whether the clocks differ and no majority agrees.
+// Undecided reports whether, in the latest comparison, a majority of the nodes responded but no majority agreed.
 func (c *Clock) Undecided() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.differ
 }
 
-// Usable returns nil unless a node whose clock shows a time now would take clients for
-// late or early that are neither.
+// Usable returns an error if this node's clock, given its current reading, is more than maxSkew from the cluster
+// time. The node might then reject valid signatures as too old or too new.
 func (c *Clock) Usable(shown time.Time) error {
 	_, err := c.Corrected(shown)
 	return err
 }
 
-// Corrected returns the cluster's time, given the current time of this node's clock. It fails
-// if that clock is too far off to serve clients.
+// Corrected returns the cluster time, given the current reading of this node's clock. If the cluster time is
+// unknown, it returns the reading. It returns an error if the reading is more than maxSkew from the cluster time.
 func (c *Clock) Corrected(shown time.Time) (time.Time, error) {
 	ahead := c.Ahead(shown)
 	switch rounded := ahead.Round(time.Second); {
@@ -164,7 +169,8 @@ func (c *Clock) Corrected(shown time.Time) (time.Time, error) {
 	return shown.Round(0).Add(-ahead), nil
 }
 
-// Watch compares until ctx ends, in quick succession until it has an answer.
+// Watch compares the clocks every compareInterval until ctx ends. Until the first comparison succeeds, it compares
+// ten times as often.
 func (c *Clock) Watch(ctx context.Context, peers Peers) error {
 	for {
 		c.compare(ctx, peers)
@@ -180,14 +186,14 @@ func (c *Clock) Watch(ctx context.Context, peers Peers) error {
 	}
 }
 
-// Now returns this node's time, corrected by its distance from most other clocks if that is known.
+// Now returns the cluster time if it is known, and otherwise the time on this node's clock.
 func (c *Clock) Now() time.Time {
 	shown := c.now()
 	return shown.Round(0).Add(-c.Ahead(shown))
 }
 
-// Check returns nil if this node's clock is accurate enough to serve clients. It waits for the
-// first comparison.
+// Check returns nil if this node's clock is accurate enough to serve clients. If no comparison has had a result
+// yet, Check first makes a comparison itself.
 func (c *Clock) Check(ctx context.Context, peers Peers) error {
 	c.mu.Lock()
 	compared := !c.at.IsZero() || c.differ
@@ -200,8 +206,8 @@ func (c *Clock) Check(ctx context.Context, peers Peers) error {
 	return c.Usable(c.now())
 }
 
-// Reference are the voters, or all members where there are too few of them for one
-// wrong clock to be outvoted.
+// Reference returns the nodes whose clocks determine the cluster time. These are the Raft voters. With fewer than
+// three voters, one wrong clock could not be outvoted, so Reference returns all members instead.
 func Reference(servers []metadata.Server) []layout.NodeID {
 	var voters, all []layout.NodeID
 	for _, s := range servers {

@@ -10,8 +10,8 @@ import (
 	"github.com/partstore/partstore/internal/testbubble"
 )
 
-// clocks are the clocks of nodes, by how far they are ahead; a node without one does
-// not answer.
+// clocks simulates the clocks of a cluster. Element i is how far the clock of node i is ahead, or silent if that
+// node does not respond.
 type clocks []time.Duration
 
 const silent = time.Duration(1<<63 - 1)
@@ -34,7 +34,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 	const h, s = time.Hour, time.Second
 	tests := []struct {
 		name   string
-		clocks clocks // the node's own first
+		clocks clocks // the first element is the node under test
 		usable bool
 		ahead  time.Duration
 		differ bool
@@ -69,8 +69,8 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 	}
 }
 
-// TestAClockThatJumps is noticed before the others are asked again, also while they
-// cannot be.
+// A node must notice a jump of its own clock without a new comparison, even while the other nodes are unreachable.
+// After comparisonLifetime without a successful comparison, it no longer considers its clock wrong.
 func TestAClockThatJumps(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		all := clocks{0, 0, 0}
@@ -94,7 +94,7 @@ func TestAClockThatJumps(t *testing.T) {
 	})
 }
 
-// Versions are dated by the cluster's time, so a slow response must not move it.
+// Object versions get their timestamps from the cluster time, so a slow response must not shift that time.
 func TestASlowResponseIsNotClockSkew(t *testing.T) {
 	const delay = 100 * time.Millisecond
 	for _, tc := range []struct{ skew, tolerance time.Duration }{{0, 0}, {time.Second, delay}, {-time.Second, delay}} {
