@@ -1,5 +1,6 @@
-// Package keycheck finds key-encryption keys that records in the registry need but this node lacks,
-// so that status reports them before a client's read fails.
+// Package keycheck finds key-encryption keys that this node needs but does not have, so that the cluster status
+// reports them before a client's read fails. These keys come from the node's configuration. They encrypt ("seal")
+// the secrets in the registry: access keys, credentials of targets, and the data keys of encrypted objects.
 package keycheck
 
 import (
@@ -24,18 +25,19 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// Scanner searches for missing keys. It is safe for concurrent use.
+// Scanner scans the registry for secrets that are encrypted with a key that this node lacks. It is safe for
+// concurrent use.
 type Scanner struct {
 	cfg     Config
 	missing atomic.Pointer[[]string]
 }
 
-// NewScanner returns a Scanner. Run does the searches.
+// NewScanner returns a Scanner. Call Run to start scanning.
 func NewScanner(cfg Config) *Scanner { return &Scanner{cfg: cfg} }
 
-// A node repeats the search for missing keys at most every keyScanInterval, and spends at most
-// one keyScanShare-th of a core on the repeats. Within a search it pauses keyScanRest times as
-// long as a page took.
+// Between two scans, Run waits for keyScanInterval or for keyScanShare times the work of the last scan, whichever
+// is longer. That limits repeated scans to 1/keyScanShare of a CPU core. A scan reads pages of keyScanRows rows.
+// After each page it pauses for keyScanPauseFactor times as long as the page took.
 const (
 	keyScanInterval = 2 * time.Second
 	keyScanShare    = 1000
@@ -43,11 +45,12 @@ const (
 	keyScanRows     = 10_000
 )
 
-// Run finds key-encryption keys that records need and this node lacks. The node's keys
-// change only at a restart. So it searches again only if the records changed, and either a key
-// is missing or another node may have used one.
+// Run scans for missing keys until ctx ends. The node's own keys change only at a restart, so after the first
+// successful scan, the result can change only if the registry does. Even then, Run scans again only in two cases:
+// a key is missing, and its secrets may have been deleted; or the cluster has other nodes, which may have
+// encrypted a secret with a key that this node lacks.
 func (sc *Scanner) Run(ctx context.Context) error {
-	var scanned uint64 // the registry's changes at the last search; 0: none succeeded yet
+	var scanned uint64 // value of Registry.Changes at the last successful scan; 0 before the first
 	for {
 		pause, changes := keyScanInterval, sc.cfg.Registry.Changes()
 		if scanned == 0 || changes != scanned && (!sc.cfg.Alone() || len(sc.Missing()) > 0) {
@@ -68,7 +71,8 @@ func (sc *Scanner) Run(ctx context.Context) error {
 	}
 }
 
-// findMissingKeys returns their IDs, and how long it spent reading rows.
+// findMissingKeys scans the registry once. It returns the sorted IDs of the missing keys, and the time that it
+// spent reading data keys.
 func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time.Duration, err error) {
 	missing := map[string]bool{}
 	check := func(sealed []byte) {
@@ -96,7 +100,7 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 		if err != nil {
 			return nil, 0, err
 		}
-		// Waiting for an election is not work.
+		// Cap the time at 20 µs per row. A read can also wait for a leader election, which must not count as work.
 		took := min(time.Since(began), time.Duration(rows)*20*time.Microsecond)
 		work += took
 		for _, k := range held {
@@ -105,7 +109,7 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 		if after = next; next == nil {
 			return slices.Sorted(maps.Keys(missing)), work, nil
 		}
-		if len(missing) > len(sc.Missing()) { // a large registry takes minutes
+		if len(missing) > len(sc.Missing()) { // publish new results early, because scanning a large registry takes minutes
 			sc.missing.Store(new(slices.Sorted(maps.Keys(missing))))
 		}
 		if tick.Sleep(ctx, keyScanRest*took) != nil {
@@ -114,7 +118,7 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 	}
 }
 
-// Missing returns the IDs that the last search found.
+// Missing returns the IDs of the missing keys that the latest scan has found.
 func (sc *Scanner) Missing() []string {
 	if ids := sc.missing.Load(); ids != nil {
 		return *ids
