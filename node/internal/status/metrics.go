@@ -89,6 +89,19 @@ func (m *metrics) payloadMemory(rp *Reporter) {
 // addCluster adds the metrics that need an open registry. cl may be nil if m.zero is true, so only the value
 // functions may dereference it.
 func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
+	m.addRegistry(cl, hasBackupDir)
+	m.addDrives(cl)
+	m.addGarbageCollection(cl)
+	m.addHealing(cl)
+	m.addLifecycle(cl)
+	m.addScrub(cl)
+	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
+		return cl.open.Clock.Ahead(cl.cfg.Now()).Seconds()
+	})
+}
+
+// addRegistry adds the metrics of this node's copy of the registry, and of its backups.
+func (m *metrics) addRegistry(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_registry_applied_index", "Highest Raft log index that this node has applied.", func() float64 {
 		return float64(cl.open.Registry.Status().AppliedIndex)
 	})
@@ -114,6 +127,18 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_registry_digest_other", "Nodes whose registry digest differs from this node's at the same log index.", func() float64 {
 		return float64(len(cl.open.Registry.Status().Digest.Other))
 	})
+	if hasBackupDir {
+		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest registry backup; 0 if there is none. Only on nodes with backup_dir.", func() float64 {
+			if b := cl.Backup(); b != nil && b.File != "" {
+				return float64(b.Made.Unix())
+			}
+			return 0
+		})
+	}
+}
+
+// addDrives adds the metrics of this node's drives, and the number of placement groups with an unavailable drive.
+func (m *metrics) addDrives(cl *Cluster) {
 	m.gauge("partstore_groups_not_whole", "Placement groups with an offline or fenced drive, as seen by this node.", func() float64 {
 		return float64(admin.CountGroups(cl.open.View.Current()).AtRisk)
 	})
@@ -128,9 +153,16 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_stores_missing", "Drives and store_dirs directories that this node could not open. Excludes drives that were replaced.", func() float64 {
 		return float64(cl.open.Drives.CountUnopened())
 	})
-	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
-		return cl.open.Clock.Ahead(cl.cfg.Now()).Seconds()
+	m.ofStores(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(s *drives.Drive) float64 {
+		if s.Fenced() != nil {
+			return 1
+		}
+		return 0
 	})
+}
+
+// addGarbageCollection adds the metrics of garbage collection, which frees the chunks that no part references.
+func (m *metrics) addGarbageCollection(cl *Cluster) {
 	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return int64(s.Freed.Amount().Chunks) }))
 	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Freed.Amount().Bytes }))
 	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
@@ -154,6 +186,10 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 		}
 		return all
 	})
+}
+
+// addHealing adds the metrics of healing, which rebuilds missing or damaged chunks, and of re-encoding.
+func (m *metrics) addHealing(cl *Cluster) {
 	m.counter("partstore_heal_rebuilt_chunks_total", "Chunks rebuilt on this node's drives.", func() int64 { return int64(cl.open.Background.HealStatus().AllRebuilt) })
 	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Healer.Written() }))
 	m.gauge("partstore_heal_making_chunks", "Chunks that this node is rebuilding now. A part that is being re-encoded counts as one.", func() float64 {
@@ -176,6 +212,10 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.counter("partstore_heal_widened_parts_total", "Parts that this node re-encoded from a narrower scheme to the cluster's scheme.", func() int64 { return int64(cl.open.Background.HealStatus().AllWidened) })
 	m.counter("partstore_scheme_parts_total", "Parts that this node re-encoded after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Parts })
 	m.counter("partstore_scheme_moved_bytes_total", "Bytes that this node read and wrote to re-encode parts after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Moved })
+}
+
+// addLifecycle adds the metrics of the buckets' lifecycle rules, which expire objects and abort old uploads.
+func (m *metrics) addLifecycle(cl *Cluster) {
 	m.counter("partstore_lifecycle_expired_total", "Current objects that this node expired by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().Expired })
 	m.counter("partstore_lifecycle_expired_versions_total", "Noncurrent versions that this node deleted by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredVersions })
 	m.counter("partstore_lifecycle_expired_markers_total", "Delete markers that this node removed by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredMarkers })
@@ -187,6 +227,10 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 		}
 		return 0
 	})
+}
+
+// addScrub adds the metrics of the scrub, which reads all local chunks to find corruption.
+func (m *metrics) addScrub(cl *Cluster) {
 	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Scrub.Verified() }))
 	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubbed().Damaged) })
 	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubbed().PeriodSeconds })
@@ -203,20 +247,6 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 		}
 		return oldest
 	})
-	m.ofStores(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(s *drives.Drive) float64 {
-		if s.Fenced() != nil {
-			return 1
-		}
-		return 0
-	})
-	if hasBackupDir {
-		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest registry backup; 0 if there is none. Only on nodes with backup_dir.", func() float64 {
-			if b := cl.Backup(); b != nil && b.File != "" {
-				return float64(b.Made.Unix())
-			}
-			return 0
-		})
-	}
 }
 
 // addHealLimits adds one series for each factor that can limit the speed of healing.
