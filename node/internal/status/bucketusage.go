@@ -46,7 +46,7 @@ func (cl *Cluster) WatchUsage(ctx context.Context) error {
 		warned = nil
 		cl.bucketUsage.Store(nil)
 	}
-	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, findInterval), reset, func(ctx context.Context) {
+	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, findingsInterval), reset, func(ctx context.Context) {
 		r, err := cl.open.Manager.ReadUsage(ctx)
 		if err != nil {
 			cl.cfg.Logger.Debug("cannot read the usage of buckets", "err", err)

@@ -30,7 +30,7 @@ func TestQuotaWarningsDoNotRepeat(t *testing.T) {
 	}
 }
 
-func TestANewLeaderKnowsTheQuotaWarnings(t *testing.T) {
+func TestANewLeaderDoesNotRepeatQuotaWarnings(t *testing.T) {
 	events := []metadata.Event{
 		{Kind: metadata.EventQuota, Reason: quotaWarning(quotaAt("still", 80))},
 		{Kind: metadata.EventQuota, Reason: quotaWarning(quotaAt("freed", 80))},

@@ -46,7 +46,7 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 	for _, server := range reg.Servers {
 		if server.Voter {
 			s.Voters, voters = append(s.Voters, cl.open.View.Ref(server.Node)), append(voters, server.Node)
-		} else if server.Backs || server.Node == cl.cfg.Self && cl.backsRegistry(topology) {
+		} else if server.Backs || server.Node == cl.cfg.Self && cl.holdsSecondCopy(topology) {
 			s.Copies = append(s.Copies, cl.open.View.Ref(server.Node))
 		}
 	}
@@ -183,7 +183,7 @@ func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 
 // holdsSecondCopy reports whether a sole voter would rely on this node to store a second copy of acknowledged
 // registry writes. It is computed from the topology because metadata.Server.Backs is set only for other nodes.
-func (cl *Cluster) backsRegistry(t metadata.Topology) bool {
+func (cl *Cluster) holdsSecondCopy(t metadata.Topology) bool {
 	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(plan.Candidates(t), func(c layout.Candidate) bool { return c.Node == cl.cfg.Self })
 }
 
@@ -229,7 +229,7 @@ type usableCache struct {
 
 // In a cluster with more than smallCluster placement groups, the usable space is cached for usableCacheFactor
 // times as long as it took to compute. In a smaller cluster it is not cached.
-const smallCluster, forecastRest = 256, 20
+const smallCluster, usableCacheFactor = 256, 20
 
 // usable estimates how much object data the cluster can store. It returns nil if the cluster has no erasure coding
 // scheme yet, which is the case during bootstrap.
@@ -243,7 +243,7 @@ func (cl *Cluster) usable(t metadata.Topology, nodes []admin.Node) *admin.Usable
 	if began := time.Now(); !began.Before(c.until) {
 		c.usable = admin.UsableOf(cl.forecast(plan.Fleet(t, nodes, cl.open.Census.Tallies()), t), nodes)
 		if len(t.Groups) > smallCluster {
-			c.until = time.Now().Add(forecastRest * time.Since(began))
+			c.until = time.Now().Add(usableCacheFactor * time.Since(began))
 		}
 	}
 	return c.usable

@@ -16,7 +16,7 @@ import (
 
 // findingsInterval is the longest time between the leader's health checks. The checks run more often if OutGrace,
 // the time after which an offline drive is marked out, is short.
-const findInterval = 10 * time.Second
+const findingsInterval = 10 * time.Second
 
 // WatchFindings runs until ctx ends. While this node is the leader, it periodically checks the cluster for
 // findings, which are the problems that `partctl health` reports. It stores them for the metrics, and records an
@@ -25,10 +25,10 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	var lasting *admin.Lasting // the findings in progress; nil until this node, as the leader, has read them from the events
 	reset := func() {
 		lasting = nil
-		cl.found.Store(nil)
+		cl.leaderFindings.Store(nil)
 		cl.driveCounts.Store(nil)
 	}
-	interval := findInterval
+	interval := findingsInterval
 	if cl.open.Standalone {
 		// A standalone node makes no network calls for a check. Checking sooner lets it record its first findings
 		// before it becomes idle.
@@ -41,7 +41,7 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 		}
 		s.Assess()
 		cl.driveCounts.Store(&s.Stores)
-		cl.found.Store(&s.Reasons)
+		cl.leaderFindings.Store(&s.Reasons)
 		if lasting == nil {
 			events, err := cl.open.Manager.Events(ctx, admin.MaxEventLimit)
 			if err != nil {
@@ -116,7 +116,7 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 
 // findings returns the findings that findingGauge exports on a node with an open registry.
 func (cl *Cluster) findings() []admin.Reason {
-	switch s, found := cl.open.Registry.Status(), cl.found.Load(); {
+	switch s, found := cl.open.Registry.Status(), cl.leaderFindings.Load(); {
 	case s.CutOff: // this node cannot connect to the leader; as a follower, it has no other findings
 		return []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
 	case s.Leader.IsZero():

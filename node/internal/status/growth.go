@@ -14,28 +14,28 @@ import (
 // usageHistory is a series of samples of the total size of all object versions in the cluster, oldest first. It is
 // used to estimate how fast the drives fill up. The sizes come from the registry and not from the drives, so
 // chunks that are being copied between drives do not appear as growth.
-type usage []usageAt
+type usageHistory []usageSample
 
-type usageAt struct {
+type usageSample struct {
 	Time  time.Time `json:"time"`
 	Bytes int64     `json:"bytes"`
 }
 
 const (
-	usageFile = "usage.json" // stores the usageHistory, in the node's data directory
-	day       = 24 * time.Hour
-	usageKept = 14 * day
+	usageFile      = "usage.json" // stores the usageHistory, in the node's data directory
+	day            = 24 * time.Hour
+	usageRetention = 14 * day
 )
 
 // WatchGrowth adds samples to the usage history until ctx ends. It saves the history when it returns. Before that,
 // it saves at most once an hour and only if the usage has changed, so that an idle disk can spin down.
 func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 	file := filepath.Join(cl.cfg.DataDir, usageFile)
-	kept := statefile.Load[usage](cl.cfg.Logger, file)
-	cl.usage.Store(&kept)
+	kept := statefile.Load[usageHistory](cl.cfg.Logger, file)
+	cl.usageHistory.Store(&kept)
 	saved, savedAt := kept.last(), time.Now()
 	save := func() {
-		u := *cl.usage.Load()
+		u := *cl.usageHistory.Load()
 		if u.last() == saved {
 			return
 		}
@@ -46,7 +46,7 @@ func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 	}
 	defer save()
 	return tick.Every(ctx, min(time.Minute, cl.open.HealInterval), func() error {
-		before, now := *cl.usage.Load(), usageAt{Time: cl.cfg.Now().UTC()}
+		before, now := *cl.usageHistory.Load(), usageSample{Time: cl.cfg.Now().UTC()}
 		if !before.due(now.Time) {
 			return nil
 		}
@@ -58,7 +58,7 @@ func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 			now.Bytes += bucket.Bytes + bucket.NoncurrentBytes
 		}
 		after := before.with(now)
-		cl.usage.Store(&after)
+		cl.usageHistory.Store(&after)
 		if now.Bytes != saved.Bytes && time.Since(savedAt) >= time.Hour {
 			save()
 		}
@@ -66,15 +66,15 @@ func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 	})
 }
 
-func (u usage) last() usageAt {
+func (u usageHistory) last() usageSample {
 	if len(u) == 0 {
-		return usageAt{}
+		return usageSample{}
 	}
 	return u[len(u)-1]
 }
 
 // span returns the time between the first and the last sample.
-func (u usage) span() time.Duration {
+func (u usageHistory) span() time.Duration {
 	if len(u) == 0 {
 		return 0
 	}
@@ -83,22 +83,22 @@ func (u usage) span() time.Duration {
 
 // due reports whether it is time for another sample. Samples are an hour apart, or a quarter of the history's span
 // if that is shorter, so that a new cluster gets an estimate quickly.
-func (u usage) due(now time.Time) bool {
+func (u usageHistory) due(now time.Time) bool {
 	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
 }
 
 // with returns a copy of u with last appended. It drops samples that are older than usageRetention. It also drops
 // samples that are not older than last, which exist if the clock was set back.
-func (u usage) with(last usageAt) usage {
-	return append(slices.DeleteFunc(slices.Clone(u), func(e usageAt) bool {
+func (u usageHistory) with(last usageSample) usageHistory {
+	return append(slices.DeleteFunc(slices.Clone(u), func(e usageSample) bool {
 		age := last.Time.Sub(e.Time)
-		return age <= 0 || age > usageKept
+		return age <= 0 || age > usageRetention
 	}), last)
 }
 
 // growth returns the average rate at which drive usage grew between the first and the last sample. overhead is the
 // number of bytes that the drives store for each byte of object data.
-func (u usage) growth(overhead float64) admin.Growth {
+func (u usageHistory) growth(overhead float64) admin.Growth {
 	if u.span() <= 0 {
 		return admin.Growth{}
 	}

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-func TestGrowthIsThatOfTheLastTwoWeeks(t *testing.T) {
-	var u usage
-	now := usageAt{Time: time.Unix(1_800_000_000, 0)}
+func TestGrowthIsAveragedOverTheLastTwoWeeks(t *testing.T) {
+	var u usageHistory
+	now := usageSample{Time: time.Unix(1_800_000_000, 0)}
 	live := func(span time.Duration, bytesPerMinute int64) {
 		for range span / time.Minute {
 			if now.Time, now.Bytes = now.Time.Add(time.Minute), now.Bytes+bytesPerMinute; u.due(now.Time) {

@@ -24,7 +24,7 @@ type Instruments struct {
 	registry  *prometheus.Registry
 	requests  *prometheus.CounterVec
 	duration  *prometheus.HistogramVec
-	answer    *prometheus.HistogramVec
+	firstByte *prometheus.HistogramVec
 	refusals  *prometheus.CounterVec
 	received  prometheus.Counter
 	sent      prometheus.Counter
@@ -45,7 +45,7 @@ func NewInstruments(node string) *Instruments {
 			Help:    "Total duration of client requests, by operation.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}, []string{"op"}),
-		answer: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		firstByte: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "partstore_http_answer_seconds",
 			Help:    "Latency from the last byte of a request to the first byte of its response, by operation. Excludes the client's transfer time and requests that returned an error.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
@@ -65,7 +65,7 @@ func NewInstruments(node string) *Instruments {
 		ConstLabels: prometheus.Labels{"version": version.String(), "go": runtime.Version()},
 	})
 	build.Set(1)
-	m.registry.MustRegister(m.requests, m.duration, m.answer, m.refusals, bytes, build,
+	m.registry.MustRegister(m.requests, m.duration, m.firstByte, m.refusals, bytes, build,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.latencies = newLatencies(m.registry)
 	return m
@@ -78,7 +78,7 @@ func (m *Instruments) Request(a *dialect.Access) {
 	if a.Code != "" {
 		m.refusals.WithLabelValues(a.Code).Inc()
 	} else if a.Answer > 0 {
-		m.answer.WithLabelValues(a.Op).Observe(a.Answer)
+		m.firstByte.WithLabelValues(a.Op).Observe(a.Answer)
 	}
 	m.received.Add(float64(a.BytesIn))
 	m.sent.Add(float64(a.BytesOut))

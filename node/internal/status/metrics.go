@@ -26,8 +26,8 @@ func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
 	own := &metrics{registry: registry}
 	own.addNode(rp)
-	own.payloadMemory(rp)
-	own.queues(rp)
+	own.addPayloadMemory(rp)
+	own.addQueues(rp)
 	(&metrics{registry: registry, zero: cl == nil}).addCluster(cl, rp.cfg.HasBackupDir)
 	registry.MustRegister(findingGauge{rp.cfg.Agent, cl}, newToleranceGauges(cl))
 	if cl != nil {
@@ -74,7 +74,7 @@ func (m *metrics) addNode(rp *Reporter) {
 	}
 }
 
-func (m *metrics) payloadMemory(rp *Reporter) {
+func (m *metrics) addPayloadMemory(rp *Reporter) {
 	limit := int64(rp.cfg.PayloadMemory) << 20
 	for of, value := range map[string]func() float64{
 		"used":  func() float64 { return float64(limit - rp.cfg.Memory.Free()) },
@@ -142,19 +142,19 @@ func (m *metrics) addDrives(cl *Cluster) {
 	m.gauge("partstore_groups_not_whole", "Placement groups with an offline or fenced drive, as seen by this node.", func() float64 {
 		return float64(admin.CountGroups(cl.open.View.Current()).AtRisk)
 	})
-	m.ofStores(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *drives.Drive) float64 { return float64(cl.open.Drives.Space(s).FreeBytes) })
-	m.ofStores(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *drives.Drive) float64 {
-		space, _ := s.LastSpace() // on an error the capacity is reported as 0, like the free space
+	m.driveGauge(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(d *drives.Drive) float64 { return float64(cl.open.Drives.Space(d).FreeBytes) })
+	m.driveGauge(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(d *drives.Drive) float64 {
+		space, _ := d.LastSpace() // on an error the capacity is reported as 0, like the free space
 		return float64(space.CapacityBytes)
 	})
-	m.ofStores(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *drives.Drive) float64 { return float64(s.Usage().LiveBytes) })
-	m.ofStores(cl, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
-		func(s *drives.Drive) float64 { return float64(s.UncompactedBytes()) })
+	m.driveGauge(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(d *drives.Drive) float64 { return float64(d.Usage().LiveBytes) })
+	m.driveGauge(cl, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
+		func(d *drives.Drive) float64 { return float64(d.UncompactedBytes()) })
 	m.gauge("partstore_stores_missing", "Drives and store_dirs directories that this node could not open. Excludes drives that were replaced.", func() float64 {
 		return float64(cl.open.Drives.CountUnopened())
 	})
-	m.ofStores(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(s *drives.Drive) float64 {
-		if s.Fenced() != nil {
+	m.driveGauge(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(d *drives.Drive) float64 {
+		if d.Fenced() != nil {
 			return 1
 		}
 		return 0
@@ -163,8 +163,8 @@ func (m *metrics) addDrives(cl *Cluster) {
 
 // addGarbageCollection adds the metrics of garbage collection, which frees the chunks that no part references.
 func (m *metrics) addGarbageCollection(cl *Cluster) {
-	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return int64(s.Freed.Amount().Chunks) }))
-	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Freed.Amount().Bytes }))
+	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return int64(d.Freed.Amount().Chunks) }))
+	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Freed.Amount().Bytes }))
 	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(cl.open.Background.OwnGarbage().Chunks)
 	})
@@ -173,15 +173,15 @@ func (m *metrics) addGarbageCollection(cl *Cluster) {
 	})
 	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record placed on their drive in the last orphan scan, including chunks that were being written or had moved.", func() float64 {
 		unnamed := 0
-		for _, s := range cl.open.Drives.List() {
-			last, _ := s.Workers().Orphans.Last()
+		for _, d := range cl.open.Drives.List() {
+			last, _ := d.Workers().Orphans.Last()
 			unnamed += last.Unnamed - last.Freed
 		}
 		return float64(unnamed)
 	})
 	m.counter("partstore_gc_orphan_passes_total", "Scans for unreferenced chunks, summed over this node's drives.", func() (all int64) {
-		for _, s := range cl.open.Drives.List() {
-			_, passes := s.Workers().Orphans.Last()
+		for _, d := range cl.open.Drives.List() {
+			_, passes := d.Workers().Orphans.Last()
 			all += int64(passes)
 		}
 		return all
@@ -191,11 +191,11 @@ func (m *metrics) addGarbageCollection(cl *Cluster) {
 // addHealing adds the metrics of healing, which rebuilds missing or damaged chunks, and of re-encoding.
 func (m *metrics) addHealing(cl *Cluster) {
 	m.counter("partstore_heal_rebuilt_chunks_total", "Chunks rebuilt on this node's drives.", func() int64 { return int64(cl.open.Background.HealStatus().AllRebuilt) })
-	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Healer.Written() }))
+	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Workers().Healer.Written() }))
 	m.gauge("partstore_heal_making_chunks", "Chunks that this node is rebuilding now. A part that is being re-encoded counts as one.", func() float64 {
 		return float64(cl.open.Background.Pacer.Making())
 	})
-	m.healLimits(cl)
+	m.addHealLimits(cl)
 	m.gauge("partstore_heal_at_once_chunks", "Cluster-wide limit on concurrent chunk rebuilds (partctl repair throttle --at-once); 0 if there is no limit.", func() float64 {
 		p, err := cl.open.Registry.RepairPolicy()
 		if err != nil {
@@ -231,13 +231,13 @@ func (m *metrics) addLifecycle(cl *Cluster) {
 
 // addScrub adds the metrics of the scrub, which reads all local chunks to find corruption.
 func (m *metrics) addScrub(cl *Cluster) {
-	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Scrub.Verified() }))
-	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubbed().Damaged) })
-	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubbed().PeriodSeconds })
+	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Workers().Scrub.Verified() }))
+	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubStatus().Damaged) })
+	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubStatus().PeriodSeconds })
 	m.gauge("partstore_scrub_unverified_seconds", "Longest time for which a chunk on this node may have gone unverified; 0 before the first scrub starts.", func() float64 {
 		oldest := 0.0
-		for _, s := range cl.open.Drives.List() {
-			state := s.ScrubStatus()
+		for _, d := range cl.open.Drives.List() {
+			state := d.ScrubStatus()
 			if state.Verified.IsZero() {
 				state.Verified = state.Began
 			}
@@ -250,7 +250,7 @@ func (m *metrics) addScrub(cl *Cluster) {
 }
 
 // addHealLimits adds one series for each factor that can limit the speed of healing.
-func (m *metrics) healLimits(cl *Cluster) {
+func (m *metrics) addHealLimits(cl *Cluster) {
 	for limit := repair.LimitPaused; limit <= repair.LimitHardware; limit++ {
 		m.labeledGauge("partstore_heal_limited", "1 for what limits healing, moves and re-encoding on this node now: paused, bandwidth, concurrency, clients, memory or hardware. All are 0 if there is no such work.",
 			prometheus.Labels{"by": limit.String()}, func() float64 {
@@ -263,23 +263,23 @@ func (m *metrics) healLimits(cl *Cluster) {
 }
 
 // driveGauge adds a gauge that has one series for each open drive of this node.
-func (m *metrics) ofStores(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
+func (m *metrics) driveGauge(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
 	if !m.zero {
-		m.registry.MustRegister(storeGauge{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
+		m.registry.MustRegister(driveCollector{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
 	}
 }
 
 // sumOverDrives returns a function that sums a counter over the drives of this node. A drive that has been closed
 // still contributes its last value, because a Prometheus counter must never decrease. The weak pointers allow
 // closed drives to be garbage-collected.
-func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
+func (cl *Cluster) sumOverDrives(value func(*drives.Drive) int64) func() int64 {
 	var mu sync.Mutex
 	last := map[weak.Pointer[drives.Drive]]int64{}
 	return func() (sum int64) {
 		mu.Lock()
 		defer mu.Unlock()
-		for _, s := range cl.open.Drives.List() {
-			last[weak.Make(s)] = value(s)
+		for _, d := range cl.open.Drives.List() {
+			last[weak.Make(d)] = value(d)
 		}
 		for _, v := range last {
 			sum += v
@@ -289,16 +289,16 @@ func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
 }
 
 // driveCollector is a prometheus.Collector that calls value for each open drive.
-type storeGauge struct {
+type driveCollector struct {
 	drives *drives.Set
 	desc   *prometheus.Desc
 	value  func(*drives.Drive) float64
 }
 
-func (g storeGauge) Describe(ch chan<- *prometheus.Desc) { ch <- g.desc }
+func (g driveCollector) Describe(ch chan<- *prometheus.Desc) { ch <- g.desc }
 
-func (g storeGauge) Collect(ch chan<- prometheus.Metric) {
-	for _, s := range g.drives.List() {
-		ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(s), s.ID().String())
+func (g driveCollector) Collect(ch chan<- prometheus.Metric) {
+	for _, d := range g.drives.List() {
+		ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(d), d.ID().String())
 	}
 }

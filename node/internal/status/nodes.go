@@ -127,25 +127,25 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	for i := range node.Stores {
 		node.Stores[i].FreeBytes, node.Stores[i].Freed, node.Stores[i].Scrub = s.FreeBytes, node.Freed, node.Scrub
 	}
-	for _, told := range s.Stores {
-		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == told.ID })
+	for _, reported := range s.Stores {
+		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == reported.ID })
 		if i < 0 {
-			if told.Fault != "" { // without a fault, it is a new drive that is not in this node's topology yet
-				node.Refused = append(node.Refused, admin.RefusedDir{Dir: told.Dir, Fault: told.Fault})
+			if reported.Fault != "" { // without a fault, it is a new drive that is not in this node's topology yet
+				node.Refused = append(node.Refused, admin.RefusedDir{Dir: reported.Dir, Fault: reported.Fault})
 			}
 			continue
 		}
 		x := &node.Stores[i]
-		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = told.Dir, told.FreeBytes, told.Fault, &told.Freed, &told.Scrub
-		x.Chunks, x.MissingSeconds = told.Chunks, told.MissingSeconds
-		x.UncompactedBytes = told.UncompactedBytes
-		if told.MissingSeconds > 0 { // the drive is not mounted, so FreeBytes describes the file system that contains the mount point
+		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
+		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
+		x.UncompactedBytes = reported.UncompactedBytes
+		if reported.MissingSeconds > 0 { // the drive is not mounted, so FreeBytes describes the file system that contains the mount point
 			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
 		} else {
-			x.CapacityBytes = max(cmp.Or(told.CapacityBytes, x.CapacityBytes), x.FreeBytes)
+			x.CapacityBytes = max(cmp.Or(reported.CapacityBytes, x.CapacityBytes), x.FreeBytes)
 		}
 		// A missing drive counts as unchecked while gossip still reports it as up.
-		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (told.Unchecked || told.MissingSeconds > 0), told.MissingChunks
+		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (reported.Unchecked || reported.MissingSeconds > 0), reported.MissingChunks
 	}
 }
 

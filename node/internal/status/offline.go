@@ -11,7 +11,7 @@ import (
 )
 
 // lastSeenPeers is the maximum number of other nodes that LastSeen asks.
-const witnesses = 3
+const lastSeenPeers = 3
 
 // LastSeen returns, for each offline node, the most recent record of when and at which address it was seen. Every
 // node keeps such records. If any member is offline, LastSeen also asks a few other nodes for their records,
@@ -21,16 +21,16 @@ func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer 
 	for _, node := range cl.open.View.Nodes() {
 		if _, alive := cl.cfg.Calls.Gossip.Member(node.ID); !alive {
 			anyDown = true
-		} else if node.ID != cl.cfg.Self && len(ask) <= witnesses {
+		} else if node.ID != cl.cfg.Self && len(ask) <= lastSeenPeers {
 			ask = append(ask, node)
 		}
 	}
 	if !anyDown {
 		ask = ask[:1]
 	}
-	answers, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
+	responses, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
 	latest := map[layout.NodeID]datadir.Peer{}
-	for _, p := range slices.Concat(answers...) {
+	for _, p := range slices.Concat(responses...) {
 		if other, found := latest[p.Node]; !found || p.Seen.After(other.Seen) {
 			if p.Drives == nil {
 				p.Drives = other.Drives

@@ -112,7 +112,7 @@ func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
 // objects. The overhead is clamped between 1 and parity+1. The upper limit is the overhead of small objects, which
 // are stored as parity+1 full copies.
 func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
-	u := cl.usage.Load()
+	u := cl.usageHistory.Load()
 	if u == nil || len(*u) == 0 {
 		return admin.Growth{}
 	}
@@ -157,7 +157,7 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 // reencoding returns the progress of re-encoding existing parts after the erasure coding scheme was changed.
 func (cl *Cluster) reencoding(to layout.Scheme) admin.Work {
 	_, p := cl.open.Census.Backlog()
-	return withEnd(admin.Work{
+	return withTimeLeft(admin.Work{
 		Kind: "scheme", What: fmt.Sprintf("re-encoding as %s", to), Unit: "bytes", Done: p.Done, Left: p.Left,
 		Paused: cl.healingPaused() || cl.open.Background.SchemePaused(layout.StandardClass),
 	}, p.Pace())
@@ -170,7 +170,7 @@ func (cl *Cluster) healingPaused() bool {
 
 // withTimeLeft returns w with an estimate of the remaining time, given a pace in bytes per second. It makes no
 // estimate if the work is paused or the pace is 0.
-func withEnd(w admin.Work, pace float64) admin.Work {
+func withTimeLeft(w admin.Work, pace float64) admin.Work {
 	if pace > 0 && !w.Paused {
 		w.SecondsLeft = new(float64(w.Left) / pace)
 	}

@@ -24,7 +24,7 @@ func (rp *Reporter) queueStatus() (q admin.Queue) {
 }
 
 // addQueues adds the metrics of each queue, with the queue's key as the "for" label.
-func (m *metrics) queues(rp *Reporter) {
+func (m *metrics) addQueues(rp *Reporter) {
 	for name, stats := range rp.queues() {
 		labels := prometheus.Labels{"for": name}
 		gauge := func(name, help string, value func() float64) {

@@ -106,7 +106,7 @@ func (cl *Cluster) Own() Report {
 	s.MissingKeys, s.Provisioning, s.Backup = cl.open.Keys.Missing(), cl.open.Configured.Problems(), cl.Backup()
 	s.UntrustedProxies = cl.open.Objects.UntrustedProxies()
 	s.FreedChunks, s.FreedBytes = int64(freed.Chunks), freed.Bytes
-	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubbed(), admin.Lifecycle(cl.open.Lifecycle.Status())
+	s.Heal, s.Scrub, s.Lifecycle = cl.open.Background.HealStatus(), cl.scrubStatus(), admin.Lifecycle(cl.open.Lifecycle.Status())
 	s.Stores, s.Fenced = cl.open.Drives.Statuses()
 	s.Hardware = cl.open.Drives.Hardware()
 	if len(s.Stores) > 0 {
@@ -119,11 +119,11 @@ func (cl *Cluster) Own() Report {
 // Spaces returns, for each drive, the name of the file system or storage pool that provides its free space. Drives
 // with the same name share their free space.
 func (s Report) Spaces() map[layout.StoreID]string {
-	Spaces := map[layout.StoreID]string{}
+	spaces := map[layout.StoreID]string{}
 	for _, d := range s.Hardware.Drives {
-		Spaces[d.ID] = d.Space
+		spaces[d.ID] = d.Space
 	}
-	return Spaces
+	return spaces
 }
 
 // freed returns how much garbage collection has freed on this node's open drives since they were opened.
@@ -137,7 +137,7 @@ func (cl *Cluster) freed() (all admin.Amount) {
 
 // scrubStatus combines the scrub progress of this node's drives. It sums the counts, and takes the earliest times
 // and the longest period, so the times describe the drive that is furthest behind.
-func (cl *Cluster) scrubbed() (all admin.Scrub) {
+func (cl *Cluster) scrubStatus() (all admin.Scrub) {
 	for i, s := range cl.open.Drives.List() {
 		one := s.ScrubStatus()
 		if i == 0 || one.Began.Before(all.Began) {

@@ -102,14 +102,14 @@ type Cluster struct {
 
 	// hardware maps each layout.NodeID to the drives.Hardware that the node last reported. It shows which drives
 	// share a file system, so their space is not counted twice even while the node is offline.
-	hardware    sync.Map
-	usableCache usableCache
-	usage       atomic.Pointer[usage]
+	hardware     sync.Map
+	usableCache  usableCache
+	usageHistory atomic.Pointer[usageHistory]
 
 	// WatchFindings and WatchUsage set the following fields. They are nil unless this node is the leader.
-	found       atomic.Pointer[[]admin.Reason]    // the cluster's current health problems
-	driveCounts atomic.Pointer[admin.StoreCounts] // drive counts and space of the whole cluster
-	bucketUsage atomic.Pointer[usageReport]       // usage of buckets and quotas, the fullest quotas first
+	leaderFindings atomic.Pointer[[]admin.Reason]    // the cluster's current health problems
+	driveCounts    atomic.Pointer[admin.StoreCounts] // drive counts and space of the whole cluster
+	bucketUsage    atomic.Pointer[usageReport]       // usage of buckets and quotas, the fullest quotas first
 }
 
 // NewCluster returns a Cluster that extends self, the Reporter of this node.
