@@ -67,7 +67,7 @@ func (c *backlogCounter) begin() {
 
 // chunkIndex is the in-memory index of a local drive.
 type chunkIndex interface {
-	Size(layout.ChunkID) (size int64, there bool)
+	Size(layout.ChunkID) (size int64, present bool)
 	Usage() chunkstore.Usage
 }
 
@@ -122,8 +122,8 @@ func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
 		return 0
 	}
 	for i, slot := range l.Slots {
-		if store := s.own[group.Slots[slot]]; store != nil && !s.leaving[group.Slots[slot]] {
-			if _, there := store.Size(l.Chunk(i)); !there {
+		if drive := s.own[group.Slots[slot]]; drive != nil && !s.leaving[group.Slots[slot]] {
+			if _, present := drive.Size(l.Chunk(i)); !present {
 				bytes += l.Scheme.ChunkSize(l.Size)
 			}
 		}
@@ -142,21 +142,21 @@ func (c *backlogCounter) end(b backlog) backlog {
 	}
 	seconds := time.Since(c.at).Seconds()
 	if !c.at.IsZero() && (b.heal.Left+b.queued > 0 || admin.CountGroups(c.scan.view).Moving > 0) {
-		b.heal.follow(c.last.heal, written-c.written, seconds)
+		b.heal.advance(c.last.heal, written-c.written, seconds)
 	}
 	if !c.at.IsZero() && b.scheme.Left > 0 {
-		b.scheme.follow(c.last.scheme, max(0, c.last.scheme.Left-b.scheme.Left), seconds)
+		b.scheme.advance(c.last.scheme, max(0, c.last.scheme.Left-b.scheme.Left), seconds)
 	}
 	c.last, c.at, c.written = b, time.Now(), written
 	return b
 }
 
 // rateWindow is the time constant of the moving average in Progress.Rate.
-const rateMemory = 20 * time.Second
+const rateWindow = 20 * time.Second
 
 // advance sets p to the progress before, plus done bytes in an interval of the given length. p.Left must already
 // be set. An interval in which nothing was done, such as a pause, affects neither Pace nor Rate.
-func (p *Progress) follow(before Progress, done int64, seconds float64) {
+func (p *Progress) advance(before Progress, done int64, seconds float64) {
 	p.Done, p.Seconds = before.Done+done, before.Seconds
 	if done > 0 {
 		p.Seconds += seconds
@@ -164,6 +164,6 @@ func (p *Progress) follow(before Progress, done int64, seconds float64) {
 	p.working = done > 0
 	if p.Rate = before.Rate; p.working && before.working && before.Left > 0 && p.Left > 0 { // update Rate only if the work ran for the whole interval
 		rate := float64(done) / seconds
-		p.Rate = rate + (cmp.Or(before.Rate, rate)-rate)*math.Exp(-seconds/rateMemory.Seconds())
+		p.Rate = rate + (cmp.Or(before.Rate, rate)-rate)*math.Exp(-seconds/rateWindow.Seconds())
 	}
 }

@@ -61,7 +61,7 @@ type census struct {
 	exposed bool // true if any part is exposed; see Config.HealSoon
 	backlog backlog
 	began   time.Time
-	of      censusBasis
+	basis   censusBasis
 }
 
 // censusBasis summarizes the inputs of a census. If the basis has not changed, a new census would give the same
@@ -119,24 +119,24 @@ func (ct *Counter) Run(ctx context.Context) error {
 // work and no exposed part, renewCensus sets its time to now and returns true.
 func (ct *Counter) renewCensus() bool {
 	last, now := ct.last.Load(), time.Now()
-	if last == nil || last.of != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
+	if last == nil || last.basis != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
 		return false
 	}
-	ct.last.Store(&census{parts: last.parts, tallies: last.tallies, began: now, of: last.of})
+	ct.last.Store(&census{parts: last.parts, tallies: last.tallies, began: now, basis: last.basis})
 	return true
 }
 
 func (ct *Counter) take(ctx context.Context, backlog *backlogCounter) error {
 	began, basis := time.Now(), ct.censusBasis()
 	backlog.begin()
-	c, weak, err := read(ctx, ct.cfg.Registry, &backlog.scan)
+	c, exposedParts, err := read(ctx, ct.cfg.Registry, &backlog.scan)
 	if err != nil {
 		return err
 	}
-	for _, p := range weak {
+	for _, p := range exposedParts {
 		ct.cfg.HealSoon(backlog.scan.view, p)
 	}
-	c.began, c.of, c.backlog = began, basis, backlog.end(c.backlog)
+	c.began, c.basis, c.backlog = began, basis, backlog.end(c.backlog)
 	ct.last.Store(&c)
 	return nil
 }
@@ -154,7 +154,7 @@ const fewParts = 4096
 // read counts the parts and estimates the backlog. If there are at most fewParts parts, it also computes the
 // healing backlog exactly, and returns the exposed parts so that the caller can have them healed immediately. In a
 // larger cluster, exposed parts wait for the next healing pass.
-func read(ctx context.Context, records censusRecords, scan *backlogScan) (c census, weak []metadata.OwnedPart, err error) {
+func read(ctx context.Context, records censusRecords, scan *backlogScan) (c census, exposedParts []metadata.OwnedPart, err error) {
 	tallies, err := records.PartTallies(ctx)
 	if err != nil {
 		return c, nil, err
@@ -182,10 +182,10 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	c.backlog.heal.Left = 0
 	for _, p := range parts {
 		if c.backlog.heal.Left += scan.missing(p.Layout); redundancy.Exposed(view, p.Layout) {
-			weak = append(weak, p)
+			exposedParts = append(exposedParts, p)
 		}
 	}
-	return c, weak, err
+	return c, exposedParts, err
 }
 
 // Tolerance counts the placement groups and the parts by how many more drives they can lose, given the drives that

@@ -80,7 +80,7 @@ func (r *routineRegistry) liveParts() (live []layout.Tally, rows int) {
 }
 
 // conclusions returns everything that the census and the safety checks of package plan compute from tallies.
-func verdicts(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
+func conclusions(t metadata.Topology, nodes []admin.Node, tallies []layout.Tally) []any {
 	left := plan.ViewWithout(t, nodes, []layout.StoreID{{2}, {3}})
 	census := layout.Census{}
 	for _, tally := range tallies {
@@ -117,7 +117,7 @@ func TestCountsFromTheIndexEqualAScan(t *testing.T) {
 			if err = errors.Join(err, scanErr); err != nil || !reflect.DeepEqual(indexed, scanned) {
 				t.Fatalf("seed %d, round %d: the index has\n%v\nand a scan\n%v\n%v", seed, round, indexed, scanned, err)
 			}
-			if got, want := verdicts(topology, r.nodes, indexed), verdicts(topology, r.nodes, live); !reflect.DeepEqual(got, want) {
+			if got, want := conclusions(topology, r.nodes, indexed), conclusions(topology, r.nodes, live); !reflect.DeepEqual(got, want) {
 				t.Fatalf("seed %d, round %d: the index leads to\n%v\nand single parts to\n%v", seed, round, got, want)
 			}
 			if n, _, err := r.RowCounts(ctx); n.Parts != rows || err != nil {
@@ -201,7 +201,7 @@ func TestTheHealingRateIgnoresTheIntervalInWhichWorkBegan(t *testing.T) {
 		want float64
 	}{{0, 0}, {10, 0}, {100, 10}, {0, 10}, {1, 10}} {
 		next := Progress{Left: last.Left - step.done}
-		if next.follow(last, step.done, 10); next.Rate != step.want {
+		if next.advance(last, step.done, 10); next.Rate != step.want {
 			t.Errorf("with %d left, the rate is %v, want %v", next.Left, next.Rate, step.want)
 		}
 		last = next

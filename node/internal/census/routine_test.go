@@ -184,9 +184,9 @@ func (r *routineRegistry) measure(objects, queued int) map[string]int64 {
 func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 	topology, _ := r.LocalTopology()
 	view, drive := plan.ViewWithout(topology, r.nodes, nil), layout.StoreID{1}
-	change := func(duty metadata.DutyState) func() error {
+	change := func(state metadata.DutyState) func() error {
 		return func() error {
-			_, _, err := plan.EvaluateDriveChange(ctx, plan.CounterFor(r, topology, drive, duty), topology, r.nodes, admin.StoreDecision{Store: drive}, duty)
+			_, _, err := plan.EvaluateDriveChange(ctx, plan.CounterFor(r, topology, drive, state), topology, r.nodes, admin.StoreDecision{Store: drive}, state)
 			return err
 		}
 	}
@@ -228,12 +228,12 @@ func (r *routineRegistry) tasks(ctx context.Context) map[string]func() error {
 }
 
 // completeDrive is a fake drive that has every chunk that it should have, so that it needs no healing.
-type wholeDrive struct {
+type completeDrive struct {
 	*chunkstore.Memory
 	chunks map[layout.ChunkID]bool
 }
 
-func (d wholeDrive) Size(id layout.ChunkID) (int64, bool) {
+func (d completeDrive) Size(id layout.ChunkID) (int64, bool) {
 	return routineScheme.ChunkSize(routinePartSize), d.chunks[id]
 }
 
@@ -262,7 +262,7 @@ func (r *routineRegistry) healerPass(ctx context.Context, view *layout.View, dri
 	defer stop()
 	log := slog.New(slog.DiscardHandler)
 	healer := repair.NewHealer(repair.HealerConfig{
-		Records: r.Registry, Self: drive, Store: wholeDrive{chunkstore.NewMemory(), r.chunks}, View: func() *layout.View { return view },
+		Records: r.Registry, Self: drive, Store: completeDrive{chunkstore.NewMemory(), r.chunks}, View: func() *layout.View { return view },
 		Changed: func(uint64) <-chan struct{} { return nil }, Topology: r.Topology, Now: r.Now, Interval: time.Millisecond,
 		Tell: func(string, string) {}, Logger: log,
 	})
