@@ -60,8 +60,8 @@ func (m *Meter) Track(ctx context.Context) (done func()) {
 
 // observe passes the work of r since the previous observation to the latency meter. It does nothing if r has
 // transferred fewer than minBytes since then.
-func (m *Meter) observe(r *meteredRequest, least int64) {
-	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= least {
+func (m *Meter) observe(r *meteredRequest, minBytes int64) {
+	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= minBytes {
 		m.latency.observe(m.at, r.worked, bytes-r.bytes)
 		r.worked, r.bytes = 0, bytes
 	}
@@ -128,12 +128,12 @@ func (m *Meter) HandleLoad(context.Context, layout.NodeID, struct{}) (float64, e
 // HandleClients serves calls.Clients while the node is starting and does not know the size of its cluster yet.
 // Afterwards, Monitor.HandleClients serves the call.
 func (m *Meter) HandleClients(_ context.Context, _ layout.NodeID, request clientsRequest) (repair.Clients, error) {
-	return m.answer(request, 0), nil
+	return m.respond(request, 0), nil
 }
 
 // respond returns this node's request statistics for a node that is healing. nodes is the number of nodes in the
 // cluster.
-func (m *Meter) answer(request clientsRequest, nodes int) repair.Clients {
+func (m *Meter) respond(request clientsRequest, nodes int) repair.Clients {
 	var disturbed time.Duration
 	// The disturbance is assumed to last until the caller is likely to have asked again. That takes longer in a
 	// large cluster, because the caller asks only about sampleSize nodes at a time.

@@ -45,7 +45,7 @@ func TestLoadIsTheShareOfTimeSpentOnRequests(t *testing.T) {
 	})
 }
 
-func TestASlowClientIsNoLoad(t *testing.T) {
+func TestWaitingForASlowClientIsNotLoad(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var m Meter
 		client, conn := net.Pipe()
@@ -75,8 +75,8 @@ func TestASlowClientIsNoLoad(t *testing.T) {
 func TestEstimatesIncludeTheLoad(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		n := NewMonitor(Config{Own: new(Meter), View: func() *layout.View { return &layout.View{} }, LinkSpeed: func() float64 { return 0 }})
-		estimate := func(hurries bool) int64 {
-			return n.Seconds(t.Context(), metadata.RepairPolicy{Hurries: hurries}, 300*126e6, 3, 3)
+		estimate := func(highPriority bool) int64 {
+			return n.Seconds(t.Context(), metadata.RepairPolicy{Hurries: highPriority}, 300*126e6, 3, 3)
 		}
 		n.cfg.HealBandwidth = 63e6
 		if limited := estimate(false); limited != 200 {
@@ -86,8 +86,8 @@ func TestEstimatesIncludeTheLoad(t *testing.T) {
 		idle := estimate(false)
 		defer n.cfg.Own.Track(t.Context())()
 		time.Sleep(time.Hour)
-		if busy, hurried := estimate(false), estimate(true); idle != 100 || busy != 1500 || hurried != idle {
-			t.Errorf("%d s when idle, %d s at full load, %d s in a hurry", idle, busy, hurried)
+		if busy, prioritized := estimate(false), estimate(true); idle != 100 || busy != 1500 || prioritized != idle {
+			t.Errorf("%d s when idle, %d s at full load, %d s at high priority", idle, busy, prioritized)
 		}
 	})
 }

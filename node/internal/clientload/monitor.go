@@ -63,7 +63,7 @@ func (mo *Monitor) Load(ctx context.Context) float64 {
 	mo.mu.Lock()
 	defer mo.mu.Unlock()
 	if time.Since(mo.asked) > sampleAge {
-		nodes := mo.someOthers()
+		nodes := mo.sampleNodes()
 		if mo.cfg.View().Nodes[mo.busiest].Alive && !slices.Contains(nodes, mo.busiest) {
 			nodes = append(nodes, mo.busiest)
 		}
@@ -74,7 +74,7 @@ func (mo *Monitor) Load(ctx context.Context) float64 {
 }
 
 // sampleNodes returns up to sampleSize other nodes that are online, chosen at random.
-func (mo *Monitor) someOthers() (nodes []layout.NodeID) {
+func (mo *Monitor) sampleNodes() (nodes []layout.NodeID) {
 	for id, node := range mo.cfg.View().Nodes {
 		if node.Alive && id != mo.cfg.Self {
 			nodes = append(nodes, id)
@@ -125,11 +125,11 @@ type clientsRequest struct {
 func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	request, nodes := clientsRequest{Disturbs: disturbs}, mo.someOthers()
+	request, nodes := clientsRequest{Disturbs: disturbs}, mo.sampleNodes()
 	if id := mo.slowest.Load(); id != nil && mo.cfg.View().Nodes[*id].Alive && !slices.Contains(nodes, *id) {
 		nodes = append(nodes, *id)
 	}
-	sum, most := mo.cfg.Own.answer(request, len(mo.cfg.View().Nodes)), 0.0
+	sum, most := mo.cfg.Own.respond(request, len(mo.cfg.View().Nodes)), 0.0
 	for i, c := range fanout.Map(nodes, func(id layout.NodeID) repair.Clients { return mo.askClients(ctx, id, request) }) {
 		if sum = sum.Add(c); c.Late > most {
 			most = c.Late
@@ -151,5 +151,5 @@ func (mo *Monitor) askClients(ctx context.Context, id layout.NodeID, request cli
 
 // HandleClients serves calls.Clients, which the Clients method of another node sends.
 func (mo *Monitor) HandleClients(_ context.Context, _ layout.NodeID, request clientsRequest) (repair.Clients, error) {
-	return mo.cfg.Own.answer(request, len(mo.cfg.View().Nodes)), nil
+	return mo.cfg.Own.respond(request, len(mo.cfg.View().Nodes)), nil
 }
