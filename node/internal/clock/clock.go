@@ -36,10 +36,10 @@ import (
 type Clock struct {
 	now func() time.Time // this node's own wall clock
 
-	mu     sync.Mutex
-	last   time.Time // the cluster time in the last comparison that found a majority
-	at     time.Time // local time of that comparison, with a monotonic reading; zero if there was none
-	differ bool      // true if a majority responded in the latest comparison, but no majority agreed
+	mu       sync.Mutex
+	agreed   time.Time // the cluster time in the last comparison that found a majority
+	agreedAt time.Time // local time of that comparison, with a monotonic reading; zero if there was none
+	differ   bool      // true if a majority responded in the latest comparison, but no majority agreed
 }
 
 // New returns a Clock that has made no comparison yet. now is this node's own wall clock.
@@ -126,20 +126,20 @@ func (c *Clock) compare(ctx context.Context, peers Peers) {
 	defer c.mu.Unlock()
 	c.differ = errors.Is(err, errClocksDiffer)
 	if err == nil {
-		c.last, c.at = agreed, began
+		c.agreed, c.agreedAt = agreed, began
 	}
 }
 
 // Ahead returns how far a clock is ahead of the cluster time, given that clock's current reading. The result is
 // negative if the clock is behind, and 0 if the cluster time is unknown.
-func (c *Clock) Ahead(shown time.Time) time.Duration {
+func (c *Clock) Ahead(reading time.Time) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	since := time.Since(c.at) // uses the monotonic clock, so a jump of the wall clock has no effect
-	if c.at.IsZero() || since > comparisonLifetime {
+	since := time.Since(c.agreedAt) // uses the monotonic clock, so a jump of the wall clock has no effect
+	if c.agreedAt.IsZero() || since > comparisonLifetime {
 		return 0
 	}
-	return shown.Round(0).Sub(c.last.Add(since))
+	return reading.Round(0).Sub(c.agreed.Add(since))
 }
 
 // Undecided reports whether, in the latest comparison, a majority of the nodes responded but no majority agreed.
@@ -151,22 +151,22 @@ func (c *Clock) Undecided() bool {
 
 // Usable returns an error if this node's clock, given its current reading, is more than maxSkew from the cluster
 // time. The node might then reject valid signatures as too old or too new.
-func (c *Clock) Usable(shown time.Time) error {
-	_, err := c.Corrected(shown)
+func (c *Clock) Usable(reading time.Time) error {
+	_, err := c.Corrected(reading)
 	return err
 }
 
 // Corrected returns the cluster time, given the current reading of this node's clock. If the cluster time is
 // unknown, it returns the reading. It returns an error if the reading is more than maxSkew from the cluster time.
-func (c *Clock) Corrected(shown time.Time) (time.Time, error) {
-	ahead := c.Ahead(shown)
+func (c *Clock) Corrected(reading time.Time) (time.Time, error) {
+	ahead := c.Ahead(reading)
 	switch rounded := ahead.Round(time.Second); {
 	case rounded > maxSkew:
 		return time.Time{}, fmt.Errorf("the clock of this node is %s ahead of most others", rounded)
 	case rounded < -maxSkew:
 		return time.Time{}, fmt.Errorf("the clock of this node is %s behind most others", -rounded)
 	}
-	return shown.Round(0).Add(-ahead), nil
+	return reading.Round(0).Add(-ahead), nil
 }
 
 // Watch compares the clocks every compareInterval until ctx ends. Until the first comparison succeeds, it compares
@@ -176,7 +176,7 @@ func (c *Clock) Watch(ctx context.Context, peers Peers) error {
 		c.compare(ctx, peers)
 		c.mu.Lock()
 		pause := compareInterval
-		if c.at.IsZero() {
+		if c.agreedAt.IsZero() {
 			pause /= 10
 		}
 		c.mu.Unlock()
@@ -188,15 +188,15 @@ func (c *Clock) Watch(ctx context.Context, peers Peers) error {
 
 // Now returns the cluster time if it is known, and otherwise the time on this node's clock.
 func (c *Clock) Now() time.Time {
-	shown := c.now()
-	return shown.Round(0).Add(-c.Ahead(shown))
+	reading := c.now()
+	return reading.Round(0).Add(-c.Ahead(reading))
 }
 
 // Check returns nil if this node's clock is accurate enough to serve clients. If no comparison has had a result
 // yet, Check first makes a comparison itself.
 func (c *Clock) Check(ctx context.Context, peers Peers) error {
 	c.mu.Lock()
-	compared := !c.at.IsZero() || c.differ
+	compared := !c.agreedAt.IsZero() || c.differ
 	c.mu.Unlock()
 	if !compared {
 		ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout/2)

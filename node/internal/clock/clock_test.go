@@ -25,7 +25,7 @@ func (c clocks) nodes() (nodes []layout.NodeID) {
 
 func (c clocks) ask(_ context.Context, node layout.NodeID) (time.Time, error) {
 	if c[node[0]] == silent {
-		return time.Time{}, errors.New("no answer")
+		return time.Time{}, errors.New("no response")
 	}
 	return time.Now().Add(c[node[0]]), nil
 }
@@ -42,26 +42,26 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 		{"all right", clocks{0, s, -s, 0, s}, true, 0, false},
 		{"hours ahead", clocks{3 * h, 0, 0, 0, 0}, false, 3 * h, false},
 		{"hours behind", clocks{-3 * h, 0, 0, 0, 0}, false, -3 * h, false},
-		{"a little off, which clients do not feel", clocks{120 * s, 0, 0}, true, 120 * s, false},
+		{"a little off, which does not affect clients", clocks{120 * s, 0, 0}, true, 120 * s, false},
 		{"another's is off", clocks{0, 3 * h, 0}, true, 0, false},
-		{"off, and others are away", clocks{3 * h, 0, 0, 0, silent}, false, 3 * h, false},
-		{"too many are away", clocks{3 * h, 0, silent, silent, silent}, true, 0, false},
+		{"off, and another is offline", clocks{3 * h, 0, 0, 0, silent}, false, 3 * h, false},
+		{"too many are offline", clocks{3 * h, 0, silent, silent, silent}, true, 0, false},
 		{"alone", clocks{3 * h}, true, 0, false},
 		{"alone so far", clocks{3 * h, silent, silent}, true, 0, false},
 		{"one of two", clocks{3 * h, 0}, true, 0, true},
 		{"no two agree", clocks{3 * h, 0, -3 * h}, true, 0, true},
-		{"two camps", clocks{3 * h, 3 * h, 0, 0}, true, 0, true},
+		{"two equal groups", clocks{3 * h, 3 * h, 0, 0}, true, 0, true},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
 				c, peers := New(time.Now), Peers{tc.clocks.nodes, tc.clocks.ask}
 				c.compare(t.Context(), peers)
-				shown := time.Now().Add(tc.clocks[0])
-				if off := c.Ahead(shown) - tc.ahead; off.Abs() > time.Second {
-					t.Errorf("ahead by %s, want %s", c.Ahead(shown), tc.ahead)
+				reading := time.Now().Add(tc.clocks[0])
+				if off := c.Ahead(reading) - tc.ahead; off.Abs() > time.Second {
+					t.Errorf("ahead by %s, want %s", c.Ahead(reading), tc.ahead)
 				}
-				if err := c.Usable(shown); err == nil != tc.usable || c.Undecided() != tc.differ {
+				if err := c.Usable(reading); err == nil != tc.usable || c.Undecided() != tc.differ {
 					t.Errorf("usable: %v, undecided %t; want %t, %t", err, c.Undecided(), tc.usable, tc.differ)
 				}
 			})
@@ -71,7 +71,7 @@ func TestANodeKnowsThatItsClockIsWrong(t *testing.T) {
 
 // A node must notice a jump of its own clock without a new comparison, even while the other nodes are unreachable.
 // After comparisonLifetime without a successful comparison, it no longer considers its clock wrong.
-func TestAClockThatJumps(t *testing.T) {
+func TestAClockJumpIsDetectedWithoutAComparison(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		all := clocks{0, 0, 0}
 		c, peers := New(time.Now), Peers{all.nodes, all.ask}
@@ -81,15 +81,15 @@ func TestAClockThatJumps(t *testing.T) {
 		c.compare(t.Context(), peers)
 		for _, jump := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
 			if c.Usable(time.Now().Add(jump)) == nil {
-				t.Errorf("a clock that jumped by %s passes for right", jump)
+				t.Errorf("a clock that jumped by %s is considered usable", jump)
 			}
 		}
 		if err := c.Usable(time.Now()); err != nil {
-			t.Errorf("a clock that was put right: %v", err)
+			t.Errorf("a clock that was corrected: %v", err)
 		}
 		time.Sleep(comparisonLifetime)
 		if err := c.Usable(time.Now().Add(time.Hour)); err != nil {
-			t.Errorf("a node that has not heard of the others for long judges its clock: %v", err)
+			t.Errorf("a node still relies on an expired comparison: %v", err)
 		}
 	})
 }
