@@ -39,10 +39,10 @@ func NewScanner(cfg Config) *Scanner { return &Scanner{cfg: cfg} }
 // is longer. That limits repeated scans to 1/keyScanShare of a CPU core. A scan reads pages of keyScanRows rows.
 // After each page it pauses for keyScanPauseFactor times as long as the page took.
 const (
-	keyScanInterval = 2 * time.Second
-	keyScanShare    = 1000
-	keyScanRest     = 4
-	keyScanRows     = 10_000
+	keyScanInterval    = 2 * time.Second
+	keyScanShare       = 1000
+	keyScanPauseFactor = 4
+	keyScanRows        = 10_000
 )
 
 // Run scans for missing keys until ctx ends. The node's own keys change only at a restart, so after the first
@@ -96,14 +96,14 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 	}
 	for after := []byte(nil); ; {
 		began := time.Now()
-		held, rows, next, err := sc.cfg.Registry.DataKeys(ctx, after, keyScanRows)
+		dataKeys, rows, next, err := sc.cfg.Registry.DataKeys(ctx, after, keyScanRows)
 		if err != nil {
 			return nil, 0, err
 		}
 		// Cap the time at 20 µs per row. A read can also wait for a leader election, which must not count as work.
 		took := min(time.Since(began), time.Duration(rows)*20*time.Microsecond)
 		work += took
-		for _, k := range held {
+		for _, k := range dataKeys {
 			check(k.DataKey)
 		}
 		if after = next; next == nil {
@@ -112,7 +112,7 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 		if len(missing) > len(sc.Missing()) { // publish new results early, because scanning a large registry takes minutes
 			sc.missing.Store(new(slices.Sorted(maps.Keys(missing))))
 		}
-		if tick.Sleep(ctx, keyScanRest*took) != nil {
+		if tick.Sleep(ctx, keyScanPauseFactor*took) != nil {
 			return nil, 0, ctx.Err()
 		}
 	}
