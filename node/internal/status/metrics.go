@@ -13,20 +13,21 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// Metrics returns the metrics of a node that has not opened its registry. It has the same gauges and
-// counters as a running node; those that need the registry are 0.
+// Metrics returns the metrics of a node that has not opened its registry (the metadata store). The gauges and
+// counters that need the registry report 0. The metrics of individual drives, bucket usage, change feeds and
+// cluster space are absent.
 func (rp *Reporter) Metrics() prometheus.Gatherer { return newMetrics(rp, nil) }
 
 // Metrics returns all metrics of the node. docs/reference/metrics.md is generated from their help texts.
 func (cl *Cluster) Metrics() prometheus.Gatherer { return newMetrics(cl.Reporter, cl) }
 
-// newMetrics takes a nil Cluster for a node that has not opened its registry.
+// newMetrics builds the metrics for both Metrics methods. cl is nil if the node has not opened its registry.
 func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
 	own := &metrics{registry: registry}
 	own.addNode(rp)
-	own.payloadMemory(rp)
-	own.queues(rp)
+	own.addPayloadMemory(rp)
+	own.addQueues(rp)
 	(&metrics{registry: registry, zero: cl == nil}).addCluster(cl, rp.cfg.HasBackupDir)
 	registry.MustRegister(findingGauge{rp.cfg.Agent, cl}, newToleranceGauges(cl))
 	if cl != nil {
@@ -35,10 +36,11 @@ func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	return prometheus.Gatherers{rp.cfg.Instruments.registry, registry}
 }
 
-// metrics adds gauges and counters to a registry. Their functions are called at each scrape.
+// metrics adds gauges and counters to a Prometheus registry. Each metric has a value function, which is called at
+// every scrape.
 type metrics struct {
 	registry *prometheus.Registry
-	zero     bool // report 0, and no drives, instead of calling the functions
+	zero     bool // if true, the value functions are never called: metrics report 0, and per-drive gauges are omitted
 }
 
 func (m *metrics) gauge(name, help string, value func() float64) {
@@ -59,7 +61,7 @@ func (m *metrics) counter(name, help string, value func() int64) {
 	m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 }
 
-// addNode adds the metrics that need no registry.
+// addNode adds the metrics that are available before the node has opened its registry.
 func (m *metrics) addNode(rp *Reporter) {
 	m.gauge("partstore_http_in_flight", "Client requests in progress.", func() float64 { return float64(rp.cfg.Servers.InFlight()) })
 	m.counter("partstore_access_log_lost_total", "Access log lines dropped because they arrived faster than they could be written.", rp.cfg.AccessLog.Lost)
@@ -72,7 +74,7 @@ func (m *metrics) addNode(rp *Reporter) {
 	}
 }
 
-func (m *metrics) payloadMemory(rp *Reporter) {
+func (m *metrics) addPayloadMemory(rp *Reporter) {
 	limit := int64(rp.cfg.PayloadMemory) << 20
 	for of, value := range map[string]func() float64{
 		"used":  func() float64 { return float64(limit - rp.cfg.Memory.Free()) },
@@ -84,8 +86,22 @@ func (m *metrics) payloadMemory(rp *Reporter) {
 	}
 }
 
-// addCluster adds the metrics that need the registry.
+// addCluster adds the metrics that need an open registry. cl may be nil if m.zero is true, so only the value
+// functions may dereference it.
 func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
+	m.addRegistry(cl, hasBackupDir)
+	m.addDrives(cl)
+	m.addGarbageCollection(cl)
+	m.addHealing(cl)
+	m.addLifecycle(cl)
+	m.addScrub(cl)
+	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
+		return cl.open.Clock.Ahead(cl.cfg.Now()).Seconds()
+	})
+}
+
+// addRegistry adds the metrics of this node's copy of the registry, and of its backups.
+func (m *metrics) addRegistry(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_registry_applied_index", "Highest Raft log index that this node has applied.", func() float64 {
 		return float64(cl.open.Registry.Status().AppliedIndex)
 	})
@@ -111,25 +127,44 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.gauge("partstore_registry_digest_other", "Nodes whose registry digest differs from this node's at the same log index.", func() float64 {
 		return float64(len(cl.open.Registry.Status().Digest.Other))
 	})
+	if hasBackupDir {
+		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest registry backup; 0 if there is none. Only on nodes with backup_dir.", func() float64 {
+			if b := cl.Backup(); b != nil && b.File != "" {
+				return float64(b.Made.Unix())
+			}
+			return 0
+		})
+	}
+}
+
+// addDrives adds the metrics of this node's drives, and the number of placement groups with an unavailable drive.
+func (m *metrics) addDrives(cl *Cluster) {
 	m.gauge("partstore_groups_not_whole", "Placement groups with an offline or fenced drive, as seen by this node.", func() float64 {
 		return float64(admin.CountGroups(cl.open.View.Current()).AtRisk)
 	})
-	m.ofStores(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(s *drives.Drive) float64 { return float64(cl.open.Drives.Space(s).FreeBytes) })
-	m.ofStores(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(s *drives.Drive) float64 {
-		space, _ := s.LastSpace() // 0 if it is not known, as the room is
+	m.driveGauge(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(d *drives.Drive) float64 { return float64(cl.open.Drives.Space(d).FreeBytes) })
+	m.driveGauge(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(d *drives.Drive) float64 {
+		space, _ := d.LastSpace() // on an error the capacity is reported as 0, like the free space
 		return float64(space.CapacityBytes)
 	})
-	m.ofStores(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(s *drives.Drive) float64 { return float64(s.Usage().LiveBytes) })
-	m.ofStores(cl, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
-		func(s *drives.Drive) float64 { return float64(s.UncompactedBytes()) })
+	m.driveGauge(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(d *drives.Drive) float64 { return float64(d.Usage().LiveBytes) })
+	m.driveGauge(cl, "partstore_store_uncompacted_bytes", "At most this much space of deleted chunks awaits compaction on each open drive of this node; 0 on ext4 and XFS.",
+		func(d *drives.Drive) float64 { return float64(d.UncompactedBytes()) })
 	m.gauge("partstore_stores_missing", "Drives and store_dirs directories that this node could not open. Excludes drives that were replaced.", func() float64 {
 		return float64(cl.open.Drives.CountUnopened())
 	})
-	m.gauge("partstore_clock_ahead_seconds", "How far this node's clock is ahead of the time that most voters agree on; negative if behind, 0 if unknown.", func() float64 {
-		return cl.open.Clock.Ahead(cl.cfg.Now()).Seconds()
+	m.driveGauge(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(d *drives.Drive) float64 {
+		if d.Fenced() != nil {
+			return 1
+		}
+		return 0
 	})
-	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return int64(s.Freed.Amount().Chunks) }))
-	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Freed.Amount().Bytes }))
+}
+
+// addGarbageCollection adds the metrics of garbage collection, which frees the chunks that no part references.
+func (m *metrics) addGarbageCollection(cl *Cluster) {
+	m.counter("partstore_gc_freed_chunks_total", "Chunks freed by garbage collection on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return int64(d.Freed.Amount().Chunks) }))
+	m.counter("partstore_gc_freed_bytes_total", "Payload bytes freed by garbage collection on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Freed.Amount().Bytes }))
 	m.gauge("partstore_gc_waiting_chunks", "Chunks on this node that are queued for garbage collection. Up to 10 seconds old; an estimate if the queue is long.", func() float64 {
 		return float64(cl.open.Background.OwnGarbage().Chunks)
 	})
@@ -138,25 +173,29 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	})
 	m.gauge("partstore_gc_unnamed_chunks", "Chunks on this node that no record placed on their drive in the last orphan scan, including chunks that were being written or had moved.", func() float64 {
 		unnamed := 0
-		for _, s := range cl.open.Drives.List() {
-			last, _ := s.Workers().Orphans.Last()
+		for _, d := range cl.open.Drives.List() {
+			last, _ := d.Workers().Orphans.Last()
 			unnamed += last.Unnamed - last.Freed
 		}
 		return float64(unnamed)
 	})
 	m.counter("partstore_gc_orphan_passes_total", "Scans for unreferenced chunks, summed over this node's drives.", func() (all int64) {
-		for _, s := range cl.open.Drives.List() {
-			_, passes := s.Workers().Orphans.Last()
+		for _, d := range cl.open.Drives.List() {
+			_, passes := d.Workers().Orphans.Last()
 			all += int64(passes)
 		}
 		return all
 	})
+}
+
+// addHealing adds the metrics of healing, which rebuilds missing or damaged chunks, and of re-encoding.
+func (m *metrics) addHealing(cl *Cluster) {
 	m.counter("partstore_heal_rebuilt_chunks_total", "Chunks rebuilt on this node's drives.", func() int64 { return int64(cl.open.Background.HealStatus().AllRebuilt) })
-	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Healer.Written() }))
+	m.counter("partstore_heal_bytes_total", "Bytes that this node rebuilt, or copied for reassigned slots.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Workers().Healer.Written() }))
 	m.gauge("partstore_heal_making_chunks", "Chunks that this node is rebuilding now. A part that is being re-encoded counts as one.", func() float64 {
 		return float64(cl.open.Background.Pacer.Making())
 	})
-	m.healLimits(cl)
+	m.addHealLimits(cl)
 	m.gauge("partstore_heal_at_once_chunks", "Cluster-wide limit on concurrent chunk rebuilds (partctl repair throttle --at-once); 0 if there is no limit.", func() float64 {
 		p, err := cl.open.Registry.RepairPolicy()
 		if err != nil {
@@ -173,6 +212,10 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.counter("partstore_heal_widened_parts_total", "Parts that this node re-encoded from a narrower scheme to the cluster's scheme.", func() int64 { return int64(cl.open.Background.HealStatus().AllWidened) })
 	m.counter("partstore_scheme_parts_total", "Parts that this node re-encoded after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Parts })
 	m.counter("partstore_scheme_moved_bytes_total", "Bytes that this node read and wrote to re-encode parts after a scheme change. Persists across restarts.", func() int64 { return cl.open.Background.Reencoded().Moved })
+}
+
+// addLifecycle adds the metrics of the buckets' lifecycle rules, which expire objects and abort old uploads.
+func (m *metrics) addLifecycle(cl *Cluster) {
 	m.counter("partstore_lifecycle_expired_total", "Current objects that this node expired by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().Expired })
 	m.counter("partstore_lifecycle_expired_versions_total", "Noncurrent versions that this node deleted by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredVersions })
 	m.counter("partstore_lifecycle_expired_markers_total", "Delete markers that this node removed by lifecycle rules while it was the leader.", func() int64 { return cl.open.Lifecycle.Status().ExpiredMarkers })
@@ -184,13 +227,17 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 		}
 		return 0
 	})
-	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOfStores(func(s *drives.Drive) int64 { return s.Workers().Scrub.Verified() }))
-	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubbed().Damaged) })
-	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubbed().PeriodSeconds })
+}
+
+// addScrub adds the metrics of the scrub, which reads all local chunks to find corruption.
+func (m *metrics) addScrub(cl *Cluster) {
+	m.counter("partstore_scrub_bytes_total", "Bytes of chunks that the scrub verified as intact on this node.", cl.sumOverDrives(func(d *drives.Drive) int64 { return d.Workers().Scrub.Verified() }))
+	m.counter("partstore_scrub_damaged_chunks_total", "Damaged chunks that the scrub found on this node. Persists across restarts.", func() int64 { return int64(cl.scrubStatus().Damaged) })
+	m.gauge("partstore_scrub_period_seconds", "Longest scrub period of the drives on this node.", func() float64 { return cl.scrubStatus().PeriodSeconds })
 	m.gauge("partstore_scrub_unverified_seconds", "Longest time for which a chunk on this node may have gone unverified; 0 before the first scrub starts.", func() float64 {
 		oldest := 0.0
-		for _, s := range cl.open.Drives.List() {
-			state := s.ScrubStatus()
+		for _, d := range cl.open.Drives.List() {
+			state := d.ScrubStatus()
 			if state.Verified.IsZero() {
 				state.Verified = state.Began
 			}
@@ -200,24 +247,10 @@ func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 		}
 		return oldest
 	})
-	m.ofStores(cl, "partstore_store_fenced", "1 if the drive is fenced (read-only after a failed sync), otherwise 0.", func(s *drives.Drive) float64 {
-		if s.Fenced() != nil {
-			return 1
-		}
-		return 0
-	})
-	if hasBackupDir {
-		m.gauge("partstore_backup_timestamp_seconds", "Unix time of this node's newest registry backup; 0 if there is none. Only on nodes with backup_dir.", func() float64 {
-			if b := cl.Backup(); b != nil && b.File != "" {
-				return float64(b.Made.Unix())
-			}
-			return 0
-		})
-	}
 }
 
-// healLimits adds a gauge for each thing that can limit healing.
-func (m *metrics) healLimits(cl *Cluster) {
+// addHealLimits adds one series for each factor that can limit the speed of healing.
+func (m *metrics) addHealLimits(cl *Cluster) {
 	for limit := repair.LimitPaused; limit <= repair.LimitHardware; limit++ {
 		m.labeledGauge("partstore_heal_limited", "1 for what limits healing, moves and re-encoding on this node now: paused, bandwidth, concurrency, clients, memory or hardware. All are 0 if there is no such work.",
 			prometheus.Labels{"by": limit.String()}, func() float64 {
@@ -229,23 +262,24 @@ func (m *metrics) healLimits(cl *Cluster) {
 	}
 }
 
-// ofStores adds a gauge with a value for each open store of the node.
-func (m *metrics) ofStores(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
+// driveGauge adds a gauge that has one series for each open drive of this node.
+func (m *metrics) driveGauge(cl *Cluster, name, help string, value func(*drives.Drive) float64) {
 	if !m.zero {
-		m.registry.MustRegister(storeGauge{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
+		m.registry.MustRegister(driveCollector{cl.open.Drives.Set, prometheus.NewDesc(name, help, []string{"store"}, nil), value})
 	}
 }
 
-// sumOfStores adds up a counter of the node's stores. One that was closed keeps its last value, so
-// that the sum never falls.
-func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
+// sumOverDrives returns a function that sums a counter over the drives of this node. A drive that has been closed
+// still contributes its last value, because a Prometheus counter must never decrease. The weak pointers allow
+// closed drives to be garbage-collected.
+func (cl *Cluster) sumOverDrives(value func(*drives.Drive) int64) func() int64 {
 	var mu sync.Mutex
 	last := map[weak.Pointer[drives.Drive]]int64{}
 	return func() (sum int64) {
 		mu.Lock()
 		defer mu.Unlock()
-		for _, s := range cl.open.Drives.List() {
-			last[weak.Make(s)] = value(s)
+		for _, d := range cl.open.Drives.List() {
+			last[weak.Make(d)] = value(d)
 		}
 		for _, v := range last {
 			sum += v
@@ -254,17 +288,17 @@ func (cl *Cluster) sumOfStores(value func(*drives.Drive) int64) func() int64 {
 	}
 }
 
-// storeGauge implements prometheus.Collector.
-type storeGauge struct {
+// driveCollector is a prometheus.Collector that calls value for each open drive.
+type driveCollector struct {
 	drives *drives.Set
 	desc   *prometheus.Desc
 	value  func(*drives.Drive) float64
 }
 
-func (g storeGauge) Describe(ch chan<- *prometheus.Desc) { ch <- g.desc }
+func (g driveCollector) Describe(ch chan<- *prometheus.Desc) { ch <- g.desc }
 
-func (g storeGauge) Collect(ch chan<- prometheus.Metric) {
-	for _, s := range g.drives.List() {
-		ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(s), s.ID().String())
+func (g driveCollector) Collect(ch chan<- prometheus.Metric) {
+	for _, d := range g.drives.List() {
+		ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(d), d.ID().String())
 	}
 }

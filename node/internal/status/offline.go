@@ -10,26 +10,27 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// witnesses is how many other nodes are asked where they last saw the offline nodes.
-const witnesses = 3
+// lastSeenPeers is the maximum number of other nodes that LastSeen asks.
+const lastSeenPeers = 3
 
-// LastSeen returns the latest record of each offline node. While a member of the registry is
-// down it also asks a few other nodes, because this one may have been offline or not yet joined.
+// LastSeen returns, for each offline node, the most recent record of when and at which address it was seen. Every
+// node keeps such records. If any member is offline, LastSeen also asks a few other nodes for their records,
+// because this node may itself have been offline, or not yet a member, when that member was last online.
 func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
 	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, false
 	for _, node := range cl.open.View.Nodes() {
 		if _, alive := cl.cfg.Calls.Gossip.Member(node.ID); !alive {
 			anyDown = true
-		} else if node.ID != cl.cfg.Self && len(ask) <= witnesses {
+		} else if node.ID != cl.cfg.Self && len(ask) <= lastSeenPeers {
 			ask = append(ask, node)
 		}
 	}
 	if !anyDown {
 		ask = ask[:1]
 	}
-	answers, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
+	responses, _ := calls.Question[struct{}, []datadir.Peer]{Service: calls.Offline, Local: cl.cfg.Agent.HandleOffline, Timeout: calls.StatusTimeout}.AskAll(ctx, cl.cfg.Calls, ask, struct{}{})
 	latest := map[layout.NodeID]datadir.Peer{}
-	for _, p := range slices.Concat(answers...) {
+	for _, p := range slices.Concat(responses...) {
 		if other, found := latest[p.Node]; !found || p.Seen.After(other.Seen) {
 			if p.Drives == nil {
 				p.Drives = other.Drives
@@ -40,7 +41,8 @@ func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer 
 	return latest
 }
 
-// Locate adds to a node that is down where it was last seen.
+// Locate copies the last known address, time and drive directories of an offline node from last into node. It does
+// nothing if the node is online.
 func Locate(node *admin.Node, last datadir.Peer) {
 	if node.Alive {
 		return
