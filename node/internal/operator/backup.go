@@ -21,19 +21,22 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// BeginBackupEndpoint keeps the node's chunks, and returns its secrets and settings.
+// BeginBackupEndpoint returns the route that begins the backup of a single-node cluster. The response contains the
+// node's identity, secrets and settings, and the ID of a hold. A hold is a lease that stops the node from freeing
+// chunks, so that the client can copy them with backupChunks.
 func (o *Operator) BeginBackupEndpoint() admin.Binding {
 	return admin.BeginBackup.Handle(o.beginBackup)
 }
 
-// RenewBackupEndpoint extends the hold of a backup.
+// RenewBackupEndpoint returns the route that renews a backup's hold, which otherwise expires after
+// nodebackup.HoldTime.
 func (o *Operator) RenewBackupEndpoint() admin.Binding {
 	return admin.RenewBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
 		return admin.None{}, o.cfg.Holds.Backups.Renew(hold)
 	})
 }
 
-// EndBackupEndpoint ends the hold of a backup.
+// EndBackupEndpoint returns the route that releases a backup's hold.
 func (o *Operator) EndBackupEndpoint() admin.Binding {
 	return admin.EndBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
 		o.cfg.Holds.Backups.End(hold)
@@ -42,7 +45,7 @@ func (o *Operator) EndBackupEndpoint() admin.Binding {
 }
 
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if admin.ActorOf(ctx).Token == "" { // even where every local account may make changes
+	if admin.ActorOf(ctx).Token == "" { // a token is required even if local accounts may make other changes without one
 		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {
@@ -105,7 +108,7 @@ func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest
 	if err := o.cfg.Holds.Backups.Renew(q.Hold); err != nil {
 		return err
 	}
-	if !o.cfg.Servers.Hold() { // so that the drives stay open
+	if !o.cfg.Servers.Hold() { // keeps the drives open until Release
 		return fmt.Errorf("%w: the node is stopping", admin.ErrUnavailable)
 	}
 	defer o.cfg.Servers.Release()

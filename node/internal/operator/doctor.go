@@ -15,30 +15,34 @@ import (
 )
 
 const (
-	// ExamineTime is how long a node examines itself: less than a call between nodes may take.
+	// ExamineTime limits how long a node runs its own checks for "partctl doctor". It is shorter than the timeout
+	// of a call between nodes, so that the results arrive even if a check hangs.
 	ExamineTime = 3 * time.Second
-	// examinedPeers is of how many others a node tries the ports. It takes those that follow it
-	// in one order, so that as many try its own.
+	// maxCheckedPeers is the maximum number of other nodes whose ports a node checks. Each node checks the nodes
+	// that follow it in node ID order, wrapping around, so every node is checked by the same number of others.
 	examinedPeers = 16
 )
 
-// examination is what a node found of itself, and what is to be compared with the others.
+// examination is a node's response to calls.Doctor. It contains the results of the node's own checks (see
+// selfcheck.go), and the values that compareNodes compares between nodes.
 type examination struct {
 	Node    string        `json:"node"`
 	Checks  []admin.Check `json:"checks"`
 	Program string        `json:"program"`
-	Seals   string        `json:"seals"` // which key it seals with
-	// Settings are those that must be the same on all nodes. Releases before 0.5 leave them out.
+	Seals   string        `json:"seals"` // the ID of the key-encryption key that the node encrypts with, or ""
+	// Settings lists the settings that must be the same on all nodes. It is empty for releases before 0.5.
 	Settings string `json:"settings,omitempty"`
 }
 
-// Doctor implements admin.Service for a node that is starting, which knows no other nodes to ask.
+// Doctor runs the checks of "partctl doctor" on a node that is starting. Such a node does not know the cluster's
+// members yet, so it checks only itself.
 func (l *Local) Doctor(ctx context.Context) []admin.Check {
 	own, _ := l.HandleDoctor(ctx, l.cfg.Self, struct{}{}) // never fails
 	return append(on(own.Node, own.Checks...), compareNodes([]examination{own})...)
 }
 
-// Doctor implements admin.Service.
+// Doctor implements admin.Service. It runs the checks of "partctl doctor" on every node, and adds the checks that
+// concern the whole cluster.
 func (o *Operator) Doctor(ctx context.Context) []admin.Check {
 	question := calls.Question[struct{}, examination]{Service: calls.Doctor, Local: o.HandleDoctor, Timeout: 2 * ExamineTime}
 	answers, silent := question.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), struct{}{})
@@ -49,7 +53,7 @@ func (o *Operator) Doctor(ctx context.Context) []admin.Check {
 	return slices.Concat(checks, o.examineSharing(ctx, checks), o.examineScheme(ctx), compareNodes(answers))
 }
 
-// compareNodes checks what must be the same on all nodes.
+// compareNodes checks that all nodes have the same release, key-encryption key and shared settings.
 func compareNodes(answers []examination) []admin.Check {
 	programs, seals, settings := map[string]string{}, map[string]string{}, map[string]string{}
 	for _, a := range answers {
@@ -64,7 +68,8 @@ func compareNodes(answers []examination) []admin.Check {
 		doctor.Alike("settings", settings, "set the same default_encryption, s3_acl_headers and max_upload_idle on all nodes, and restart those that you change"))
 }
 
-// examineSilent reports the nodes that did not respond, and locates those that are down.
+// examineUnresponsive returns a failed check for each node that did not respond. If gossip considers the node
+// down, the check also says where the node was last seen.
 func (o *Operator) examineSilent(ctx context.Context, silent []admin.Silent) (checks []admin.Check) {
 	if len(silent) == 0 {
 		return nil
@@ -95,7 +100,8 @@ func on(node string, checks ...admin.Check) []admin.Check {
 	return checks
 }
 
-// examineSharing warns of the shared disks and hosts that the nodes' own checks have not reported.
+// examineSharing warns about drives that share a physical disk and nodes that share a host. It omits a disk that a
+// node has already reported in own, the results of the nodes' own checks.
 func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (checks []admin.Check) {
 	sharing := admin.SharingOf(o.open.Status.Nodes(ctx))
 	if sharing == nil {
@@ -121,8 +127,8 @@ func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (check
 	return checks
 }
 
-// examineScheme returns a passed check if there is a scheme to suggest. Other checks report a registry
-// that does not respond.
+// examineScheme suggests a better erasure coding scheme, if there is one. The suggestion is only advice, so it is
+// returned as a passed check. Errors are ignored, because other checks report an unavailable registry.
 func (o *Operator) examineScheme(ctx context.Context) []admin.Check {
 	ctx, cancel := context.WithTimeout(ctx, ExamineTime)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 	"github.com/partstore/partstore/node/internal/drives"
 )
 
-// AddDriveEndpoint adds a drive to any node.
+// AddDriveEndpoint returns the route that adds a drive to any running node of the cluster.
 func (o *Operator) AddDriveEndpoint() admin.Binding {
 	return admin.AddDrive.Handle(func(ctx context.Context, q admin.DriveAddition) (admin.AddedDrive, error) {
 		reply, err := o.askToAdd(ctx, q.Node, drives.AddRequest{Dir: q.Path, AllowUnmounted: q.AllowUnmounted, DryRun: q.DryRun})
@@ -25,16 +25,18 @@ func (o *Operator) AddDriveEndpoint() admin.Binding {
 	})
 }
 
-// ReplaceDriveEndpoint replaces a drive of any node.
+// ReplaceDriveEndpoint returns the route that replaces a drive on any running node of the cluster.
 func (o *Operator) ReplaceDriveEndpoint() admin.Binding {
 	return admin.ReplaceDrive.Handle(o.replaceDrive)
 }
 
-// maxReplaceReason leaves space for the new drive's ID in the reason that the registry keeps.
+// maxReplaceReason is the maximum length in bytes of the operator's reason for a replacement. It is below the
+// registry's limit, because the stored reason also contains the new drive's ID.
 const maxReplaceReason = 160
 
-// replaceDrive checks everything first. The new drive is added before the old one is given up, so an
-// interruption costs no redundancy.
+// replaceDrive adds a new drive to the node of an old drive, and then retires the old drive. It validates the
+// whole replacement with a dry run before it changes anything. Because the new drive is added first, an
+// interruption does not reduce redundancy.
 func (o *Operator) replaceDrive(ctx context.Context, q admin.DriveReplacement) (r admin.ReplacedDrive, err error) {
 	if len(q.Reason) > maxReplaceReason {
 		return r, fmt.Errorf("%w: the reason is longer than %d bytes", admin.ErrInvalid, maxReplaceReason)
@@ -70,10 +72,11 @@ func (o *Operator) replaceDrive(ctx context.Context, q admin.DriveReplacement) (
 	return r, nil
 }
 
-// addTimeout is how long a command waits for a drive, which may have to spin up.
+// addTimeout limits how long askToAdd waits for the new drive, which may have to spin up.
 const addTimeout = drives.OfflineTimeout
 
-// askToAdd has a node add a drive, and waits for the result.
+// askToAdd asks a node, which may be this one, to add a drive. It repeats the request until the node reports a
+// result or addTimeout has passed.
 func (o *Operator) askToAdd(ctx context.Context, node layout.NodeID, req drives.AddRequest) (reply drives.AddReply, err error) {
 	if !filepath.IsAbs(req.Dir) || strings.ContainsFunc(req.Dir, func(r rune) bool { return r < ' ' }) || !utf8.ValidString(req.Dir) {
 		return reply, fmt.Errorf("%w: %q is not an absolute path, such as /mnt/drive2", admin.ErrInvalid, req.Dir)
@@ -81,7 +84,7 @@ func (o *Operator) askToAdd(ctx context.Context, node layout.NodeID, req drives.
 	if strings.Contains(req.Dir, ",") {
 		return reply, fmt.Errorf("%w: %q contains a comma, so a recovery could not name it in --store-dirs; use another path", admin.ErrInvalid, req.Dir)
 	}
-	t, err := o.open.Registry.Topology(ctx) // without a quorum, the new drive could not be registered
+	t, err := o.open.Registry.Topology(ctx) // this read fails without a quorum, which is needed to register the new drive
 	if err != nil {
 		return reply, err
 	}

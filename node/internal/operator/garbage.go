@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Garbage implements admin.Service.
+// Garbage implements admin.Service. It reports how much data of deleted parts is waiting to be freed, in total and
+// for each drive.
 func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	survey, err := o.open.Background.Garbage.Survey(ctx)
 	if err != nil {
@@ -35,7 +36,7 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	return s, nil
 }
 
-// SweepGarbage implements admin.Service: it has the leader free what is due.
+// SweepGarbage implements admin.Service. It asks the leader to free the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader
 	switch {
@@ -51,7 +52,9 @@ func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error)
 	return swept, err
 }
 
-// ReleaseRegistry implements admin.HoldService.
+// ReleaseRegistry implements admin.HoldService. After a restore or recovery of the registry, two holds prevent
+// deletions: the nodes free no chunks, and the registry keeps all versions in buckets with object lock.
+// ReleaseRegistry ends both holds (see package holds).
 func (o *Operator) ReleaseRegistry(ctx context.Context) error {
 	err := o.changeHold(ctx, holds.Change{Release: true})
 	if failed := o.open.Registry.ReleaseVersions(ctx); failed != nil {
@@ -60,7 +63,8 @@ func (o *Operator) ReleaseRegistry(ctx context.Context) error {
 	return err
 }
 
-// PauseGarbage implements admin.HoldService.
+// PauseGarbage implements admin.HoldService. It stops all nodes from freeing chunks for the duration d. A duration
+// of 0 ends the pause.
 func (o *Operator) PauseGarbage(ctx context.Context, d time.Duration) error {
 	return o.changeHold(ctx, holds.Change{Pause: d})
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/partstore/partstore/node/internal/lost"
 )
 
-// lostTimeout limits the wait for one node's list of lost parts.
+// lostTimeout limits the wait for one node's list of lost parts. A part is lost if too few of its chunks remain to
+// read it.
 const lostTimeout = 5 * time.Second
 
-// LostEndpoint lists the objects of the lost parts that any node has recorded.
+// LostEndpoint returns the route that lists the objects with lost parts. Each node records the lost parts that it
+// finds, so the route merges the lists of all nodes.
 func (o *Operator) LostEndpoint() admin.Binding { return admin.ListLost.Handle(o.listLost) }
 
 func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostList, error) {
@@ -33,10 +35,10 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	return list, err
 }
 
-// lostReport is what one node has recorded.
+// lostReport lists the uploads in which one node has found lost parts.
 type lostReport struct {
 	uploads []layout.UploadID
-	gap     string // why there may be more
+	gap     string // why the list may be incomplete, or "" if it is complete
 }
 
 func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) {

@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// ChangeMembers implements admin.Service. A node that is to go itself stops
-// being ready first.
+// ChangeMembers implements admin.Service. It applies a change to the registry's Raft membership, and records the
+// change as an event. If the change removes or replaces this node, the node reports that it is not ready from then
+// on (see Leaving).
 func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) error {
 	if err := o.open.Registry.ChangeMembers(ctx, c); err != nil {
 		return err
@@ -24,11 +25,11 @@ func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) 
 	return nil
 }
 
-// memberReason says for people what an operator decided about the membership.
+// memberReason describes a membership change for the event log.
 func (o *Operator) memberReason(c metadata.MembersChange) string {
 	verb := c.Verb.String()
 	if c.Verb == metadata.MembersUnwish {
-		verb = "reset" // as partctl says
+		verb = "reset" // the name of this command in partctl
 	}
 	reason := verb + " " + o.open.View.Ref(c.Node).Name
 	if !c.By.IsZero() {
@@ -40,7 +41,8 @@ func (o *Operator) memberReason(c metadata.MembersChange) string {
 	return reason
 }
 
-// TransferLeadership implements admin.Service.
+// TransferLeadership implements admin.Service. It asks the Raft leader to transfer leadership to the given node,
+// or to the best other voter if to is zero. It returns an error unless the leader has changed as requested.
 func (o *Operator) TransferLeadership(ctx context.Context, to layout.NodeID) (admin.Leadership, error) {
 	was, err := o.leadership(ctx)
 	if err != nil || was.Leader.ID == to {
@@ -71,7 +73,8 @@ func (o *Operator) TransferLeadership(ctx context.Context, to layout.NodeID) (ad
 	return is, nil
 }
 
-// leadership returns who leads, after a read that a leader has confirmed.
+// leadership returns the current Raft leader and term. It first performs a linearizable read, so that the result
+// is not stale.
 func (o *Operator) leadership(ctx context.Context) (admin.Leadership, error) {
 	if _, err := o.open.Registry.Topology(ctx); err != nil {
 		return admin.Leadership{}, err
@@ -83,7 +86,7 @@ func (o *Operator) leadership(ctx context.Context) (admin.Leadership, error) {
 	return admin.Leadership{Leader: o.open.View.Ref(s.Leader), Term: s.Term}, nil
 }
 
-// transferRequest asks the leader to hand over.
+// transferRequest is the request of calls.Transfer. If To is zero, the leader chooses the new leader.
 type transferRequest struct {
 	To layout.NodeID `json:"to,omitzero"`
 }

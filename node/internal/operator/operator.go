@@ -1,7 +1,9 @@
-// Package operator implements the admin API of a node. It has the operations on nodes and drives, and
-// adds those of packages status, upgrade, manage and plan.
+// Package operator implements the operations behind a node's admin API. Package admin defines the HTTP routes and
+// the interfaces, such as admin.Service. This package implements the operations on nodes and drives itself, and
+// delegates the others to the packages status, upgrade, manage and plan.
 //
-// Local has the few operations that work while the node is starting. Operator has them all.
+// Local provides the few operations that work before the node has opened its registry (the metadata store).
+// Operator provides all operations once the registry is open.
 package operator
 
 import (
@@ -39,19 +41,20 @@ import (
 	"github.com/partstore/partstore/node/support"
 )
 
-// Settings are the node's settings that the doctor checks, or that go into support bundles and
-// backups. They are those of node.Config.
+// Settings are the node's settings that "partctl doctor" checks, that control access to the admin API, or that go
+// into support bundles and backups. Fields without a comment are copied from node.Config, which documents them.
 type Settings struct {
 	Seeds         []string
 	Advertise     string
 	PayloadMemory int
 	DialPeer      func(ctx context.Context, network, addr string) (net.Conn, error)
 	StoreFS       vfs.FS
-	// Shared lists the settings that must be the same on all nodes.
+	// Shared is the text form of the settings that must be the same on all nodes.
 	Shared string
 
 	AdminToken, AdminTokensFile string
-	// Restricted reports whether changes without a token are limited to root and the node's account.
+	// Restricted reports whether only root and the account that runs the node may make changes without an admin
+	// token.
 	Restricted func() bool
 
 	RecentLog     *support.Log
@@ -61,13 +64,14 @@ type Settings struct {
 	OtherSettings map[string]string
 	SettingCopies []admin.BackupFile
 
-	// Secrets are the secrets in use, wherever they came from.
+	// Secrets are the secrets that the node uses, whether they come from the settings or from the data directory.
 	Secrets datadir.Secrets
-	// ConfiguredKeys returns the key-encryption keys that the settings supply, given the saved secrets.
+	// ConfiguredKeys returns the key-encryption keys that come from the settings. Its argument is the secrets that
+	// are saved in the data directory.
 	ConfiguredKeys func(saved datadir.Secrets) string
 }
 
-// Config is what Local needs.
+// Config holds the dependencies of Local. All of them exist before the registry is open.
 type Config struct {
 	Self        layout.NodeID
 	Name        string
@@ -88,24 +92,26 @@ type Config struct {
 	Settings    Settings
 }
 
-// Local has the admin operations that need no registry. It is safe for concurrent use.
+// Local implements the admin operations that do not need the registry. It is safe for concurrent use.
 type Local struct {
 	cfg    Config
 	drives *doctor.Drives
 }
 
-// NewLocal returns the operations of a node that is starting.
+// NewLocal returns a Local for a node that is starting.
 func NewLocal(cfg Config) *Local { return &Local{cfg: cfg, drives: new(doctor.Drives)} }
 
-// Ready implements admin.Service.
+// Ready implements admin.Service. It returns nil if the node can serve clients, and otherwise the reason why it
+// cannot.
 func (l *Local) Ready(ctx context.Context) error { return l.cfg.Ready(ctx) }
 
-// FoundCluster implements admin.Service.
+// FoundCluster implements admin.Service. It bootstraps a cluster from the nodes that this node can see. With
+// dryRun, it only lists those nodes.
 func (l *Local) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, error) {
 	return l.cfg.Agent.FoundCluster(ctx, dryRun)
 }
 
-// OpenConfig is what an Operator needs in addition to Local.
+// OpenConfig holds the dependencies of Operator that need an open registry.
 type OpenConfig struct {
 	Registry    *metadata.Raft
 	Member      *membership.Member
@@ -135,17 +141,18 @@ type Operator struct {
 	leaving atomic.Bool
 }
 
-// New returns the operations of a node whose registry has opened.
+// New returns the Operator of a node whose registry is open. It works on a copy of starting, in which the metrics
+// are replaced with those of the running node.
 func New(starting *Local, cfg OpenConfig) *Operator {
 	local := *starting
 	local.cfg.Metrics = cfg.Status.Metrics()
 	return &Operator{Local: &local, Operator: cfg.Manager, Planner: cfg.Planner, Raiser: cfg.Upgrade, open: cfg}
 }
 
-// Leaving reports whether this Operator has removed its own node from the registry.
+// Leaving reports whether a ChangeMembers call on this node has removed or replaced this node.
 func (o *Operator) Leaving() bool { return o.leaving.Load() }
 
-// Invite implements admin.Service.
+// Invite implements admin.Service. It creates a join token that expires after lifetime.
 func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.Invitation, error) {
 	return o.open.Member.Invite(ctx, lifetime)
 }

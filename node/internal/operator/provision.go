@@ -9,7 +9,9 @@ import (
 	"github.com/partstore/partstore/node/provision/manifest"
 )
 
-// Provision implements admin.Provisioner. It reads no file and no variable of the node.
+// Provision implements admin.Provisioner. It applies a provisioning document, which declares buckets, users and
+// similar items, or previews the changes if p.DryRun is set. Files and environment variables that the document
+// refers to must be part of the request. They are never read from this node.
 func (o *Operator) Provision(ctx context.Context, p admin.Provisioning) (admin.Provisioned, error) {
 	var plan *provision.Plan
 	document, err := manifest.Parse(p.Document, manifest.Attachments{Files: p.Files, Variables: p.Env})

@@ -9,16 +9,17 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Handler returns the admin API of a node that is starting. It has the same routes as that of a running
-// node, but all except a few respond with what the node is waiting for.
+// Handler returns the admin API of a node that is starting. It has the same routes as the API of a running node.
+// The routes that need the registry return an error that says what the node is waiting for.
 func (l *Local) Handler() http.Handler {
-	unused := &Operator{Local: l} // only names the routes; admin.Config.Starting keeps requests from it
+	unused := &Operator{Local: l} // has no registry; admin.Config.Starting rejects the requests that would need one
 	cfg := unused.adminConfig()
 	cfg.Service, cfg.Starting = startingService{unused, l}, l.cfg.Agent.WhyStarting
 	return admin.NewHandler(cfg)
 }
 
-// startingService replaces the operations that work during a start with those of Local.
+// startingService is the admin.Service of a node that is starting. It overrides Operator.Doctor, which needs the
+// registry, with Local.Doctor.
 type startingService struct {
 	admin.Service
 	local *Local
@@ -43,7 +44,7 @@ func (o *Operator) adminConfig() admin.Config {
 	}
 }
 
-// endpoints lists the routes that admin.Config has no field for. Add each new route here.
+// endpoints lists the routes for which admin.Config has no dedicated field. Add each new Endpoint method here.
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(),

@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// An endpoint that is missing from the list would respond that the node has no such route.
+// Every method that returns an admin.Binding must be listed in endpoints. Otherwise the node does not serve its
+// route.
 func TestEveryEndpointIsListed(t *testing.T) {
 	o, declared := new(Operator), 0
 	for _, method := range reflect.ValueOf(o).Methods() {

@@ -17,32 +17,34 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// selfCheck has the inputs of a node's examination of itself that depend on whether its registry is open.
+// selfCheck holds inputs of the checks that a node runs on itself for "partctl doctor". These inputs differ
+// between a starting node (Local) and a node with an open registry (Operator).
 type selfCheck struct {
-	neighbors   []string                            // the addresses that the node should be able to reach
-	clock       func(context.Context) []admin.Check // compares its clock with the other nodes'
+	neighbors   []string                            // the addresses of other nodes that this node should be able to reach
+	clock       func(context.Context) []admin.Check // compares this node's clock with those of other nodes
 	drives      func(context.Context) []admin.Check
 	backup      *admin.Backup
 	missingKeys []string
 }
 
-// HandleDoctor serves calls.Doctor on a node that is starting. It tries its seeds and the peers that it has saved.
+// HandleDoctor serves calls.Doctor on a node that is starting. The node does not know the cluster's members yet,
+// so it checks the connections to its seeds and to the peer addresses saved in its data directory.
 func (l *Local) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
 	return l.examine(ctx, selfCheck{
 		neighbors: slices.Concat(l.cfg.Settings.Seeds, l.cfg.Dir.KnownAddrs()),
-		clock:     func(context.Context) []admin.Check { return nil }, // it does not know which clocks count
+		clock:     func(context.Context) []admin.Check { return nil }, // skipped, because the registry determines which nodes to compare with
 		drives:    l.examineDirs,
 	}), nil
 }
 
-// HandleDoctor serves calls.Doctor.
+// HandleDoctor serves calls.Doctor on a node with an open registry. It runs this node's own checks.
 func (o *Operator) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
 	return o.examine(ctx, selfCheck{
 		neighbors: o.neighbors(), clock: o.examineClock, drives: o.examineDrives, backup: o.open.Status.Backup(), missingKeys: o.open.Keys.Missing(),
 	}), nil
 }
 
-// examine runs the checks of one node. Those that can be slow run at the same time.
+// examine runs this node's own checks. The checks that can be slow run concurrently.
 func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 	ctx, cancel := context.WithTimeout(ctx, ExamineTime)
 	defer cancel()
@@ -66,7 +68,7 @@ func (l *Local) examine(ctx context.Context, in selfCheck) examination {
 	return examination{Node: l.cfg.Name, Checks: checks, Program: version.String(), Seals: l.cfg.Ring.First(), Settings: settings.Shared}
 }
 
-// ExamineNames checks that the host names in the settings seeds and advertise can be resolved.
+// ExamineNames checks that the host names in the "seeds" and "advertise" settings can be resolved.
 func ExamineNames(ctx context.Context, seeds []string, advertise string) admin.Check {
 	hosts := slices.Clone(seeds)
 	if advertise != "" {
@@ -85,7 +87,8 @@ func (l *Local) examineDirs(ctx context.Context) []admin.Check {
 	return l.drives.Examine(ctx, cmp.Or[vfs.FS](l.cfg.Settings.StoreFS, vfs.OS{}), append([]string{l.cfg.DataDir}, l.cfg.Drives.DirsInUse()...))
 }
 
-// examineDrives adds the drives that are not open, or are fenced, to examineDirs.
+// examineDrives returns the checks of examineDirs, plus failed checks for drives that are not open or are fenced.
+// A fenced drive refuses writes because an fsync has failed.
 func (o *Operator) examineDrives(ctx context.Context) []admin.Check {
 	checks := o.examineDirs(ctx)
 	if unopened := o.open.Drives.CountUnopened(); unopened > 0 {
@@ -99,7 +102,8 @@ func (o *Operator) examineDrives(ctx context.Context) []admin.Check {
 	return checks
 }
 
-// neighbors returns the peer and gossip addresses of up to examinedPeers other nodes.
+// neighbors returns the peer and gossip addresses of up to maxCheckedPeers nodes that follow this node in node ID
+// order.
 func (o *Operator) neighbors() (addrs []string) {
 	gossip := o.cfg.Calls.Gossip
 	members := gossip.Members()
@@ -107,7 +111,7 @@ func (o *Operator) neighbors() (addrs []string) {
 	self := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == o.cfg.Self })
 	for i := range min(len(members)-1, examinedPeers) {
 		m := members[(self+1+i)%len(members)]
-		if addr := gossip.Addr(m.ID); addr != "" { // otherwise the node has just left
+		if addr := gossip.Addr(m.ID); addr != "" { // the address is empty if the node has just left
 			addrs = append(addrs, m.PeerAddr(), addr)
 		}
 	}

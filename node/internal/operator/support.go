@@ -17,10 +17,11 @@ import (
 	"github.com/partstore/partstore/node/support"
 )
 
-// supportTimeout bounds the question for a node's share of a bundle.
+// supportTimeout limits the wait for one node's diagnostics.
 const supportTimeout = 5 * time.Second
 
-// Support implements admin.Service.
+// Support implements admin.Service. It returns one node's diagnostics for a support bundle. A zero node ID means
+// this node.
 func (l *Local) Support(ctx context.Context, node layout.NodeID) (admin.NodeSupport, error) {
 	share, err := calls.Question[struct{}, admin.NodeSupport]{Service: calls.Support, Local: l.HandleSupport, Timeout: supportTimeout}.AskOne(ctx, l.cfg.Calls, cmp.Or(node, l.cfg.Self), struct{}{})
 	if err != nil {
@@ -36,7 +37,7 @@ func (l *Local) HandleSupport(context.Context, layout.NodeID, struct{}) (admin.N
 		_, unwritten := expfmt.MetricFamilyToText(&metrics, family)
 		err = errors.Join(err, unwritten)
 	}
-	err = errors.Join(err, pprof.Lookup("goroutine").WriteTo(&goroutines, 1)) // in this form without the arguments of calls
+	err = errors.Join(err, pprof.Lookup("goroutine").WriteTo(&goroutines, 1)) // format 1 omits function arguments, which could reveal data
 	return admin.NodeSupport{
 		Node: admin.NodeRef{ID: l.cfg.Self, Name: l.cfg.Name}, Settings: l.cfg.Settings.ShownSettings, Machine: support.Machine(),
 		Metrics: metrics.String(), Goroutines: goroutines.String(), Log: l.cfg.Settings.RecentLog.Records(),
