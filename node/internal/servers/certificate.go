@@ -12,10 +12,11 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// certificateInterval is how often a node looks at the files of its certificate.
+// certificateInterval is how often a node checks its TLS certificate files for changes.
 const certificateInterval = time.Second
 
-// watchCertificate has the certificate follow its files.
+// watchCertificate logs the TLS certificate. If Config.ReloadCertificate is set, it then reloads the certificate
+// whenever its files change, until ctx is done.
 func (s *Servers) watchCertificate(ctx context.Context) error {
 	announce := func() {
 		c := s.CertificateStatus()
@@ -35,7 +36,8 @@ func (s *Servers) watchCertificate(ctx context.Context) error {
 	})
 }
 
-// CertificateStatus is nil for a node without a certificate.
+// CertificateStatus describes the TLS certificate, including the error of a failed reload. It returns nil if the
+// node has no certificate.
 func (s *Servers) CertificateStatus() *admin.Certificate {
 	if s.cfg.Certificate == nil {
 		return nil
@@ -47,7 +49,8 @@ func (s *Servers) CertificateStatus() *admin.Certificate {
 	return &c
 }
 
-// serveAdmin serves the admin API, by TLS too if the node has a certificate.
+// serveAdmin serves the admin API. If the node has a certificate, the port accepts both TLS and plain HTTP, and
+// requireTLS restricts the plain requests.
 func (s *Servers) serveAdmin(context.Context) error {
 	if s.cfg.Certificate == nil {
 		return serveHTTP(s.admin, s.listeners.admin)
@@ -56,9 +59,9 @@ func (s *Servers) serveAdmin(context.Context) error {
 	return serveHTTP(s.admin, front.OfferTLS(s.listeners.admin, s.cfg.Certificate))
 }
 
-// requireTLS refuses plain requests to the admin API, except where TLS would protect nothing:
-// probes, and requests that never left the machine. A certificate seldom names 127.0.0.1, and
-// an operator must get in when it has expired.
+// requireTLS refuses plain HTTP requests to the admin API, with two exceptions where TLS would protect nothing:
+// health probes, and requests from this machine. Local requests need the exception because a certificate is rarely
+// valid for 127.0.0.1, and because an operator must still have access after the certificate has expired.
 func requireTLS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -80,5 +83,5 @@ func fromThisMachine(r *http.Request) bool {
 	return err == nil && (from.Addr().IsLoopback() || known && from.Addr() == to.AddrPort().Addr().Unmap())
 }
 
-// Certificate returns the certificate for clients and operators, or nil if they use plain HTTP.
+// Certificate returns the TLS certificate of the client and admin ports, or nil if they use plain HTTP.
 func (s *Servers) Certificate() *front.Certificate { return s.cfg.Certificate }

@@ -16,12 +16,13 @@ import (
 	"github.com/partstore/partstore/node/sts"
 )
 
-// ClientAPIs are the handlers of the client ports.
+// ClientAPIs holds the handlers of the four ports that clients connect to.
 type ClientAPIs struct {
 	QingStor, S3, Website, Console http.Handler
 }
 
-// ServeClients makes the client ports serve the given handlers.
+// ServeClients installs the handlers of the client ports. Until it is called, those ports respond that the node is
+// starting.
 func (s *Servers) ServeClients(apis ClientAPIs) {
 	began := time.Now()
 	s.servingSince.Store(&began)
@@ -35,7 +36,7 @@ func (s *Servers) ServeClients(apis ClientAPIs) {
 // ServesClients reports whether ServeClients has returned.
 func (s *Servers) ServesClients() bool { return s.serving.Load() }
 
-// ServingSince returns when ServeClients was called, or the zero time.
+// ServingSince returns the time at which ServeClients was called, or the zero time if it has not been called.
 func (s *Servers) ServingSince() time.Time {
 	if since := s.servingSince.Load(); since != nil {
 		return *since
@@ -43,11 +44,12 @@ func (s *Servers) ServingSince() time.Time {
 	return time.Time{}
 }
 
-// apiListener lets clients in, and has what is spoken with them.
+// apiListener is one client port: its listener, and the handler for its requests. All client ports share one
+// http.Server.
 type apiListener struct {
 	net.Listener
 	handler     atomic.Pointer[http.Handler]
-	unencrypted http.HandlerFunc // answers plain requests to a node with a certificate
+	unencrypted http.HandlerFunc // responds to plain HTTP requests if the node requires TLS
 }
 
 func (d *apiListener) setHandler(h http.Handler) { d.handler.Store(&h) }
@@ -60,17 +62,18 @@ func (d *apiListener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	(*d.handler.Load()).ServeHTTP(w, r)
 }
 
-// listenerKey finds the dialect of a request in its context.
+// listenerKey is the context key for the *apiListener that accepted a request's connection.
 type listenerKey struct{}
 
-// serveAPI lets clients in by a listener. They have the places of all dialects
-// together.
+// serveAPI serves the client port api on ln until the server is closed. The pool conns limits the total number of
+// connections on all client ports.
 func (s *Servers) serveAPI(d *apiListener, ln net.Listener, places *shares.Pool) error {
 	d.Listener = front.NewListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, places, s.cfg.Certificate)
 	return serveHTTP(s.client, d)
 }
 
-// prepareClientServer creates the server of the client ports.
+// prepareClientServer creates the http.Server of the client ports, and installs the handlers that respond while
+// the node is starting.
 func (s *Servers) prepareClientServer() {
 	s.qingstor.setHandler(http.HandlerFunc(qingstor.ServeStarting))
 	s.s3.setHandler(sts.Route(http.HandlerFunc(sts.ServeStarting), http.HandlerFunc(s3.ServeStarting)))
@@ -80,20 +83,21 @@ func (s *Servers) prepareClientServer() {
 	s.console.unencrypted = console.ServeUnencrypted
 	s.website.setHandler(http.HandlerFunc(s3.ServeStarting))
 	s.website.unencrypted = s3.ServeUnencrypted
-	s.requests.ctx, s.requests.cancel = context.WithCancel(context.Background()) // until Close
+	s.requests.ctx, s.requests.cancel = context.WithCancel(context.Background()) // canceled by Close
 	s.client = &http.Server{
 		BaseContext: func(ln net.Listener) context.Context { return context.WithValue(s.requests.ctx, listenerKey{}, ln) },
 		ConnContext: front.ConnContext,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			listener := r.Context().Value(listenerKey{}).(*apiListener)
 			if listener == &s.s3 && !front.Unencrypted(r) && s.cfg.MinIOPaths.Serve(w, r) {
-				return // a health check is no client load
+				return // this was a MinIO-compatible health check, which does not count as client load
 			}
 			if listener != &s.console {
 				s.ServeAsLoad(listener, w, r)
 				return
 			}
-			// Only the console's S3 requests are client load: an open page must not slow down healing.
+			// Console requests do not count as client load, so that an open browser tab does not slow down
+			// healing. The S3 requests that the console makes are counted separately.
 			if !s.requests.hold() {
 				panic(http.ErrAbortHandler)
 			}
@@ -108,10 +112,11 @@ func (s *Servers) prepareClientServer() {
 
 }
 
-// ServeAsLoad serves a request that background work yields to.
+// ServeAsLoad serves a request with h and counts it as client load. Background work, such as healing, slows down
+// while there is client load.
 func (s *Servers) ServeAsLoad(h http.Handler, w http.ResponseWriter, r *http.Request) {
 	if !s.requests.begin(r.Context()) {
-		panic(http.ErrAbortHandler) // Close was called while this one was on its way in
+		panic(http.ErrAbortHandler) // Close has already been called
 	}
 	defer s.requests.end(r.Context())
 	defer s.cfg.Load.Track(r.Context())()

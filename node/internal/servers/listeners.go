@@ -9,10 +9,10 @@ import (
 	"strconv"
 )
 
-// Addrs are the addresses that the servers are bound to, as host:port.
+// Addrs are the addresses that the servers are bound to, as host:port. Client is the address of the QingStor API.
 type Addrs struct {
 	Client, Peer, Admin  string
-	S3, Console, Website string // "" if the listener is off
+	S3, Console, Website string // "" if the listener is disabled
 }
 
 // Addrs returns the bound addresses.
@@ -27,7 +27,7 @@ func (s *Servers) Addrs() Addrs {
 	return Addrs{Client: addr(l.client), Peer: addr(l.peer), Admin: addr(l.admin), S3: addr(l.s3), Console: addr(l.console), Website: addr(l.website)}
 }
 
-// Ports are the bound ports; 0 if a listener is off.
+// Ports are the port numbers that the servers are bound to. The port of a disabled listener is 0.
 type Ports struct{ Client, Peer, Admin, S3, Website uint16 }
 
 // Ports returns the bound ports.
@@ -42,10 +42,11 @@ func (s *Servers) Ports() Ports {
 	return Ports{Client: port(l.client), Peer: port(l.peer), Admin: port(l.admin), S3: port(l.s3), Website: port(l.website)}
 }
 
-// PeerListener returns the listener for the peer protocol, which the caller serves.
+// PeerListener returns the listener for the node-to-node protocol. Servers only binds this port; the caller serves
+// it.
 func (s *Servers) PeerListener() net.Listener { return s.listeners.peer }
 
-// LogAttrs returns the addresses for the log line of a start.
+// LogAttrs returns the bound addresses as slog key-value pairs, for the message that the node logs at startup.
 func (s *Servers) LogAttrs() []any {
 	url := func(ln net.Listener) string {
 		switch {
@@ -61,8 +62,8 @@ func (s *Servers) LogAttrs() []any {
 		"admin", url(l.admin), "peer_addr", s.shownAddr(l.peer)}
 }
 
-// shownAddr returns the address of a listener. For one on all interfaces, the host is the advertised
-// one, or 0.0.0.0.
+// shownAddr returns the address of a listener for the log. If the listener is bound to all interfaces, the host is
+// Config.Advertise, or 0.0.0.0 if that setting is empty.
 func (s *Servers) shownAddr(ln net.Listener) string {
 	addr := ln.Addr().(*net.TCPAddr)
 	if !addr.IP.IsUnspecified() {
@@ -71,10 +72,10 @@ func (s *Servers) shownAddr(ln net.Listener) string {
 	return net.JoinHostPort(cmp.Or(s.cfg.Advertise, "0.0.0.0"), strconv.Itoa(addr.Port))
 }
 
-// listeners are the node's TCP listeners; gossip has its own.
+// listeners holds the node's TCP listeners, except the gossip listener, which package cluster owns.
 type listeners struct {
 	client, peer, admin  net.Listener
-	s3, console, website net.Listener // nil if it is off
+	s3, console, website net.Listener // nil if disabled
 }
 
 func (l *listeners) bind(cfg Config) (err error) {
@@ -94,11 +95,13 @@ func (l *listeners) bind(cfg Config) (err error) {
 	return nil
 }
 
-// DefaultS3Listen is the default of other programs too.
+// DefaultS3Listen is the address of the S3 API if s3_listen is "auto". Other servers, such as MinIO, use the same
+// port by default, so it may be taken.
 const DefaultS3Listen = ":9000"
 
-// bindOptional binds a port whose setting may be "off" or "auto". If the default port is in use, the
-// node runs without that listener.
+// bindOptional binds the address listen and stores the listener in *to. If listen is "off", it binds nothing. If
+// listen is "auto", it tries defaultAddr; a failure is then only logged, and the node runs without that listener.
+// The arguments what and setting name the listener and its setting in messages.
 func bindOptional(to *net.Listener, what, setting, listen, byDefault string, log *slog.Logger) (err error) {
 	switch listen {
 	case "off":
@@ -126,8 +129,9 @@ func (l *listeners) Close() error {
 	return errors.Join(errs...)
 }
 
-// AdvertisedHost is the host under which peers reach this node, as far as settings
-// say; "" if gossip is to find it.
+// AdvertisedHost returns the host at which other nodes can reach this node: Config.Advertise if it is set, and
+// otherwise the IP address of the peer listener. It returns "" if that listener is bound to all interfaces, in
+// which case gossip determines the address.
 func (s *Servers) AdvertisedHost() string {
 	if s.cfg.Advertise != "" {
 		return s.cfg.Advertise
@@ -145,7 +149,7 @@ func (s *Servers) AdvertisedHost() string {
 
 func IsLoopback(listen string) bool {
 	if listen == "" {
-		return true // the default is
+		return true // the default addresses are on the loopback interface
 	}
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A port that nobody asked for is no reason not to start.
+// A port that is in use prevents the node from starting only if the settings name that port explicitly.
 func TestTakenS3Port(t *testing.T) {
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

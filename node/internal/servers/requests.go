@@ -9,20 +9,22 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// requests counts the client requests in flight, so that Close can wait until
-// none is left that could touch what is closed next, and healing knows of them.
+// requests tracks the client requests in flight. Servers.Close waits for them, so that no request uses the drives
+// or the registry after those are closed. Healing also uses this information, to slow down while clients are being
+// served.
 type requests struct {
-	ctx    context.Context // of every request; ends with close
+	ctx    context.Context // the parent context of every request; canceled by close
 	cancel context.CancelFunc
 
 	mu      sync.Mutex
 	closed  bool
 	running sync.WaitGroup
-	all     map[context.Context]bool // of those that fly
-	last    time.Time                // when the last one landed
+	all     map[context.Context]bool // the contexts of the requests between begin and end
+	last    time.Time                // when the most recent request ended
 }
 
-// hold makes close wait for a request that does not count as load, until running.Done is called.
+// hold registers work that close must wait for, but that does not count as client load. It returns false if close
+// has already been called. Otherwise the caller must call running.Done when the work ends.
 func (q *requests) hold() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -60,8 +62,9 @@ func (q *requests) count() int {
 	return len(q.all)
 }
 
-// quiet reports whether no client waits for this node, or did a moment ago. For whom
-// the node waits does not count: one slow client would hold healing up for all.
+// quiet reports whether the node is doing no work for clients, and no request has ended within quietAfter. It
+// ignores requests that have been waiting for their client for at least quietAfter. Otherwise a single slow client
+// would throttle healing indefinitely.
 func (q *requests) quiet() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -73,7 +76,7 @@ func (q *requests) quiet() bool {
 	return time.Since(q.last) > quietAfter
 }
 
-// close ends the requests in flight and waits for them.
+// close rejects new requests, cancels those in flight, and waits for them and for all holds to end.
 func (q *requests) close() {
 	q.mu.Lock()
 	q.closed = true
@@ -82,7 +85,7 @@ func (q *requests) close() {
 	q.running.Wait()
 }
 
-// quietAfter is how long after the last request a node is quiet.
+// quietAfter is how long a node must do no work for clients before it counts as quiet.
 const quietAfter = time.Second
 
 // Hold makes Close wait until Release is called, so that the drives and the registry stay open for work
@@ -92,13 +95,14 @@ func (s *Servers) Hold() bool { return s.requests.hold() }
 // Release ends a successful Hold.
 func (s *Servers) Release() { s.requests.running.Done() }
 
-// Lifetime returns a context that ends when Close is called.
+// Lifetime returns a context that is canceled when Close is called.
 func (s *Servers) Lifetime() context.Context { return s.requests.ctx }
 
 // InFlight returns the number of client requests in progress.
 func (s *Servers) InFlight() int { return s.requests.count() }
 
-// HandleServes serves calls.Serves: it reports whether this node is working for clients.
+// HandleServes serves calls.Serves. It reports whether this node is busy with client requests, which is the
+// opposite of requests.quiet.
 func (s *Servers) HandleServes(context.Context, layout.NodeID, struct{}) (bool, error) {
 	return !s.requests.quiet(), nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// A node is quiet while no client waits, and has not lately.
+// A node is quiet if no request is in flight and none has ended recently.
 func TestRequestsAreQuiet(t *testing.T) {
 	var q requests
 	if !q.quiet() {
@@ -37,7 +37,7 @@ func TestRequestsAreQuiet(t *testing.T) {
 	}
 }
 
-// A client that the node waits for keeps it from nothing.
+// A request counts as work only while the client waits for the node, not while the node waits for the client.
 func TestSlowClientsLeaveANodeQuiet(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var q requests
@@ -46,7 +46,7 @@ func TestSlowClientsLeaveANodeQuiet(t *testing.T) {
 			q.begin(r.Context())
 			defer q.end(r.Context())
 			_, _ = io.Copy(io.Discard, r.Body)
-			time.Sleep(time.Hour) // what the client waits for
+			time.Sleep(time.Hour) // simulates work that the client waits for
 			_, _ = w.Write(make([]byte, 1<<20))
 		})}
 		served := make(chan error)

@@ -1,6 +1,6 @@
-// Package servers owns a node's TCP listeners and HTTP servers, its TLS certificate, and the
-// requests in flight. It knows nothing about what the APIs do: until the node supplies the handlers,
-// the client ports respond that the node is starting.
+// Package servers owns a node's TCP listeners, HTTP servers and TLS certificate, and tracks the requests in
+// flight. It does not implement the APIs. The node supplies their handlers, and until then the client ports
+// respond that the node is starting.
 package servers
 
 import (
@@ -17,32 +17,33 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-// Limits of a client connection. Bodies have no time limit as a whole: a slow
-// client holds a connection and little else. One that stopped is found by the
-// listener, and one that is slow while others wait.
+// These are the limits of an HTTP connection. There is no limit on the total time for a request or response body,
+// because a slow client holds little more than its connection. Instead, the listener of a client port
+// (front.NewListener) disconnects a client that has stalled, or that is slow while other requests wait for its
+// resources.
 const (
 	readHeaderTimeout = 10 * time.Second
 	idleTimeout       = 2 * time.Minute
 	maxHeaderBytes    = 64 << 10
 )
 
-// Config is what the servers need. The addresses are those of node.Config.
+// Config configures Servers. The listen addresses and Advertise are copied from node.Config, which documents them.
 type Config struct {
 	ClientListen, PeerListen, AdminListen, S3Listen, WebsiteListen string
 	Advertise                                                      string
 
 	Certificate       *front.Certificate // nil if clients use plain HTTP
-	ReloadCertificate bool               // whether Certificate follows its files
+	ReloadCertificate bool               // whether to reload Certificate when its files change
 
 	Proxies      front.Proxies
 	StallTimeout time.Duration
-	MinIOPaths   *s3.MinIOPaths // health checks on the S3 port, which are served from the start
+	MinIOPaths   *s3.MinIOPaths // MinIO-compatible health checks on the S3 port, served even while the node is starting
 	Load         *clientload.Meter
 	Now          func() time.Time
 	Logger       *slog.Logger
 }
 
-// Servers are the HTTP servers of one node. They are safe for concurrent use.
+// Servers holds the listeners and HTTP servers of one node. It is safe for concurrent use.
 type Servers struct {
 	cfg       Config
 	listeners listeners
@@ -51,14 +52,14 @@ type Servers struct {
 	client                         *http.Server // serves the four listeners below
 	qingstor, s3, console, website apiListener
 	servingSince                   atomic.Pointer[time.Time] // nil until ServeClients
-	serving                        atomic.Bool               // all four have their handlers
+	serving                        atomic.Bool               // true once ServeClients has installed all four handlers
 
 	admin    *http.Server
 	adminAPI atomic.Pointer[http.Handler]
 }
 
-// Listen binds all ports except the console's (see ListenConsole). Nothing is served before Start.
-// The caller must call Close and then CloseListeners.
+// Listen binds all ports except the console's (see ListenConsole). No request is served until Start is called. To
+// shut down, the caller must call Close and then CloseListeners.
 func Listen(cfg Config) (*Servers, error) {
 	s := &Servers{cfg: cfg}
 	if err := s.listeners.bind(cfg); err != nil {
@@ -81,8 +82,9 @@ func Listen(cfg Config) (*Servers, error) {
 	return s, nil
 }
 
-// ListenConsole binds the console's port. Call it after all other ports of the node are bound, so that
-// the default does not take a port that another setting names.
+// ListenConsole binds the console's port. If listen is "auto", it tries defaultAddr. Call it after all other ports
+// of the node are bound, so that the console's default does not take a port that is configured for another
+// listener.
 func (s *Servers) ListenConsole(listen, byDefault string) error {
 	return bindOptional(&s.listeners.console, "console", "console_listen", listen, byDefault, s.cfg.Logger)
 }
@@ -90,7 +92,8 @@ func (s *Servers) ListenConsole(listen, byDefault string) error {
 // SetAdminAPI sets or replaces the handler of the admin API. It must be called before Start.
 func (s *Servers) SetAdminAPI(h http.Handler) { s.adminAPI.Store(&h) }
 
-// Start passes the loop of each listener to spawn, which must run it in a new goroutine.
+// Start begins to serve the admin and client ports, and to watch the certificate. It passes each of these loops to
+// spawn, which must run the loop in a new goroutine.
 func (s *Servers) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("admin listener", s.serveAdmin)
 	places := front.NewPlaces()
@@ -108,10 +111,11 @@ func (s *Servers) Start(spawn func(name string, run func(context.Context) error)
 	}
 }
 
-// Drain stops accepting client connections, and waits for the requests in flight or until ctx ends.
+// Drain stops accepting client connections, and waits until the requests in flight have finished or ctx is done.
 func (s *Servers) Drain(ctx context.Context) error { return s.client.Shutdown(ctx) }
 
-// Close closes all connections, and waits until no client request is running.
+// Close closes all HTTP connections, and waits until all client requests have returned and every Hold has been
+// released.
 func (s *Servers) Close() error {
 	err := errors.Join(ignoreClosed(s.admin.Close()), ignoreClosed(s.client.Close()))
 	s.requests.close()
