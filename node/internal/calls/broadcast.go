@@ -11,21 +11,24 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Question is a service that operators have one node call on others.
+// Question describes a service that one node calls on one or more nodes, possibly including itself. The admin API
+// uses it to collect information from the whole cluster.
 type Question[Request, Answer any] struct {
 	Service string
-	Local   func(context.Context, layout.NodeID, Request) (Answer, error) // as this node does
+	Local   func(context.Context, layout.NodeID, Request) (Answer, error) // handles the request if the target is this node
 	Timeout time.Duration
 }
 
-// Why a node has no answer.
+// These errors say why AskOne got no response from a node. ErrDown means that gossip considers the node down, so
+// no request was sent.
 var (
 	ErrDown    = errors.New("it is down")
 	errSilent  = errors.New("it did not respond in time")
 	errEarlier = errors.New("it runs an older release that does not support this")
 )
 
-// AskOne asks a node, which may be n itself.
+// AskOne sends the request to one node and waits up to q.Timeout for the response. If the target is this node, it
+// calls q.Local instead.
 func (q Question[Request, Answer]) AskOne(ctx context.Context, c *Client, to layout.NodeID, request Request) (answer Answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
 	defer cancel()
@@ -44,7 +47,8 @@ func (q Question[Request, Answer]) AskOne(ctx context.Context, c *Client, to lay
 	return answer, err
 }
 
-// AskAll asks nodes at the same time. It returns the answers in their order, and who has none.
+// AskAll sends the request to all given nodes concurrently. It returns the successful responses in the order of
+// nodes, and separately the nodes that failed, each with its error message.
 func (q Question[Request, Answer]) AskAll(ctx context.Context, c *Client, nodes []admin.NodeRef, request Request) (answers []Answer, silent []admin.Silent) {
 	all, errs := make([]Answer, len(nodes)), make([]error, len(nodes))
 	fanout.Each(nodes, func(i int, node admin.NodeRef) { all[i], errs[i] = q.AskOne(ctx, c, node.ID, request) })

@@ -1,6 +1,6 @@
-// Package calls carries typed requests between nodes. It names the services of the peer protocol, and
-// encodes their requests and responses as JSON. The names and the JSON fields are shared with other
-// releases, so they must not change.
+// Package calls sends typed requests between nodes. It defines the service names of the peer protocol (the
+// node-to-node protocol of package peer), and encodes requests and responses as JSON. Nodes of different releases
+// call each other, so the service names and JSON fields must not change.
 package calls
 
 import (
@@ -17,8 +17,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Services of the peer protocol that this node calls and serves, besides those
-// of the registry itself.
+// These are the names of the services that nodes call on each other. Package peer defines the names of the
+// registry's own services. node/peerservices.go maps the names to their handlers, except for Form, which is
+// registered in node/network.go.
 const (
 	Form          = "form"
 	Status        = "status"
@@ -44,13 +45,13 @@ const (
 	Receiving     = "upload/receiving"
 )
 
-// ErrStarting refuses a request that the node cannot serve yet.
+// ErrStarting is returned for a request that the node cannot serve until it has finished starting.
 var ErrStarting = fmt.Errorf("node is starting: %w", metadata.ErrUnavailable)
 
-// StartRetry is the pause between tries of what a starting node needs others for.
+// StartRetry is the interval at which a starting node retries a step that depends on other nodes.
 const StartRetry = 200 * time.Millisecond
 
-// StatusTimeout bounds the question to one node behind a status page.
+// StatusTimeout limits the wait for one node's response to a cheap request, such as Status.
 const StatusTimeout = time.Second
 
 // Client calls the services of other nodes.
@@ -60,8 +61,8 @@ type Client struct {
 	Gossip *cluster.Cluster
 }
 
-// Handler serves requests and answers that travel as JSON. A request that says nothing may
-// be empty.
+// Handler converts a typed function into a peer.Handler that decodes the request from JSON and encodes the
+// response as JSON. An empty request is treated as the zero value of Request.
 func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Request) (Answer, error)) peer.Handler {
 	return func(ctx context.Context, from layout.NodeID, b []byte) ([]byte, error) {
 		var request Request
@@ -78,14 +79,14 @@ func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Re
 	}
 }
 
-// Ask calls such a service of another node.
+// Ask calls a service on another node. The request and the response are encoded as JSON.
 func Ask[Answer, Request any](ctx context.Context, c *Client, to layout.NodeID, service string, request Request) (Answer, error) {
 	return JSON[Request, Answer](ctx, request, func(ctx context.Context, b []byte) ([]byte, error) {
 		return c.Peers.Call(ctx, to, service, b)
 	})
 }
 
-// JSON makes a typed call of a bytes call.
+// JSON encodes req as JSON, passes the bytes to call, and decodes the bytes that call returns.
 func JSON[Req, Rep any](ctx context.Context, req Req, call func(context.Context, []byte) ([]byte, error)) (rep Rep, err error) {
 	b, err := json.Marshal(req)
 	if err != nil {
@@ -97,7 +98,7 @@ func JSON[Req, Rep any](ctx context.Context, req Req, call func(context.Context,
 	return rep, json.Unmarshal(b, &rep)
 }
 
-// WithPort is addr with another port.
+// WithPort returns the host:port address addr with its port replaced. It returns "" if addr is malformed.
 func WithPort(addr string, port int) string {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -11,7 +11,8 @@ type scrubRequest struct {
 	Store layout.StoreID `json:"store"`
 }
 
-// Partctl and nodes of earlier releases ask some services with an empty request.
+// Handler must accept an empty request, which partctl and nodes of earlier releases send to some services. It must
+// also ignore unknown fields, and reject malformed JSON.
 func TestServicesTakeWhatIsSentToThem(t *testing.T) {
 	serve := Handler(func(_ context.Context, _ layout.NodeID, r scrubRequest) (scrubRequest, error) { return r, nil })
 	store := layout.NewStoreID()

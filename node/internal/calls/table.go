@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Table holds the handlers of a node's services. The peer listener runs before the registry is open,
-// so the node replaces the handlers once during its start.
+// Table maps service names to handlers, and allows the handlers to be replaced while they are being served. A node
+// accepts calls from other nodes before its registry is open, so it starts with one set of handlers and replaces
+// them once the registry has opened.
 type Table struct {
 	handlers atomic.Pointer[map[string]peer.Handler]
 }
@@ -17,8 +18,9 @@ type Table struct {
 // Set replaces all handlers.
 func (t *Table) Set(handlers map[string]peer.Handler) { t.handlers.Store(&handlers) }
 
-// Handlers returns a handler for each service that the table has now. Each calls the handler that
-// the table has at the time of the request, so later calls of Set must name the same services.
+// Handlers returns a forwarding handler for each service in the table. Set must have been called first. A
+// forwarding handler looks up the current handler on every request, so later calls to Set must include the same
+// services.
 func (t *Table) Handlers() map[string]peer.Handler {
 	forwarders := map[string]peer.Handler{}
 	for service := range *t.handlers.Load() {
