@@ -11,11 +11,11 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 )
 
-// auditTimeout is how long the answer to an operator waits for the event of the change.
+// auditTimeout limits how long RecordChange delays the response to an admin request.
 const auditTimeout = 2 * time.Second
 
-// RecordChange makes an event of what an operator did. It waits for the registry, so that the
-// event outlives a node that stops right after its answer.
+// RecordChange records an event for a change that an operator made. It waits up to auditTimeout for the registry
+// to store the event, so that the event is not lost if the node stops right after it responds.
 func (r *Recorder) RecordChange(ctx context.Context, kind, reason string) {
 	select {
 	case <-r.RecordEvent(metadata.Event{Kind: kind, Node: r.self, Reason: reason}):
@@ -24,7 +24,8 @@ func (r *Recorder) RecordChange(ctx context.Context, kind, reason string) {
 	}
 }
 
-// AuditSetting records that a client changed a policy or another setting of a bucket.
+// AuditSetting logs that a client has changed the policy or another setting of a bucket. It also records the
+// change as an event, up to clientEventsPerHour times per hour.
 func (r *Recorder) AuditSetting(a *dialect.Access) {
 	actor := fmt.Sprintf("user %q, key %q, from %s", a.User, a.AccessKey, a.Client)
 	if a.Session != "" {
@@ -37,11 +38,12 @@ func (r *Recorder) AuditSetting(a *dialect.Access) {
 	}
 }
 
-// clientEventsPerHour is how many events clients cause by one node. More could push all others
-// out of the registry; the log has all.
+// clientEventsPerHour is the number of events per hour that one HourlyQuota allows. The registry keeps a limited
+// number of events, so without a quota, events that clients cause could evict all others.
 const clientEventsPerHour = 20
 
-// HourlyQuota counts up to clientEventsPerHour.
+// HourlyQuota limits the rate of events to clientEventsPerHour. The zero value is ready to use, and it is safe for
+// concurrent use.
 type HourlyQuota struct {
 	mu    sync.Mutex
 	began time.Time

@@ -1,6 +1,6 @@
-// Package events logs what happens on a node, and records it in the registry's list of events.
-// Callers never wait for the registry, except in RecordChange. Events that arrive before the registry
-// is open wait in a bounded queue.
+// Package events logs notable events on a node, and adds them to the cluster's event list in the registry (the
+// metadata store). Events wait in a bounded queue until the registry is open and available. Only RecordChange
+// waits for the registry; the other methods that record an event never block.
 package events
 
 import (
@@ -22,39 +22,42 @@ type Recorder struct {
 	clientEvents HourlyQuota
 }
 
-// NewRecorder returns the Recorder of a node.
+// NewRecorder returns a Recorder for the node self. Events reach the registry only while Run is running.
 func NewRecorder(self layout.NodeID, log *slog.Logger) *Recorder {
 	return &Recorder{self: self, log: log, queue: make(chan queuedEvent, maxQueued)}
 }
 
-// maxQueued is how many events a node keeps for a registry it cannot reach.
+// maxQueued is the maximum number of events that wait for the registry. Further events are only logged.
 const maxQueued = 64
 
-// Record has an event recorded soon. It never blocks; what it has no room for is
-// in the log only.
+// Record logs an event of this node and queues it for the registry. The argument store is the drive that the event
+// concerns, or zero. Record never blocks: if the queue is full, the event is only logged.
 func (r *Recorder) Record(kind string, store layout.StoreID, reason string) {
 	r.RecordEvent(metadata.Event{Kind: kind, Node: r.self, Store: store, Reason: reason})
 }
 
-// queuedEvent is an event on its way to the registry.
+// queuedEvent is an event that waits in the queue. Run closes done once the registry has stored the event or
+// rejected it as invalid.
 type queuedEvent struct {
 	metadata.Event
 	done chan struct{}
 }
 
-// RecordEvent returns a channel that is closed once the event is recorded, or given up.
+// RecordEvent logs e and queues it for the registry. It returns a channel that is closed once the event has been
+// stored, or dropped because it is invalid or the queue is full.
 func (r *Recorder) RecordEvent(e metadata.Event) <-chan struct{} {
 	return r.RecordAt(slog.LevelInfo, e)
 }
 
-// RecordAt is RecordEvent with a log level, for a failure that no other log line reports.
+// RecordAt is like RecordEvent, but logs the event at the given level. Use it for a failure that no other log line
+// reports.
 func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} {
 	attrs := []any{"kind", e.Kind, "reason", e.Reason}
 	if !e.Store.IsZero() {
 		attrs = append(attrs, "store", e.Store)
 	}
 	r.log.Log(context.Background(), level, "event", attrs...)
-	e.At = time.Now() // the registry may record it much later
+	e.At = time.Now() // set here, because the registry may store the event much later
 	if len(e.Reason) > metadata.MaxEventReason {
 		e.Reason = e.Reason[:metadata.MaxEventReason]
 	}
@@ -67,18 +70,18 @@ func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} 
 	return done
 }
 
-// eventRetry is the pause between two tries to record an event.
+// eventRetry is the interval between attempts to store an event.
 const eventRetry = time.Second
 
-// Run records what was told until ctx ends. A fenced store is among
-// the news: the registry may be on another drive.
+// Run stores the queued events in the registry, in order, until ctx is done. It keeps running after one of the
+// node's drives has failed, and records that event too, because the registry may be on another drive.
 func (r *Recorder) Run(ctx context.Context, registry *metadata.Raft) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case e := <-r.queue:
-			request := layout.NewRequestID() // one for all tries: it is one event
+			request := layout.NewRequestID() // all attempts use the same ID, so that the event is stored only once
 			for {
 				err := registry.RecordEvents(ctx, request, []metadata.Event{e.Event})
 				if err == nil || errors.Is(err, metadata.ErrInvalid) {
@@ -93,8 +96,9 @@ func (r *Recorder) Run(ctx context.Context, registry *metadata.Raft) error {
 	}
 }
 
-// LimitedWarnings returns a function that records a limited number of events per hour. Clients and
-// destinations can cause these events at will, and must not push others out of the registry.
+// LimitedWarnings returns a function that logs and records warning events, and discards those that exceed an
+// HourlyQuota. It is meant for events that clients or external destinations can trigger at any rate, and that must
+// not evict other events from the registry.
 func (r *Recorder) LimitedWarnings() func(kind, reason string) {
 	var budget HourlyQuota
 	return func(kind, reason string) {
