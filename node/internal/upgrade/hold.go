@@ -11,14 +11,16 @@ import (
 	"github.com/partstore/partstore/node/admin"
 )
 
-// Upgrade implements admin.Service.
+// Upgrade implements admin.Service. It reports the cluster version and the versions that each member supports.
 func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 	return ra.survey(ctx), nil
 }
 
-// HoldUpgrade implements admin.Service. The veto is in the directory of every member
-// that knows of it, and one is enough. The log, which an old program may lead, has no
-// part in it.
+// HoldUpgrade implements admin.Service. It sets or clears the upgrade hold, which stops the leader from raising
+// the cluster version, so that nodes can still be downgraded.
+//
+// Each member that supports holds stores the hold in its own data directory, and a hold on a single member is
+// enough to block the raise. The hold is not stored in the Raft log, because the leader may run an older release.
 func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	u := ra.survey(ctx)
 	if !hold {
@@ -30,7 +32,7 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	}
 	free := slices.DeleteFunc(slices.Clone(u.Members), func(m admin.UpgradeMember) bool { return m.Holds })
 	held, err := ra.setHold(ctx, free, true)
-	if late := canDowngrade(ra.survey(ctx)); late != nil { // the leader was faster
+	if late := canDowngrade(ra.survey(ctx)); late != nil { // the leader began to raise the version before the hold was set
 		_, err = ra.setHold(ctx, held, false)
 		return errors.Join(late, err)
 	}
@@ -40,7 +42,8 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	return err
 }
 
-// canDowngrade returns nil if every member may still run the program before.
+// canDowngrade returns nil if every member can still run the previous release. A member cannot once it has
+// recorded a minimum version above the cluster version, which is the first step of a raise.
 func canDowngrade(u admin.Upgrade) error {
 	if bound := u.Bound(); len(bound) > 0 {
 		return fmt.Errorf("%w: the cluster version is already being raised, and these nodes can no longer be downgraded: %s", admin.ErrRefused, strings.Join(bound, ", "))
@@ -48,11 +51,12 @@ func canDowngrade(u admin.Upgrade) error {
 	return nil
 }
 
-// setHold tells members to hold the version, or to let go, and returns those that do.
+// setHold sets or clears the hold on each of the given members. It returns the members on which it succeeded, and
+// the errors of the others.
 func (ra *Raiser) setHold(ctx context.Context, members []admin.UpgradeMember, hold bool) (done []admin.UpgradeMember, err error) {
 	for _, m := range members {
 		if m.Knows == metadata.Version1 {
-			continue // it can hold nothing
+			continue // releases that support only version 1 have no holds
 		}
 		if told := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); told != nil {
 			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, told))

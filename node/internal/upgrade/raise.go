@@ -1,5 +1,6 @@
-// Package upgrade raises the cluster version once every member supports the next one, and lets an
-// operator hold it so that a downgrade stays possible.
+// Package upgrade raises the cluster version, which determines the newest data formats that nodes may write. The
+// leader raises it once every member supports a newer version. The version never falls, so an operator can hold it
+// at its current value to keep a downgrade possible. See "Cluster version" in metadata/DESIGN.md.
 package upgrade
 
 import (
@@ -21,7 +22,7 @@ import (
 	"github.com/partstore/partstore/node/internal/view"
 )
 
-// Config is what a Raiser needs.
+// Config holds the dependencies of a Raiser.
 type Config struct {
 	Registry *metadata.Raft
 	Member   *membership.Member
@@ -37,19 +38,20 @@ type Raiser struct{ cfg Config }
 // NewRaiser returns a Raiser.
 func NewRaiser(cfg Config) *Raiser { return &Raiser{cfg} }
 
-// raiseInterval is how often the leader looks whether every member knows a later
-// version of the cluster.
+// raiseInterval is how often the leader checks whether the cluster version can be raised.
 const raiseInterval = 2 * time.Second
 
-// Run raises the version of the cluster while this node leads, as soon as
-// every member knows the next one.
+// Run calls RaiseNow periodically while this node is the leader, until ctx is done.
 func (ra *Raiser) Run(ctx context.Context) error {
 	return tick.EveryWhileLeading(ctx, ra.cfg.Registry.Leads, raiseInterval, nil, func(ctx context.Context) { ra.RaiseNow(ctx) })
 }
 
-// RaiseNow raises the version of the cluster if this node leads and every member knows the
-// next one. It reports whether another try may succeed soon: the members have changed, or one
-// that is online was too slow.
+// RaiseNow raises the cluster version to the newest version that all members support, unless an operator holds it.
+// It does nothing if the cluster already has metadata.Known, the newest version of this binary.
+//
+// It reports whether another attempt may succeed soon. That is the case if this node is not the leader, if the
+// membership changed during the attempt, or if all members are online but one of them did not respond or the raise
+// failed.
 func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	if ra.cfg.Registry.Knows(metadata.Known) {
 		return false
@@ -73,13 +75,14 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	})
 }
 
-// survey asks every member which version it knows.
+// survey asks every member for its release, the newest version that it supports (Knows), its minimum version
+// (Pledged) and whether it holds the upgrade. Knows is 0 for a member that did not respond.
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
 	u.Members = fanout.Map(ra.cfg.Registry.Status().Servers, func(server metadata.Server) admin.UpgradeMember {
 		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(server.Node)}
 		if s := ra.cfg.Status.Try(ctx, server.Node); s != nil {
-			// Programs of the first version do not say what they know.
+			// Releases that support only version 1 report no versions, so 0 in a response means version 1.
 			m.Program, m.Knows, m.Pledged, m.Holds = s.Version, max(metadata.Version1, s.Knows), max(metadata.Version1, s.Pledged), s.Holds
 		}
 		return m
@@ -89,13 +92,16 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	return u
 }
 
-// firstRaiseTimeout bounds how long a node of a new cluster waits for version 7. The wait only
-// runs out if another node stays offline. Initializing 64 drives can take that node minutes.
+// firstRaiseTimeout limits the wait in AwaitFirstRaise. It should expire only if another node stays offline. It is
+// long because another node can take minutes to initialize 64 drives.
 const firstRaiseTimeout = 10 * time.Minute
 
-// AwaitFirstRaise waits until a new cluster, which begins at version 1, has reached version 7.
-// Its first placement groups then use all drives. It does not wait for a member that runs an
-// earlier release or holds the upgrade.
+// AwaitFirstRaise waits until a new cluster, which starts at version 1, has reached version 7. A node with more
+// than cluster.MaxStores drives calls it before it registers them, because earlier versions do not support that
+// many drives on a node. The cluster's first placement groups can then use all the drives.
+//
+// It returns without waiting if the cluster already has placement groups, or if a member holds the upgrade or does
+// not support version 7.
 func (ra *Raiser) AwaitFirstRaise(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstRaiseTimeout)
 	defer cancel()
