@@ -13,13 +13,16 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// steadyInterval is how often the leader looks whether the stores are the same as before, or
-// more often if the grace is short.
+// autoSchemeInterval is how often FollowDrives checks the drives. It checks more often if Config.OutGrace is
+// short.
 const steadyInterval = 10 * time.Second
 
-// firstScheme chooses the scheme of a new cluster that has none configured. A wide scheme suits only
-// the nodes that it was chosen for, so the cluster gets none if more nodes are joining than were expected.
-// Nor does it below version 9, where small parts would be spread over all slots.
+// firstScheme chooses the erasure coding scheme of a new cluster that has none configured. It returns the result
+// of layout.AutoScheme, but nothing wider than layout.BaseScheme (4+2) in two cases:
+//   - More nodes have joined than Config.BootstrapExpect. Others may still be joining, and a wide scheme suits
+//     only the set of nodes that it was chosen for.
+//   - The cluster version is below 9. Such a cluster splits even a small part into as many chunks as the scheme
+//     has.
 func (k *Keeper) firstScheme(t metadata.Topology, stores []layout.Candidate) layout.Scheme {
 	scheme := layout.AutoScheme(stores)
 	if scheme.IsTop() && (len(t.Members) > max(k.cfg.BootstrapExpect, 1) || !k.cfg.Registry.Knows(metadata.Version9)) {
@@ -28,9 +31,10 @@ func (k *Keeper) firstScheme(t metadata.Topology, stores []layout.Candidate) lay
 	return scheme
 }
 
-// FollowDrives raises the scheme of a cluster where nobody named one, while this node leads:
-// once the stores have been the same, and all there, for as long as an absent one counts as
-// lost. It never goes back.
+// FollowDrives switches the cluster to a wider erasure coding scheme after drives have been added, unless an
+// operator has chosen the scheme. It never switches to a narrower scheme. It acts only while this node is the
+// leader, and only after the same drives have all been online for Config.OutGrace, the time after which an offline
+// drive is marked out.
 func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()
@@ -44,7 +48,7 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 		if time.Since(since) < k.cfg.OutGrace {
 			return
 		}
-		since = time.Now() // to look again later, if it is not possible now
+		since = time.Now() // if the change fails, wait for another OutGrace before retrying
 		class := t.Class(layout.StandardClass)
 		if to := class.Scheme.Raised(stores); to != class.Scheme {
 			k.cfg.Logger.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(stores))
@@ -57,8 +61,10 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 	})
 }
 
-// steadyStores are the stores that a scheme may count on, if this node is to choose one now:
-// all are there, and no slot is on its way.
+// stableDrives returns the drives that a new scheme may use, and reports whether the scheme may be changed
+// automatically now. That requires that the scheme was chosen automatically, that rebalancing is on and
+// re-encoding is not paused, that all these drives are online, and that no slot of a placement group is empty or
+// still being moved.
 func (k *Keeper) steadyStores(t metadata.Topology) (stores []layout.Candidate, steady bool) {
 	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !k.cfg.Rebalance {
 		return nil, false

@@ -11,7 +11,8 @@ import (
 	"github.com/partstore/partstore/node/internal/plan"
 )
 
-// NewController decides which stores count, and who holds the slots of the others.
+// NewController returns a control.Controller that is connected to this node's registry, gossip and status reports.
+// On the leader, the controller marks drives in or out, and moves the slots of placement groups between drives.
 func (k *Keeper) NewController() *control.Controller {
 	return control.New(control.Config{
 		Registry: k.cfg.Registry, Leads: k.cfg.Registry.Leads,
@@ -20,7 +21,7 @@ func (k *Keeper) NewController() *control.Controller {
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
 			r.Spaces = s.Spaces()
 			for _, x := range s.Stores {
-				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // it vanished while the node ran
+				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // the drive disappeared while the node was running
 					r.Missing = append(r.Missing, x.ID)
 				}
 			}
@@ -37,5 +38,5 @@ func (k *Keeper) NewController() *control.Controller {
 	})
 }
 
-// controlPace is the time between two decisions of the controller.
+// controlPace is the pause between two decisions of the controller.
 const controlPace = 20 * time.Millisecond

@@ -1,6 +1,9 @@
-// Package groups does the leader's work on placement groups. It creates the groups of a new cluster,
-// widens an automatic scheme when drives are added, and retires the groups of old schemes. It also
-// connects the controller, which moves slots (see package control).
+// Package groups does the leader's work on placement groups. A placement group is an ordered list of drives on
+// which parts are stored with one erasure coding scheme. Each position in the list is a slot.
+//
+// The package creates the groups of a new cluster, switches an automatically chosen scheme to a wider one when
+// drives are added, and retires the groups of old schemes. It also sets up the controller, which moves slots
+// between drives (see package control).
 package groups
 
 import (
@@ -22,7 +25,8 @@ import (
 	"github.com/partstore/partstore/node/internal/view"
 )
 
-// Config is what a Keeper needs. The settings are those of node.Config.
+// Config holds the dependencies of a Keeper. The fields from Scheme onward are settings, which node.Config
+// documents.
 type Config struct {
 	Registry *metadata.Raft
 	Member   *membership.Member
@@ -41,18 +45,19 @@ type Config struct {
 	OutGrace, GCInterval time.Duration
 }
 
-// Keeper has the loops of this package. They do nothing while the node is not the leader.
+// Keeper provides the background loops that maintain the placement groups. Every node runs them, but they act only
+// on the leader.
 type Keeper struct{ cfg Config }
 
 // NewKeeper returns a Keeper.
 func NewKeeper(cfg Config) *Keeper { return &Keeper{cfg} }
 
-// CreateFirst makes the groups of a new cluster, if this node leads it, and ends once there
-// are any.
+// CreateFirst runs until the cluster has its first placement groups, or until ctx is done. While this node is the
+// leader, it tries to create them.
 func (k *Keeper) CreateFirst(ctx context.Context) error {
 	tick := time.NewTicker(groupsInterval)
 	defer tick.Stop()
-	var complete time.Time // since when all expected nodes have been there
+	var complete time.Time // when the expected number of members was reached
 	for {
 		topology, version := k.cfg.Registry.LocalTopology()
 		if topology.Scheme() != (layout.Scheme{}) {
@@ -75,12 +80,15 @@ func (k *Keeper) CreateFirst(ctx context.Context) error {
 	}
 }
 
-// groupsInterval is how often the leader looks whether the groups can be made.
+// groupsInterval is how often CreateFirst retries while the topology does not change.
 const groupsInterval = 250 * time.Millisecond
 
-// createGroups makes the groups once all nodes that form the cluster have
-// registered their stores, and there are enough for the scheme. Where nobody named one,
-// the stores there are decide. If waitForUpgrade, it also waits for slow nodes to accept the newest version.
+// createGroups creates the first placement groups. If no scheme is configured, it chooses one for the registered
+// drives.
+//
+// It does nothing and returns nil until Config.BootstrapExpect members have registered and there are enough drives
+// for the scheme. If waitForUpgrade is true, it also does nothing while a retry could still raise the cluster
+// version.
 func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForUpgrade bool) error {
 	nodes, stores := map[layout.NodeID]bool{}, plan.Candidates(t)
 	for _, c := range stores {
@@ -93,11 +101,13 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	if len(stores) < class.Scheme.Total() {
 		return nil
 	}
-	// Nodes are ready once there are groups, and their first client may need the newest version.
+	// Raise the cluster version first. Nodes become ready as soon as there are groups, and their first client may
+	// use a feature that needs the newest version.
 	if again := k.cfg.Upgrade.RaiseNow(ctx); again && waitForUpgrade {
 		return nil
 	}
-	// Only a new cluster has no groups, so an upgrade never gives the root key more permissions.
+	// Give the root user the admin policy. This code runs only in a new cluster, so upgrading an existing cluster
+	// never gives the root key more permissions.
 	if k.cfg.Registry.Knows(metadata.Version7) {
 		if err := k.cfg.IAM.MakeRootAdmin(ctx); err != nil {
 			return fmt.Errorf("attach the admin policy to the root user: %w", err)
@@ -107,7 +117,7 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 		class.Scheme = k.firstScheme(t, stores)
 		class.Auto = !class.Scheme.IsTop()
 	}
-	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9) // CreateGroups cannot record that
+	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9) // small parts get fewer data chunks, which CreateGroups cannot record
 	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
 		return k.provide(ctx, t, class)
 	}
@@ -119,8 +129,9 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	return k.cfg.Registry.CreateGroups(ctx, class.Scheme, groups)
 }
 
-// provide has new parts go to groups of a class's scheme from now on. It makes those that
-// are not there yet: whoever did it before may have got to any point.
+// activateClass adds the groups that the scheme of class still lacks, and then stores class, so that new parts use
+// those groups. It is safe to repeat, because an earlier attempt, possibly by another leader, may have stopped
+// between the two steps.
 func (k *Keeper) provide(ctx context.Context, t metadata.Topology, class layout.Class) error {
 	if err := k.cfg.Registry.Require(metadata.Version3); err != nil {
 		return err
