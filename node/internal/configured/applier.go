@@ -1,5 +1,6 @@
-// Package configured applies what a node's settings declare, before the node serves clients: buckets,
-// webhooks and the provisioning document.
+// Package configured applies the items that a node's settings declare: buckets, webhooks, and the provisioning
+// document, which describes buckets, users and similar items in a file. The node does this at every start, before
+// it serves clients.
 package configured
 
 import (
@@ -18,7 +19,8 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// Config is what an Applier needs. The declarations are those of node.Config.
+// Config holds the dependencies of an Applier and the items to apply. The fields from Buckets onward are copied
+// from node.Config, which documents them.
 type Config struct {
 	Registry    *metadata.Raft
 	Manager     *manage.Operator
@@ -34,13 +36,13 @@ type Config struct {
 	Provision       *manifest.Document
 }
 
-// Applier applies the declarations of one node.
+// Applier applies the items that one node's settings declare.
 type Applier struct {
 	cfg     Config
-	finding atomic.Pointer[string] // how the provisioning document differs from the registry
+	finding atomic.Pointer[string] // the value that Problems returns
 }
 
-// NewApplier returns an Applier. Run does the work.
+// NewApplier returns an Applier. Nothing is applied until Run is called.
 func NewApplier(cfg Config) *Applier { return &Applier{cfg: cfg} }
 
 // Empty reports whether the settings declare nothing.
@@ -48,9 +50,12 @@ func (ap *Applier) Empty() bool {
 	return len(ap.cfg.Buckets)+len(ap.cfg.Webhooks)+len(ap.cfg.RemovedWebhooks) == 0 && ap.cfg.Provision == nil
 }
 
-// Run creates the configured buckets that are missing, applies the webhooks and the
-// provisioning document, and then lets clients in.
-// A bucket that the registry refuses is logged, and does not keep the others from being served.
+// Run creates the configured buckets that are missing, applies the webhooks and the provisioning document, and
+// then calls serveClients. If there is a provisioning document, Run keeps comparing it with the registry until ctx
+// is done.
+//
+// While the registry is unavailable, Run retries, unless the registry's volume is full. If a bucket cannot be
+// created for another reason, Run logs the error and continues, so that the node still serves the other buckets.
 func (ap *Applier) Run(ctx context.Context, serveClients func()) error {
 	buckets, err := ParseBuckets(ap.cfg.Buckets)
 	if err != nil {

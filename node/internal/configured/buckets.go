@@ -15,7 +15,8 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// ParseBuckets reads Config.Buckets.
+// ParseBuckets parses the "buckets" setting. Each item is NAME, or NAME:download for a bucket that allows
+// anonymous downloads. The buckets belong to the root user.
 func ParseBuckets(list []string) (buckets []admin.NewBucket, err error) {
 	for _, item := range list {
 		name, option, hasOption := strings.Cut(item, ":")
@@ -41,26 +42,30 @@ func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
 	if !errors.Is(err, metadata.ErrBucketNotFound) {
 		return err
 	}
-	// A new cluster gets its version just before its groups.
+	// Anonymous downloads need cluster version 7. A new cluster raises its version just before it creates its
+	// placement groups, so if there are no groups yet, ask the caller to retry.
 	if t, _ := ap.cfg.Registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !ap.cfg.Registry.Knows(metadata.Version7) {
 		return calls.ErrStarting
 	}
 	switch err := ap.cfg.Manager.CreateBucket(ctx, b); {
 	case err == nil:
 		ap.cfg.Logger.Info("created bucket", "bucket", b.Name, "public_download", b.Download)
-	case !errors.Is(err, metadata.ErrBucketExists): // else another node was first
+	case !errors.Is(err, metadata.ErrBucketExists): // ErrBucketExists means that another node has just created it
 		return err
 	}
 	return nil
 }
 
-// NamingRegistry applies the rule of the client APIs on host names to the buckets that operators create.
+// NamingRegistry wraps the registry and adds a check of bucket names. The client APIs refuse a bucket name that is
+// a host name bound to another user's bucket. NamingRegistry applies the same rule to buckets that are created
+// through the admin API, the settings or a provisioning document.
 type NamingRegistry struct {
 	*metadata.Raft
 	Hosts object.Hosts
 }
 
-// CheckBucketName refuses a name that is a host name bound to a bucket of another user.
+// CheckBucketName returns an error if the name of the new bucket b is a host name that is bound to a bucket of
+// another user.
 func (r NamingRegistry) CheckBucketName(ctx context.Context, b metadata.Bucket) error {
 	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.Hosts}).NameIsBound(ctx, b)
 	if bound {

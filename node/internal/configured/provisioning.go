@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	provisionInterval = 3 * time.Second // between comparisons with a registry that is changing
-	namedProblems     = 3               // in a finding; the log has all
+	provisionInterval = 3 * time.Second // how often provision checks whether the registry has changed
+	namedProblems     = 3               // the most problems that Problems lists; the log lists all of them
 )
 
-// provision applies Config.Provision and then lets clients in, also if some of it cannot be
-// applied: otherwise a rolling upgrade would hang. It tries again whenever the registry changes.
+// provision applies the provisioning document (Config.Provision) and then calls serveClients. It does so even if
+// some items cannot be applied: an item may need a newer cluster version, and waiting for it would block a rolling
+// upgrade. Until ctx is done, it then applies the document again whenever the registry has changed.
 func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	plan, err := provision.Compile(ap.cfg.Provision, ap.cfg.IAM)
 	if err != nil {
@@ -34,7 +35,7 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 		}
 	}
 	serveClients()
-	var compared uint64 // the registry's changes before the last comparison
+	var compared uint64 // the value of Registry.Changes just before the last successful converge
 	return tick.Every(ctx, provisionInterval, func() error {
 		if changes := ap.cfg.Registry.Changes(); changes != compared && ap.converge(ctx, plan) == nil {
 			compared = changes
@@ -43,8 +44,9 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	})
 }
 
-// converge applies what is due, and reports the rest as a finding. It returns an error if the
-// registry is not available yet.
+// converge writes the items of plan that are new or have a newer revision than the registry, and saves the
+// remaining differences for Problems. It returns an error only if ctx is done or the caller should retry (see
+// registryIsStarting).
 func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	topology, _ := ap.cfg.Registry.LocalTopology()
 	written, problems, err := ap.cfg.Provisioner.Converge(ctx, plan)
@@ -66,11 +68,12 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	return nil
 }
 
-// registryIsStarting reports whether a write that failed with err can succeed soon. before is the
-// topology from before the write.
+// registryIsStarting reports whether a write that failed with err may succeed soon. That is the case if the
+// registry is unavailable although its volume is not full, or if the write needs a newer cluster version and the
+// cluster is new. The argument before is the topology as it was before the write.
 func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool {
 	return errors.Is(err, metadata.ErrUnavailable) && ap.cfg.Registry.Status().Room != "none" ||
-		errors.Is(err, metadata.ErrNotYet) && len(before.Groups) == 0 // a new cluster gets its version just before its groups
+		errors.Is(err, metadata.ErrNotYet) && len(before.Groups) == 0 // a new cluster raises its version just before it creates its placement groups
 }
 
 func summarizeProblems(revision uint64, problems []string) string {
@@ -83,7 +86,8 @@ func summarizeProblems(revision uint64, problems []string) string {
 	return fmt.Sprintf("revision %d: %s", revision, strings.Join(problems, "; "))
 }
 
-// Problems says how this node's document differs from the registry, or returns "".
+// Problems describes how the registry differs from this node's provisioning document, for the health report. It
+// returns "" if no differences are known.
 func (ap *Applier) Problems() string {
 	if finding := ap.finding.Load(); finding != nil {
 		return *finding

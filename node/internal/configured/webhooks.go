@@ -10,8 +10,9 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// applyWebhooks applies Config.Webhooks and Config.RemovedWebhooks. It contacts no receiver. A
-// target that the registry refuses is logged, and does not keep clients from being served.
+// applyWebhooks creates or updates a notification target for each of Config.Webhooks, and removes the targets
+// named in Config.RemovedWebhooks. It does not contact the webhook endpoints. It retries while the registry is
+// starting. Other errors are only logged, so that they do not prevent the node from serving clients.
 func (ap *Applier) applyWebhooks(ctx context.Context) {
 	apply := func(name string, change func() error) {
 		for stopped := ctx.Err(); stopped == nil; stopped = tick.Sleep(ctx, calls.StartRetry) {
