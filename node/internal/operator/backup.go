@@ -60,6 +60,8 @@ func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeB
 	return b, err
 }
 
+// describeForBackup collects everything except the registry and the chunks that is needed to restore this node:
+// its identity, drives, settings and secrets.
 func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b = admin.BackupNode{Release: version.String(), UID: os.Geteuid(), GID: os.Getegid(), SettingsFile: o.cfg.Settings.SettingsFile, Environment: o.cfg.Settings.OtherSettings}
 	b.AdminAddr, b.TokenSetting, b.Addresses = o.cfg.Servers.Addrs().Admin, o.cfg.Settings.AdminToken, maps.Clone(o.cfg.Settings.ShownSettings)
@@ -95,6 +97,7 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	return b, errors.Join(errs[:]...)
 }
 
+// backupChunks writes the requested chunks from this node's drives to w. It also renews the backup's hold.
 func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest, w io.Writer) (err error) {
 	if len(q.Chunks) > admin.MaxBackupChunks {
 		return fmt.Errorf("%w: a request can name at most %d chunks", admin.ErrInvalid, admin.MaxBackupChunks)

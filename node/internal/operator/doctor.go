@@ -93,6 +93,7 @@ func (o *Operator) examineSilent(ctx context.Context, silent []admin.Silent) (ch
 	return checks
 }
 
+// withNode sets the node name of each check, and returns the checks.
 func on(node string, checks ...admin.Check) []admin.Check {
 	for i := range checks {
 		checks[i].Node = node

@@ -69,6 +69,8 @@ func (o *Operator) PauseGarbage(ctx context.Context, d time.Duration) error {
 	return o.changeHold(ctx, holds.Change{Pause: d})
 }
 
+// changeHold sends change to every node. If some nodes fail, the change stays in effect on the others, and the
+// error names the nodes that failed.
 func (o *Operator) changeHold(ctx context.Context, change holds.Change) (err error) {
 	_, silent := calls.Question[holds.Change, struct{}]{Service: calls.Hold, Local: o.open.Background.HandleHold, Timeout: holds.Timeout}.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), change)
 	for _, node := range silent {

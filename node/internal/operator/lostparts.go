@@ -41,6 +41,7 @@ type lostReport struct {
 	gap     string // why the list may be incomplete, or "" if it is complete
 }
 
+// lostOn fetches the lostReport of one node, which may be this one.
 func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) {
 	ctx, cancel := context.WithTimeout(ctx, lostTimeout)
 	defer cancel()

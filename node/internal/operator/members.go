@@ -91,10 +91,13 @@ type transferRequest struct {
 	To layout.NodeID `json:"to,omitzero"`
 }
 
+// transferResponse is the response of calls.Transfer. If the requested node cannot become the leader, Refusal says
+// why.
 type transferAnswer struct {
 	Refusal string `json:"refusal,omitempty"`
 }
 
+// HandleTransfer serves calls.Transfer on the leader. It transfers leadership as requested.
 func (o *Operator) HandleTransfer(ctx context.Context, _ layout.NodeID, req transferRequest) (transferAnswer, error) {
 	err := o.open.Registry.HandOverTo(ctx, req.To)
 	if !errors.Is(err, metadata.ErrCannotLead) {

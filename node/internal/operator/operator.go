@@ -137,8 +137,8 @@ type Operator struct {
 	*plan.Planner
 	*upgrade.Raiser
 
-	open    OpenConfig
-	leaving atomic.Bool
+	open    OpenConfig  // the dependencies that need an open registry; the others are in Local.cfg
+	leaving atomic.Bool // see Leaving
 }
 
 // New returns the Operator of a node whose registry is open. It works on a copy of starting, in which the metrics

@@ -30,6 +30,7 @@ func (s startingService) Doctor(ctx context.Context) []admin.Check { return s.lo
 // Handler returns the admin API of a node with an open registry.
 func (o *Operator) Handler() http.Handler { return admin.NewHandler(o.adminConfig()) }
 
+// adminConfig connects the routes of package admin to the methods of o.
 func (o *Operator) adminConfig() admin.Config {
 	settings := o.cfg.Settings
 	return admin.Config{

@@ -30,6 +30,8 @@ func (l *Local) Support(ctx context.Context, node layout.NodeID) (admin.NodeSupp
 	return share, nil
 }
 
+// HandleSupport serves calls.Support. It returns this node's settings (with secrets hidden), machine description,
+// metrics, goroutine stacks and recent log records.
 func (l *Local) HandleSupport(context.Context, layout.NodeID, struct{}) (admin.NodeSupport, error) {
 	var metrics, goroutines strings.Builder
 	families, err := l.cfg.Metrics.Gather()

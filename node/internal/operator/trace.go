@@ -34,6 +34,7 @@ func (o *Operator) Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []
 	return all, silent, nil
 }
 
+// HandleWatch serves calls.Watch. It returns this node's recent client requests that match w.
 func (l *Local) HandleWatch(_ context.Context, _ layout.NodeID, w traffic.Watch) (traffic.Seen, error) {
 	return l.cfg.Instruments.Tap.Take(w)
 }
