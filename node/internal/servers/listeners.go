@@ -78,6 +78,7 @@ type listeners struct {
 	s3, console, website net.Listener // nil if disabled
 }
 
+// bind binds the three ports that cannot be disabled. If one fails, it closes the others.
 func (l *listeners) bind(cfg Config) (err error) {
 	for _, b := range []struct {
 		what   string
@@ -147,6 +148,7 @@ func (s *Servers) AdvertisedHost() string {
 	return addr.IP.String()
 }
 
+// IsLoopback reports whether the listen address, given as host:port, is reachable only from this machine.
 func IsLoopback(listen string) bool {
 	if listen == "" {
 		return true // the default addresses are on the loopback interface

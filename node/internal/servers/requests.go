@@ -34,6 +34,8 @@ func (q *requests) hold() bool {
 	return !q.closed
 }
 
+// begin registers a request that counts as client load. It returns false if close has already been called.
+// Otherwise the caller must call end with the same context.
 func (q *requests) begin(ctx context.Context) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
