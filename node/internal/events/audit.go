@@ -50,6 +50,8 @@ type HourlyQuota struct {
 	taken int
 }
 
+// Take counts one event, and reports whether it is within the quota. The count restarts with the first call after
+// an hour has passed.
 func (q *HourlyQuota) Take() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
