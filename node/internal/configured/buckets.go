@@ -34,6 +34,7 @@ func ParseBuckets(list []string) (buckets []admin.NewBucket, err error) {
 	return buckets, nil
 }
 
+// ensureBucket creates the bucket b if it does not exist. It never changes an existing bucket.
 func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
 	existing, err := ap.cfg.Registry.Bucket(ctx, b.Name)
 	if err == nil && existing.Owner != b.Owner {

@@ -76,6 +76,7 @@ func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool 
 		errors.Is(err, metadata.ErrNotYet) && len(before.Groups) == 0 // a new cluster raises its version just before it creates its placement groups
 }
 
+// summarizeProblems returns one line that lists the first problems, or "" if there are none.
 func summarizeProblems(revision uint64, problems []string) string {
 	if more := len(problems) - namedProblems; more > 0 {
 		problems = append(problems[:namedProblems:namedProblems], fmt.Sprintf("and %d more", more))

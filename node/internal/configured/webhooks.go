@@ -33,6 +33,8 @@ func (ap *Applier) applyWebhooks(ctx context.Context) {
 	}
 }
 
+// ensureWebhook creates or updates the target for w. If an operator has added a target with the same name, that
+// target is left unchanged.
 func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	created, err := ap.cfg.Targets.EnsureWebhook(ctx, w)
 	switch {
@@ -45,6 +47,8 @@ func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	return err
 }
 
+// removeWebhook removes the named target, even if buckets still use it. It keeps a target that ensureWebhook
+// cannot have created.
 func (ap *Applier) removeWebhook(ctx context.Context, name string) error {
 	t, err := ap.cfg.Registry.Target(ctx, name)
 	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && !target.LooksConfigured(t) {
