@@ -21,28 +21,28 @@ import (
 // registry's own services. node/peerservices.go maps the names to their handlers, except for Form, which is
 // registered in node/network.go.
 const (
-	Form          = "form"
-	Status        = "status"
-	Drop          = "chunks/drop"
-	Suspect       = "chunks/suspect"
-	Prefetch      = "chunks/prefetch"
-	Lost          = "parts/lost"
-	Sweep         = "gc/sweep"
-	Hold          = "gc/hold"
-	Scrub         = "scrub"
-	AddDrive      = "drive/add"
-	Serves        = "serves"
-	Load          = "load"
-	Clients       = "load/clients"
-	Diverged      = "registry/split"
-	Transfer      = "registry/transfer"
-	Watch         = "watch"
-	Doctor        = "doctor"
-	Support       = "support"
-	Figures       = "figures"
-	Offline       = "offline"
-	MigrationHint = "migration/hint"
-	Receiving     = "upload/receiving"
+	Form          = "form"              // bootstraps or joins a cluster, and exchanges other membership messages
+	Status        = "status"            // returns the node's status
+	Drop          = "chunks/drop"       // deletes chunks that are garbage
+	Suspect       = "chunks/suspect"    // reports a chunk that could not be read
+	Prefetch      = "chunks/prefetch"   // asks a drive to read chunks ahead of their use
+	Lost          = "parts/lost"        // lists the uploads in which the node has found lost parts
+	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
+	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
+	Scrub         = "scrub"             // starts the scrub of a drive
+	AddDrive      = "drive/add"         // adds a drive to the node
+	Serves        = "serves"            // reports whether the node is busy with client requests
+	Load          = "load"              // returns the client load of the node
+	Clients       = "load/clients"      // returns statistics on recent client requests, which pace healing
+	Diverged      = "registry/split"    // announces that copies of the registry have diverged
+	Transfer      = "registry/transfer" // asks the leader to transfer leadership
+	Watch         = "watch"             // returns recent client requests, for "partctl trace" and "partctl top"
+	Doctor        = "doctor"            // runs the checks of "partctl doctor"
+	Support       = "support"           // returns diagnostics for a support bundle
+	Figures       = "figures"           // returns the node's statistics for the cluster overview
+	Offline       = "offline"           // lists the known peers that are down
+	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
+	Receiving     = "upload/receiving"  // reports whether the node is receiving a part of an upload
 )
 
 // ErrStarting is returned for a request that the node cannot serve until it has finished starting.
