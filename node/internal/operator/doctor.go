@@ -20,7 +20,7 @@ const (
 	ExamineTime = 3 * time.Second
 	// maxCheckedPeers is the maximum number of other nodes whose ports a node checks. Each node checks the nodes
 	// that follow it in node ID order, wrapping around, so every node is checked by the same number of others.
-	examinedPeers = 16
+	maxCheckedPeers = 16
 )
 
 // examination is a node's response to calls.Doctor. It contains the results of the node's own checks (see
@@ -38,25 +38,25 @@ type examination struct {
 // members yet, so it checks only itself.
 func (l *Local) Doctor(ctx context.Context) []admin.Check {
 	own, _ := l.HandleDoctor(ctx, l.cfg.Self, struct{}{}) // never fails
-	return append(on(own.Node, own.Checks...), compareNodes([]examination{own})...)
+	return append(withNode(own.Node, own.Checks...), compareNodes([]examination{own})...)
 }
 
 // Doctor implements admin.Service. It runs the checks of "partctl doctor" on every node, and adds the checks that
 // concern the whole cluster.
 func (o *Operator) Doctor(ctx context.Context) []admin.Check {
 	question := calls.Question[struct{}, examination]{Service: calls.Doctor, Local: o.HandleDoctor, Timeout: 2 * ExamineTime}
-	answers, silent := question.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), struct{}{})
-	checks := o.examineSilent(ctx, silent)
-	for _, a := range answers {
-		checks = append(checks, on(a.Node, a.Checks...)...)
+	responses, silent := question.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), struct{}{})
+	checks := o.examineUnresponsive(ctx, silent)
+	for _, a := range responses {
+		checks = append(checks, withNode(a.Node, a.Checks...)...)
 	}
-	return slices.Concat(checks, o.examineSharing(ctx, checks), o.examineScheme(ctx), compareNodes(answers))
+	return slices.Concat(checks, o.examineSharing(ctx, checks), o.examineScheme(ctx), compareNodes(responses))
 }
 
 // compareNodes checks that all nodes have the same release, key-encryption key and shared settings.
-func compareNodes(answers []examination) []admin.Check {
+func compareNodes(responses []examination) []admin.Check {
 	programs, seals, settings := map[string]string{}, map[string]string{}, map[string]string{}
-	for _, a := range answers {
+	for _, a := range responses {
 		programs[a.Node], seals[a.Node] = a.Program, "encrypts with key "+cmp.Or(a.Seals, "none")
 		if a.Settings != "" {
 			settings[a.Node] = a.Settings
@@ -70,7 +70,7 @@ func compareNodes(answers []examination) []admin.Check {
 
 // examineUnresponsive returns a failed check for each node that did not respond. If gossip considers the node
 // down, the check also says where the node was last seen.
-func (o *Operator) examineSilent(ctx context.Context, silent []admin.Silent) (checks []admin.Check) {
+func (o *Operator) examineUnresponsive(ctx context.Context, silent []admin.Silent) (checks []admin.Check) {
 	if len(silent) == 0 {
 		return nil
 	}
@@ -88,13 +88,13 @@ func (o *Operator) examineSilent(ctx context.Context, silent []admin.Silent) (ch
 			status.Locate(&node, seen[s.ID])
 			check = doctor.Down(node.Offline())
 		}
-		checks = append(checks, on(s.Name, check)...)
+		checks = append(checks, withNode(s.Name, check)...)
 	}
 	return checks
 }
 
 // withNode sets the node name of each check, and returns the checks.
-func on(node string, checks ...admin.Check) []admin.Check {
+func withNode(node string, checks ...admin.Check) []admin.Check {
 	for i := range checks {
 		checks[i].Node = node
 	}
@@ -108,8 +108,8 @@ func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (check
 	if sharing == nil {
 		return nil
 	}
-	warn := func(node admin.NodeRef, found, cure string) {
-		checks = append(checks, admin.Check{Node: node.Name, Check: "drives", OK: true, Warning: true, Found: found + "; they would fail together", Cure: cure})
+	warn := func(node admin.NodeRef, found, fix string) {
+		checks = append(checks, admin.Check{Node: node.Name, Check: "drives", OK: true, Warning: true, Found: found + "; they would fail together", Cure: fix})
 	}
 	for _, disk := range sharing.Disks {
 		node := disk.Drives[0].Node

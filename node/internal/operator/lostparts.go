@@ -26,8 +26,8 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	var incomplete admin.Lapses
 	nodes := slices.DeleteFunc(o.open.Status.Nodes(ctx), admin.Node.Retired)
 	for i, r := range fanout.Map(nodes, func(node admin.Node) lostReport { return o.lostOn(ctx, node.ID) }) {
-		if uploads = append(uploads, r.uploads...); r.gap != "" {
-			incomplete = append(incomplete, admin.Lapse{NodeRef: nodes[i].Ref(), Detail: r.gap})
+		if uploads = append(uploads, r.uploads...); r.incomplete != "" {
+			incomplete = append(incomplete, admin.Lapse{NodeRef: nodes[i].Ref(), Detail: r.incomplete})
 		}
 	}
 	list, err := lost.List(ctx, o.open.Registry, uploads, q.After, q.Limit)
@@ -37,8 +37,8 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 
 // lostReport lists the uploads in which one node has found lost parts.
 type lostReport struct {
-	uploads []layout.UploadID
-	gap     string // why the list may be incomplete, or "" if it is complete
+	uploads    []layout.UploadID
+	incomplete string // why the list may be incomplete, or "" if it is complete
 }
 
 // lostOn fetches the lostReport of one node, which may be this one.
@@ -52,9 +52,9 @@ func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) 
 		r.uploads, err = calls.Ask[[]layout.UploadID](ctx, o.cfg.Calls, id, calls.Lost, struct{}{})
 	}
 	if err != nil {
-		r.gap = "the node is offline, is starting, or runs an older release"
+		r.incomplete = "the node is offline, is starting, or runs an older release"
 	} else if len(r.uploads) >= lost.MaxParts {
-		r.gap = fmt.Sprintf("the node records only %d parts; restore or delete these objects, then run partctl scrub run", lost.MaxParts)
+		r.incomplete = fmt.Sprintf("the node records only %d parts; restore or delete these objects, then run partctl scrub run", lost.MaxParts)
 	}
 	return r
 }

@@ -109,7 +109,7 @@ func (o *Operator) neighbors() (addrs []string) {
 	members := gossip.Members()
 	slices.SortFunc(members, func(a, b cluster.Member) int { return membership.CompareNodes(a.ID, b.ID) })
 	self := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == o.cfg.Self })
-	for i := range min(len(members)-1, examinedPeers) {
+	for i := range min(len(members)-1, maxCheckedPeers) {
 		m := members[(self+1+i)%len(members)]
 		if addr := gossip.Addr(m.ID); addr != "" { // the address is empty if the node has just left
 			addrs = append(addrs, m.PeerAddr(), addr)

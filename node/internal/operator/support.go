@@ -36,8 +36,8 @@ func (l *Local) HandleSupport(context.Context, layout.NodeID, struct{}) (admin.N
 	var metrics, goroutines strings.Builder
 	families, err := l.cfg.Metrics.Gather()
 	for _, family := range families {
-		_, unwritten := expfmt.MetricFamilyToText(&metrics, family)
-		err = errors.Join(err, unwritten)
+		_, writeErr := expfmt.MetricFamilyToText(&metrics, family)
+		err = errors.Join(err, writeErr)
 	}
 	err = errors.Join(err, pprof.Lookup("goroutine").WriteTo(&goroutines, 1)) // format 1 omits function arguments, which could reveal data
 	return admin.NodeSupport{

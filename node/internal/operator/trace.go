@@ -23,9 +23,9 @@ func (o *Operator) Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []
 	if w.Nodes = len(nodes); w.Nodes == 0 {
 		return traffic.Seen{}, nil, fmt.Errorf("%w: node %q", admin.ErrNotFound, w.Filter.Node)
 	}
-	answers, silent := calls.Question[traffic.Watch, traffic.Seen]{Service: calls.Watch, Local: o.HandleWatch, Timeout: watchTimeout}.AskAll(ctx, o.cfg.Calls, nodes, w)
+	responses, silent := calls.Question[traffic.Watch, traffic.Seen]{Service: calls.Watch, Local: o.HandleWatch, Timeout: watchTimeout}.AskAll(ctx, o.cfg.Calls, nodes, w)
 	all := traffic.Seen{Sums: traffic.Sums{}}
-	for _, seen := range answers {
+	for _, seen := range responses {
 		all.Requests, all.Lost = append(all.Requests, seen.Requests...), all.Lost+seen.Lost
 		all.Sums.Merge(seen.Sums)
 	}

@@ -81,18 +81,18 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b.Notes = datadir.LoadNotes(b.DataDir)
 	nodebackup.ReadSettings(&b, o.cfg.Settings.SettingFiles, o.cfg.Settings.SettingCopies)
 
-	kept, err := datadir.LoadSecrets(b.DataDir)
+	saved, err := datadir.LoadSecrets(b.DataDir)
 	if err != nil {
 		return b, err
 	}
-	if o.cfg.Settings.Secrets.SealingKeys != kept.SealingKeys {
-		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(kept))
+	if o.cfg.Settings.Secrets.SealingKeys != saved.SealingKeys {
+		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(saved))
 	}
-	all := o.cfg.Settings.Secrets.Or(kept)
-	all.Told = kept.Told
+	all := o.cfg.Settings.Secrets.Or(saved)
+	all.Told = saved.Told
 	var errs [3]error
 	b.Identity, errs[0] = json.Marshal(o.cfg.Dir.Identity())
-	b.Secrets, errs[1] = json.Marshal(kept)
+	b.Secrets, errs[1] = json.Marshal(saved)
 	b.AllSecrets, errs[2] = json.Marshal(all)
 	return b, errors.Join(errs[:]...)
 }
@@ -116,8 +116,8 @@ func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest
 	}
 	defer o.cfg.Servers.Release()
 	var drives []*chunkstore.Disk
-	for _, s := range o.open.Drives.List() {
-		drives = append(drives, s.Disk)
+	for _, d := range o.open.Drives.List() {
+		drives = append(drives, d.Disk)
 	}
 	return nodebackup.SendChunks(ctx, w, drives, ids)
 }
