@@ -52,14 +52,14 @@ type apiListener struct {
 	unencrypted http.HandlerFunc // responds to plain HTTP requests if the node requires TLS
 }
 
-func (d *apiListener) setHandler(h http.Handler) { d.handler.Store(&h) }
+func (l *apiListener) setHandler(h http.Handler) { l.handler.Store(&h) }
 
-func (d *apiListener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (l *apiListener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if front.Unencrypted(r) {
-		d.unencrypted(w, r)
+		l.unencrypted(w, r)
 		return
 	}
-	(*d.handler.Load()).ServeHTTP(w, r)
+	(*l.handler.Load()).ServeHTTP(w, r)
 }
 
 // listenerKey is the context key for the *apiListener that accepted a request's connection.
@@ -67,9 +67,9 @@ type listenerKey struct{}
 
 // serveAPI serves the client port api on ln until the server is closed. The pool conns limits the total number of
 // connections on all client ports.
-func (s *Servers) serveAPI(d *apiListener, ln net.Listener, places *shares.Pool) error {
-	d.Listener = front.NewListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, places, s.cfg.Certificate)
-	return serveHTTP(s.client, d)
+func (s *Servers) serveAPI(api *apiListener, ln net.Listener, conns *shares.Pool) error {
+	api.Listener = front.NewListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
+	return serveHTTP(s.client, api)
 }
 
 // prepareClientServer creates the http.Server of the client ports, and installs the handlers that respond while

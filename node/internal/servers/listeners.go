@@ -103,12 +103,12 @@ const DefaultS3Listen = ":9000"
 // bindOptional binds the address listen and stores the listener in *to. If listen is "off", it binds nothing. If
 // listen is "auto", it tries defaultAddr; a failure is then only logged, and the node runs without that listener.
 // The arguments what and setting name the listener and its setting in messages.
-func bindOptional(to *net.Listener, what, setting, listen, byDefault string, log *slog.Logger) (err error) {
+func bindOptional(to *net.Listener, what, setting, listen, defaultAddr string, log *slog.Logger) (err error) {
 	switch listen {
 	case "off":
 	case "auto":
-		if *to, err = net.Listen("tcp", byDefault); err != nil {
-			log.Warn("the "+what+" is disabled because its default port is in use; set "+setting+" to another port, or to off", "addr", byDefault, "err", err)
+		if *to, err = net.Listen("tcp", defaultAddr); err != nil {
+			log.Warn("the "+what+" is disabled because its default port is in use; set "+setting+" to another port, or to off", "addr", defaultAddr, "err", err)
 		}
 	default:
 		if *to, err = net.Listen("tcp", listen); err != nil {

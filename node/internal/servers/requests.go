@@ -16,11 +16,11 @@ type requests struct {
 	ctx    context.Context // the parent context of every request; canceled by close
 	cancel context.CancelFunc
 
-	mu      sync.Mutex
-	closed  bool
-	running sync.WaitGroup
-	all     map[context.Context]bool // the contexts of the requests between begin and end
-	last    time.Time                // when the most recent request ended
+	mu        sync.Mutex
+	closed    bool
+	running   sync.WaitGroup
+	inFlight  map[context.Context]bool // the contexts of the requests between begin and end
+	lastEnded time.Time                // when the most recent request ended
 }
 
 // hold registers work that close must wait for, but that does not count as client load. It returns false if close
@@ -43,10 +43,10 @@ func (q *requests) begin(ctx context.Context) bool {
 		return false
 	}
 	q.running.Add(1)
-	if q.all == nil {
-		q.all = map[context.Context]bool{}
+	if q.inFlight == nil {
+		q.inFlight = map[context.Context]bool{}
 	}
-	q.all[ctx] = true
+	q.inFlight[ctx] = true
 	return true
 }
 
@@ -54,14 +54,14 @@ func (q *requests) end(ctx context.Context) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running.Done()
-	delete(q.all, ctx)
-	q.last = time.Now()
+	delete(q.inFlight, ctx)
+	q.lastEnded = time.Now()
 }
 
 func (q *requests) count() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.all)
+	return len(q.inFlight)
 }
 
 // quiet reports whether the node is doing no work for clients, and no request has ended within quietAfter. It
@@ -70,12 +70,12 @@ func (q *requests) count() int {
 func (q *requests) quiet() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for ctx := range q.all {
+	for ctx := range q.inFlight {
 		if !front.WaitsForClient(ctx, quietAfter) {
 			return false
 		}
 	}
-	return time.Since(q.last) > quietAfter
+	return time.Since(q.lastEnded) > quietAfter
 }
 
 // close rejects new requests, cancels those in flight, and waits for them and for all holds to end.

@@ -31,7 +31,7 @@ func TestRequestsAreQuiet(t *testing.T) {
 	if q.end(second); q.quiet() {
 		t.Error("quiet just after the last")
 	}
-	q.last = q.last.Add(-2 * quietAfter)
+	q.lastEnded = q.lastEnded.Add(-2 * quietAfter)
 	if !q.quiet() {
 		t.Error("not quiet long after the last")
 	}

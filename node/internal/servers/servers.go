@@ -85,8 +85,8 @@ func Listen(cfg Config) (*Servers, error) {
 // ListenConsole binds the console's port. If listen is "auto", it tries defaultAddr. Call it after all other ports
 // of the node are bound, so that the console's default does not take a port that is configured for another
 // listener.
-func (s *Servers) ListenConsole(listen, byDefault string) error {
-	return bindOptional(&s.listeners.console, "console", "console_listen", listen, byDefault, s.cfg.Logger)
+func (s *Servers) ListenConsole(listen, defaultAddr string) error {
+	return bindOptional(&s.listeners.console, "console", "console_listen", listen, defaultAddr, s.cfg.Logger)
 }
 
 // SetAdminAPI sets or replaces the handler of the admin API. It must be called before Start.
@@ -96,10 +96,10 @@ func (s *Servers) SetAdminAPI(h http.Handler) { s.adminAPI.Store(&h) }
 // spawn, which must run the loop in a new goroutine.
 func (s *Servers) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("admin listener", s.serveAdmin)
-	places := front.NewPlaces()
+	conns := front.NewPlaces()
 	serve := func(name string, api *apiListener, ln net.Listener) {
 		if ln != nil {
-			spawn(name, func(context.Context) error { return s.serveAPI(api, ln, places) })
+			spawn(name, func(context.Context) error { return s.serveAPI(api, ln, conns) })
 		}
 	}
 	serve("client listener", &s.qingstor, s.listeners.client)
