@@ -13,51 +13,51 @@ import (
 
 // Question describes a service that one node calls on one or more nodes, possibly including itself. The admin API
 // uses it to collect information from the whole cluster.
-type Question[Request, Answer any] struct {
+type Question[Request, Response any] struct {
 	Service string
-	Local   func(context.Context, layout.NodeID, Request) (Answer, error) // handles the request if the target is this node
+	Local   func(context.Context, layout.NodeID, Request) (Response, error) // handles the request if the target is this node
 	Timeout time.Duration
 }
 
 // These errors say why AskOne got no response from a node. ErrDown means that gossip considers the node down, so
 // no request was sent.
 var (
-	ErrDown    = errors.New("it is down")
-	errSilent  = errors.New("it did not respond in time")
-	errEarlier = errors.New("it runs an older release that does not support this")
+	ErrDown        = errors.New("it is down")
+	errTimeout     = errors.New("it did not respond in time")
+	errUnsupported = errors.New("it runs an older release that does not support this")
 )
 
 // AskOne sends the request to one node and waits up to q.Timeout for the response. If the target is this node, it
 // calls q.Local instead.
-func (q Question[Request, Answer]) AskOne(ctx context.Context, c *Client, to layout.NodeID, request Request) (answer Answer, err error) {
+func (q Question[Request, Response]) AskOne(ctx context.Context, c *Client, to layout.NodeID, request Request) (response Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
 	defer cancel()
 	if to == c.Self {
 		return q.Local(ctx, c.Self, request)
 	}
 	if _, alive := c.Gossip.Member(to); !alive {
-		return answer, ErrDown
+		return response, ErrDown
 	}
-	switch answer, err = Ask[Answer](ctx, c, to, q.Service, request); {
+	switch response, err = Ask[Response](ctx, c, to, q.Service, request); {
 	case errors.Is(err, peer.ErrUnknownService):
-		err = errEarlier
+		err = errUnsupported
 	case err != nil && ctx.Err() != nil:
-		err = errSilent
+		err = errTimeout
 	}
-	return answer, err
+	return response, err
 }
 
 // AskAll sends the request to all given nodes concurrently. It returns the successful responses in the order of
 // nodes, and separately the nodes that failed, each with its error message.
-func (q Question[Request, Answer]) AskAll(ctx context.Context, c *Client, nodes []admin.NodeRef, request Request) (answers []Answer, silent []admin.Silent) {
-	all, errs := make([]Answer, len(nodes)), make([]error, len(nodes))
+func (q Question[Request, Response]) AskAll(ctx context.Context, c *Client, nodes []admin.NodeRef, request Request) (responses []Response, silent []admin.Silent) {
+	all, errs := make([]Response, len(nodes)), make([]error, len(nodes))
 	fanout.Each(nodes, func(i int, node admin.NodeRef) { all[i], errs[i] = q.AskOne(ctx, c, node.ID, request) })
 	for i, err := range errs {
 		if err != nil {
 			silent = append(silent, admin.Silent{NodeRef: nodes[i], Why: err.Error()})
 		} else {
-			answers = append(answers, all[i])
+			responses = append(responses, all[i])
 		}
 	}
-	return answers, silent
+	return responses, silent
 }

@@ -63,7 +63,7 @@ type Client struct {
 
 // Handler converts a typed function into a peer.Handler that decodes the request from JSON and encodes the
 // response as JSON. An empty request is treated as the zero value of Request.
-func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Request) (Answer, error)) peer.Handler {
+func Handler[Request, Response any](handle func(context.Context, layout.NodeID, Request) (Response, error)) peer.Handler {
 	return func(ctx context.Context, from layout.NodeID, b []byte) ([]byte, error) {
 		var request Request
 		if len(b) > 0 {
@@ -71,23 +71,23 @@ func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Re
 				return nil, fmt.Errorf("request: %w", err)
 			}
 		}
-		a, err := answer(ctx, from, request)
+		response, err := handle(ctx, from, request)
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(a)
+		return json.Marshal(response)
 	}
 }
 
 // Ask calls a service on another node. The request and the response are encoded as JSON.
-func Ask[Answer, Request any](ctx context.Context, c *Client, to layout.NodeID, service string, request Request) (Answer, error) {
-	return JSON[Request, Answer](ctx, request, func(ctx context.Context, b []byte) ([]byte, error) {
+func Ask[Response, Request any](ctx context.Context, c *Client, to layout.NodeID, service string, request Request) (Response, error) {
+	return JSON[Request, Response](ctx, request, func(ctx context.Context, b []byte) ([]byte, error) {
 		return c.Peers.Call(ctx, to, service, b)
 	})
 }
 
 // JSON encodes req as JSON, passes the bytes to call, and decodes the bytes that call returns.
-func JSON[Req, Rep any](ctx context.Context, req Req, call func(context.Context, []byte) ([]byte, error)) (rep Rep, err error) {
+func JSON[Request, Response any](ctx context.Context, req Request, call func(context.Context, []byte) ([]byte, error)) (rep Response, err error) {
 	b, err := json.Marshal(req)
 	if err != nil {
 		return rep, err

@@ -13,7 +13,7 @@ type scrubRequest struct {
 
 // Handler must accept an empty request, which partctl and nodes of earlier releases send to some services. It must
 // also ignore unknown fields, and reject malformed JSON.
-func TestServicesTakeWhatIsSentToThem(t *testing.T) {
+func TestHandlerDecodesRequests(t *testing.T) {
 	serve := Handler(func(_ context.Context, _ layout.NodeID, r scrubRequest) (scrubRequest, error) { return r, nil })
 	store := layout.NewStoreID()
 	for request, want := range map[string]string{
