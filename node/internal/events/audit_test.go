@@ -14,13 +14,13 @@ import (
 func TestClientsCannotPushOutOtherEvents(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		var log strings.Builder
-		n := NewRecorder(layout.NodeID{}, slog.New(slog.NewTextHandler(&log, nil)))
+		r := NewRecorder(layout.NodeID{}, slog.New(slog.NewTextHandler(&log, nil)))
 		for range 120 {
-			n.AuditSetting(&dialect.Access{Op: "PutBucketPolicy"})
+			r.AuditSetting(&dialect.Access{Op: "PutBucketPolicy"})
 			time.Sleep(time.Minute)
 		}
-		if lines := strings.Count(log.String(), "msg=audit"); lines != 120 || len(n.queue) != 2*clientEventsPerHour {
-			t.Errorf("120 changes in two hours: %d lines and %d events", lines, len(n.queue))
+		if lines := strings.Count(log.String(), "msg=audit"); lines != 120 || len(r.queue) != 2*clientEventsPerHour {
+			t.Errorf("120 changes in two hours: %d lines and %d events", lines, len(r.queue))
 		}
 	})
 }
