@@ -15,7 +15,7 @@ import (
 
 // autoSchemeInterval is how often FollowDrives checks the drives. It checks more often if Config.OutGrace is
 // short.
-const steadyInterval = 10 * time.Second
+const autoSchemeInterval = 10 * time.Second
 
 // firstScheme chooses the erasure coding scheme of a new cluster that has none configured. It returns the result
 // of layout.AutoScheme, but nothing wider than layout.BaseScheme (4+2) in two cases:
@@ -23,8 +23,8 @@ const steadyInterval = 10 * time.Second
 //     only the set of nodes that it was chosen for.
 //   - The cluster version is below 9. Such a cluster splits even a small part into as many chunks as the scheme
 //     has.
-func (k *Keeper) firstScheme(t metadata.Topology, stores []layout.Candidate) layout.Scheme {
-	scheme := layout.AutoScheme(stores)
+func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) layout.Scheme {
+	scheme := layout.AutoScheme(drives)
 	if scheme.IsTop() && (len(t.Members) > max(k.cfg.BootstrapExpect, 1) || !k.cfg.Registry.Knows(metadata.Version9)) {
 		return layout.BaseScheme
 	}
@@ -39,24 +39,24 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()
 	reset := func() { last, since = nil, time.Now() }
-	return tick.EveryWhileLeading(ctx, k.cfg.Registry.Leads, min(k.cfg.OutGrace/8+1, steadyInterval), reset, func(ctx context.Context) {
+	return tick.EveryWhileLeading(ctx, k.cfg.Registry.Leads, min(k.cfg.OutGrace/8+1, autoSchemeInterval), reset, func(ctx context.Context) {
 		t, _ := k.cfg.Registry.LocalTopology()
-		stores, steady := k.steadyStores(t)
-		if !steady || !slices.Equal(stores, last) {
-			last, since = stores, time.Now()
+		drives, stable := k.stableDrives(t)
+		if !stable || !slices.Equal(drives, last) {
+			last, since = drives, time.Now()
 		}
 		if time.Since(since) < k.cfg.OutGrace {
 			return
 		}
 		since = time.Now() // if the change fails, wait for another OutGrace before retrying
 		class := t.Class(layout.StandardClass)
-		if to := class.Scheme.Raised(stores); to != class.Scheme {
-			k.cfg.Logger.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(stores))
+		if to := class.Scheme.Raised(drives); to != class.Scheme {
+			k.cfg.Logger.Info("changing the erasure coding scheme because drives were added", "scheme", class.Scheme, "to", to, "stores", len(drives))
 			if _, err := k.cfg.Planner.TryScheme(ctx, admin.SchemeChange{To: to}, true); err != nil {
 				k.cfg.Logger.Info("cannot change the scheme yet; will retry", "err", err)
 				return
 			}
-			k.cfg.Events.Record(metadata.EventScheme, layout.StoreID{}, fmt.Sprintf("changed to %s from %s because there are %d drives", to, class.Scheme, len(stores)))
+			k.cfg.Events.Record(metadata.EventScheme, layout.StoreID{}, fmt.Sprintf("changed to %s from %s because there are %d drives", to, class.Scheme, len(drives)))
 		}
 	})
 }
@@ -65,18 +65,18 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 // automatically now. That requires that the scheme was chosen automatically, that rebalancing is on and
 // re-encoding is not paused, that all these drives are online, and that no slot of a placement group is empty or
 // still being moved.
-func (k *Keeper) steadyStores(t metadata.Topology) (stores []layout.Candidate, steady bool) {
+func (k *Keeper) stableDrives(t metadata.Topology) (drives []layout.Candidate, stable bool) {
 	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !k.cfg.Rebalance {
 		return nil, false
 	}
 	view := k.cfg.View.Current()
-	stores = plan.Candidates(t)
-	for _, s := range stores {
+	drives = plan.Candidates(t)
+	for _, s := range drives {
 		if !view.Stores[s.Store].Alive {
-			return stores, false
+			return drives, false
 		}
 	}
-	return stores, !slices.ContainsFunc(t.Groups, func(g layout.Group) bool {
+	return drives, !slices.ContainsFunc(t.Groups, func(g layout.Group) bool {
 		return g.HasEmpty() || g.AnyUnsettled()
 	})
 }

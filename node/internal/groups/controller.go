@@ -31,7 +31,7 @@ func (k *Keeper) NewController() *control.Controller {
 			return plan.CountSlotFootprints(ctx, k.cfg.Registry.PartTallies, t)
 		},
 		Split:   k.cfg.Registry.SplitGroups,
-		Gossips: func(node layout.NodeID) bool { _, there := k.cfg.Gossip.Member(node); return there },
+		Gossips: func(node layout.NodeID) bool { _, alive := k.cfg.Gossip.Member(node); return alive },
 		View:    k.cfg.View.Current,
 		Grace:   k.cfg.OutGrace, Pace: controlPace, Moves: layout.LeastMoves, Rebalance: k.cfg.Rebalance,
 		Logger: k.cfg.Logger.With("component", "controller"),

@@ -1,62 +1,22 @@
-// Package groups does the leader's work on placement groups. A placement group is an ordered list of drives on
-// which parts are stored with one erasure coding scheme. Each position in the list is a slot.
-//
-// The package creates the groups of a new cluster, switches an automatically chosen scheme to a wider one when
-// drives are added, and retires the groups of old schemes. It also sets up the controller, which moves slots
-// between drives (see package control).
 package groups
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/partstore/partstore/internal/layout"
 	"github.com/partstore/partstore/metadata"
-	"github.com/partstore/partstore/node/cluster"
-	"github.com/partstore/partstore/node/iam"
-	"github.com/partstore/partstore/node/internal/events"
-	"github.com/partstore/partstore/node/internal/membership"
 	"github.com/partstore/partstore/node/internal/plan"
-	"github.com/partstore/partstore/node/internal/status"
-	"github.com/partstore/partstore/node/internal/upgrade"
 	"github.com/partstore/partstore/node/internal/view"
 )
-
-// Config holds the dependencies of a Keeper. The fields from Scheme onward are settings, which node.Config
-// documents.
-type Config struct {
-	Registry *metadata.Raft
-	Member   *membership.Member
-	View     *view.Tracker
-	Status   *status.Cluster
-	Upgrade  *upgrade.Raiser
-	Planner  *plan.Planner
-	IAM      *iam.Service
-	Gossip   *cluster.Cluster
-	Events   *events.Recorder
-	Logger   *slog.Logger
-
-	Scheme               layout.Scheme
-	BootstrapExpect      int
-	Rebalance            bool
-	OutGrace, GCInterval time.Duration
-}
-
-// Keeper provides the background loops that maintain the placement groups. Every node runs them, but they act only
-// on the leader.
-type Keeper struct{ cfg Config }
-
-// NewKeeper returns a Keeper.
-func NewKeeper(cfg Config) *Keeper { return &Keeper{cfg} }
 
 // CreateFirst runs until the cluster has its first placement groups, or until ctx is done. While this node is the
 // leader, it tries to create them.
 func (k *Keeper) CreateFirst(ctx context.Context) error {
-	tick := time.NewTicker(groupsInterval)
-	defer tick.Stop()
+	ticker := time.NewTicker(groupsInterval)
+	defer ticker.Stop()
 	var complete time.Time // when the expected number of members was reached
 	for {
 		topology, version := k.cfg.Registry.LocalTopology()
@@ -75,7 +35,7 @@ func (k *Keeper) CreateFirst(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-k.cfg.Registry.TopologyChanged(version):
-		case <-tick.C:
+		case <-ticker.C:
 		}
 	}
 }
@@ -90,15 +50,15 @@ const groupsInterval = 250 * time.Millisecond
 // for the scheme. If waitForUpgrade is true, it also does nothing while a retry could still raise the cluster
 // version.
 func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForUpgrade bool) error {
-	nodes, stores := map[layout.NodeID]bool{}, plan.Candidates(t)
-	for _, c := range stores {
+	nodes, drives := map[layout.NodeID]bool{}, plan.Candidates(t)
+	for _, c := range drives {
 		nodes[c.Node] = true
 	}
-	if len(t.Members) < k.cfg.BootstrapExpect || len(stores) == 0 {
+	if len(t.Members) < k.cfg.BootstrapExpect || len(drives) == 0 {
 		return nil
 	}
 	class := layout.Class{Name: layout.StandardClass, Scheme: k.cfg.Scheme}
-	if len(stores) < class.Scheme.Total() {
+	if len(drives) < class.Scheme.Total() {
 		return nil
 	}
 	// Raise the cluster version first. Nodes become ready as soon as there are groups, and their first client may
@@ -114,35 +74,35 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 		}
 	}
 	if class.Scheme == (layout.Scheme{}) {
-		class.Scheme = k.firstScheme(t, stores)
+		class.Scheme = k.firstScheme(t, drives)
 		class.Auto = !class.Scheme.IsTop()
 	}
 	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9) // small parts get fewer data chunks, which CreateGroups cannot record
 	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
-		return k.provide(ctx, t, class)
+		return k.activateClass(ctx, t, class)
 	}
-	groups, err := plan.NewGroups(class.Scheme, stores)
+	groups, err := plan.NewGroups(class.Scheme, drives)
 	if err != nil {
 		return err
 	}
-	k.cfg.Logger.Info("creating placement groups", "groups", len(groups), "scheme", class.Scheme, "stores", len(stores))
+	k.cfg.Logger.Info("creating placement groups", "groups", len(groups), "scheme", class.Scheme, "stores", len(drives))
 	return k.cfg.Registry.CreateGroups(ctx, class.Scheme, groups)
 }
 
 // activateClass adds the groups that the scheme of class still lacks, and then stores class, so that new parts use
 // those groups. It is safe to repeat, because an earlier attempt, possibly by another leader, may have stopped
 // between the two steps.
-func (k *Keeper) provide(ctx context.Context, t metadata.Topology, class layout.Class) error {
+func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class layout.Class) error {
 	if err := k.cfg.Registry.Require(metadata.Version3); err != nil {
 		return err
 	}
-	stores := plan.Candidates(t)
-	groups, err := plan.GroupsFor(t, class.Scheme, stores)
+	drives := plan.Candidates(t)
+	groups, err := plan.GroupsFor(t, class.Scheme, drives)
 	if err != nil {
 		return err
 	}
 	if len(groups) > 0 {
-		k.cfg.Logger.Info("adding placement groups", "groups", len(groups), "scheme", class.Scheme, "stores", len(stores))
+		k.cfg.Logger.Info("adding placement groups", "groups", len(groups), "scheme", class.Scheme, "stores", len(drives))
 		if err := k.cfg.Registry.AddGroups(ctx, groups); err != nil {
 			return err
 		}
