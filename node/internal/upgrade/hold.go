@@ -30,11 +30,11 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	if err := canDowngrade(u); err != nil {
 		return err
 	}
-	free := slices.DeleteFunc(slices.Clone(u.Members), func(m admin.UpgradeMember) bool { return m.Holds })
-	held, err := ra.setHold(ctx, free, true)
-	if late := canDowngrade(ra.survey(ctx)); late != nil { // the leader began to raise the version before the hold was set
+	notHolding := slices.DeleteFunc(slices.Clone(u.Members), func(m admin.UpgradeMember) bool { return m.Holds })
+	held, err := ra.setHold(ctx, notHolding, true)
+	if tooLate := canDowngrade(ra.survey(ctx)); tooLate != nil { // the leader began to raise the version before the hold was set
 		_, err = ra.setHold(ctx, held, false)
-		return errors.Join(late, err)
+		return errors.Join(tooLate, err)
 	}
 	if len(held) > 0 || u.Held() {
 		return nil
@@ -58,8 +58,8 @@ func (ra *Raiser) setHold(ctx context.Context, members []admin.UpgradeMember, ho
 		if m.Knows == metadata.Version1 {
 			continue // releases that support only version 1 have no holds
 		}
-		if told := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); told != nil {
-			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, told))
+		if setErr := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); setErr != nil {
+			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, setErr))
 			continue
 		}
 		done = append(done, m)
