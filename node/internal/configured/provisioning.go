@@ -15,7 +15,7 @@ import (
 
 const (
 	provisionInterval = 3 * time.Second // how often provision checks whether the registry has changed
-	namedProblems     = 3               // the most problems that Problems lists; the log lists all of them
+	maxListedProblems = 3               // the most problems that Problems lists; the log lists all of them
 )
 
 // provision applies the provisioning document (Config.Provision) and then calls serveClients. It does so even if
@@ -78,8 +78,8 @@ func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool 
 
 // summarizeProblems returns one line that lists the first problems, or "" if there are none.
 func summarizeProblems(revision uint64, problems []string) string {
-	if more := len(problems) - namedProblems; more > 0 {
-		problems = append(problems[:namedProblems:namedProblems], fmt.Sprintf("and %d more", more))
+	if more := len(problems) - maxListedProblems; more > 0 {
+		problems = append(problems[:maxListedProblems:maxListedProblems], fmt.Sprintf("and %d more", more))
 	}
 	if len(problems) == 0 {
 		return ""
