@@ -57,7 +57,7 @@ func (o *Operator) replaceDrive(ctx context.Context, q admin.DriveReplacement) (
 	if r, err = o.Planner.PlanReplacement(ctx, q.Store, reply.Replaced, reply.Drive); err != nil || q.DryRun {
 		return r, err
 	}
-	if r.Problem != "" && !q.NoRoom {
+	if r.Problem != "" && !q.NoRoom { // NoRoom skips the checks of redundancy and free space
 		return r, fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
 	}
 	req.DryRun = false
