@@ -1,6 +1,6 @@
-// Package calls carries typed requests between nodes. It names the services of the peer protocol, and
-// encodes their requests and responses as JSON. The names and the JSON fields are shared with other
-// releases, so they must not change.
+// Package calls sends typed requests between nodes. It defines the service names of the peer protocol (the
+// node-to-node protocol of package peer), and encodes requests and responses as JSON. Nodes of different releases
+// call each other, so the service names and JSON fields must not change.
 package calls
 
 import (
@@ -17,40 +17,41 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Services of the peer protocol that this node calls and serves, besides those
-// of the registry itself.
+// These are the names of the services that nodes call on each other. Package peer defines the names of the
+// registry's own services. node/peerservices.go maps the names to their handlers, except for Form, which is
+// registered in node/network.go.
 const (
-	Form          = "form"
-	Status        = "status"
-	Drop          = "chunks/drop"
-	Suspect       = "chunks/suspect"
-	Prefetch      = "chunks/prefetch"
-	Lost          = "parts/lost"
-	Sweep         = "gc/sweep"
-	Hold          = "gc/hold"
-	Scrub         = "scrub"
-	AddDrive      = "drive/add"
-	Serves        = "serves"
-	Load          = "load"
-	Clients       = "load/clients"
-	Diverged      = "registry/split"
-	Transfer      = "registry/transfer"
-	Watch         = "watch"
-	Doctor        = "doctor"
-	Support       = "support"
-	Figures       = "figures"
-	Offline       = "offline"
-	MigrationHint = "migration/hint"
-	Receiving     = "upload/receiving"
+	Form          = "form"              // bootstraps or joins a cluster, and exchanges other membership messages
+	Status        = "status"            // returns the node's status
+	Drop          = "chunks/drop"       // deletes chunks that are garbage
+	Suspect       = "chunks/suspect"    // reports a chunk that could not be read
+	Prefetch      = "chunks/prefetch"   // asks a drive to read chunks ahead of their use
+	Lost          = "parts/lost"        // lists the uploads in which the node has found lost parts
+	Sweep         = "gc/sweep"          // asks the leader to collect garbage now
+	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
+	Scrub         = "scrub"             // starts the scrub of a drive
+	AddDrive      = "drive/add"         // adds a drive to the node
+	Serves        = "serves"            // reports whether the node is busy with client requests
+	Load          = "load"              // returns the client load of the node
+	Clients       = "load/clients"      // returns statistics on recent client requests, which pace healing
+	Diverged      = "registry/split"    // announces that copies of the registry have diverged
+	Transfer      = "registry/transfer" // asks the leader to transfer leadership
+	Watch         = "watch"             // returns recent client requests, for "partctl trace" and "partctl top"
+	Doctor        = "doctor"            // runs the checks of "partctl doctor"
+	Support       = "support"           // returns diagnostics for a support bundle
+	Figures       = "figures"           // returns the node's statistics for the cluster overview
+	Offline       = "offline"           // lists the known peers that are down
+	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
+	Receiving     = "upload/receiving"  // reports whether the node is receiving a part of an upload
 )
 
-// ErrStarting refuses a request that the node cannot serve yet.
+// ErrStarting is returned for a request that the node cannot serve until it has finished starting.
 var ErrStarting = fmt.Errorf("node is starting: %w", metadata.ErrUnavailable)
 
-// StartRetry is the pause between tries of what a starting node needs others for.
+// StartRetry is the interval at which a starting node retries a step that depends on other nodes.
 const StartRetry = 200 * time.Millisecond
 
-// StatusTimeout bounds the question to one node behind a status page.
+// StatusTimeout limits the wait for one node's response to a cheap request, such as Status.
 const StatusTimeout = time.Second
 
 // Client calls the services of other nodes.
@@ -60,9 +61,9 @@ type Client struct {
 	Gossip *cluster.Cluster
 }
 
-// Handler serves requests and answers that travel as JSON. A request that says nothing may
-// be empty.
-func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Request) (Answer, error)) peer.Handler {
+// Handler converts a typed function into a peer.Handler that decodes the request from JSON and encodes the
+// response as JSON. An empty request is treated as the zero value of Request.
+func Handler[Request, Response any](handle func(context.Context, layout.NodeID, Request) (Response, error)) peer.Handler {
 	return func(ctx context.Context, from layout.NodeID, b []byte) ([]byte, error) {
 		var request Request
 		if len(b) > 0 {
@@ -70,23 +71,23 @@ func Handler[Request, Answer any](answer func(context.Context, layout.NodeID, Re
 				return nil, fmt.Errorf("request: %w", err)
 			}
 		}
-		a, err := answer(ctx, from, request)
+		response, err := handle(ctx, from, request)
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(a)
+		return json.Marshal(response)
 	}
 }
 
-// Ask calls such a service of another node.
-func Ask[Answer, Request any](ctx context.Context, c *Client, to layout.NodeID, service string, request Request) (Answer, error) {
-	return JSON[Request, Answer](ctx, request, func(ctx context.Context, b []byte) ([]byte, error) {
+// Ask calls a service on another node. The request and the response are encoded as JSON.
+func Ask[Response, Request any](ctx context.Context, c *Client, to layout.NodeID, service string, request Request) (Response, error) {
+	return JSON[Request, Response](ctx, request, func(ctx context.Context, b []byte) ([]byte, error) {
 		return c.Peers.Call(ctx, to, service, b)
 	})
 }
 
-// JSON makes a typed call of a bytes call.
-func JSON[Req, Rep any](ctx context.Context, req Req, call func(context.Context, []byte) ([]byte, error)) (rep Rep, err error) {
+// JSON encodes req as JSON, passes the bytes to call, and decodes the bytes that call returns.
+func JSON[Request, Response any](ctx context.Context, req Request, call func(context.Context, []byte) ([]byte, error)) (rep Response, err error) {
 	b, err := json.Marshal(req)
 	if err != nil {
 		return rep, err
@@ -97,7 +98,7 @@ func JSON[Req, Rep any](ctx context.Context, req Req, call func(context.Context,
 	return rep, json.Unmarshal(b, &rep)
 }
 
-// WithPort is addr with another port.
+// WithPort returns the host:port address addr with its port replaced. It returns "" if addr is malformed.
 func WithPort(addr string, port int) string {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

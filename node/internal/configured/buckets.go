@@ -12,10 +12,10 @@ import (
 	"github.com/partstore/partstore/node/iam"
 	"github.com/partstore/partstore/node/internal/calls"
 	"github.com/partstore/partstore/node/internal/manage"
-	"github.com/partstore/partstore/node/object"
 )
 
-// ParseBuckets reads Config.Buckets.
+// ParseBuckets parses the "buckets" setting. Each item is NAME, or NAME:download for a bucket that allows
+// anonymous downloads. The buckets belong to the root user.
 func ParseBuckets(list []string) (buckets []admin.NewBucket, err error) {
 	for _, item := range list {
 		name, option, hasOption := strings.Cut(item, ":")
@@ -33,6 +33,7 @@ func ParseBuckets(list []string) (buckets []admin.NewBucket, err error) {
 	return buckets, nil
 }
 
+// ensureBucket creates the bucket b if it does not exist. It never changes an existing bucket.
 func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
 	existing, err := ap.cfg.Registry.Bucket(ctx, b.Name)
 	if err == nil && existing.Owner != b.Owner {
@@ -41,30 +42,16 @@ func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
 	if !errors.Is(err, metadata.ErrBucketNotFound) {
 		return err
 	}
-	// A new cluster gets its version just before its groups.
+	// Anonymous downloads need cluster version 7. A new cluster raises its version just before it creates its
+	// placement groups, so if there are no groups yet, ask the caller to retry.
 	if t, _ := ap.cfg.Registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !ap.cfg.Registry.Knows(metadata.Version7) {
 		return calls.ErrStarting
 	}
 	switch err := ap.cfg.Manager.CreateBucket(ctx, b); {
 	case err == nil:
 		ap.cfg.Logger.Info("created bucket", "bucket", b.Name, "public_download", b.Download)
-	case !errors.Is(err, metadata.ErrBucketExists): // else another node was first
+	case !errors.Is(err, metadata.ErrBucketExists): // ErrBucketExists means that another node has just created it
 		return err
 	}
 	return nil
-}
-
-// NamingRegistry applies the rule of the client APIs on host names to the buckets that operators create.
-type NamingRegistry struct {
-	*metadata.Raft
-	Hosts object.Hosts
-}
-
-// CheckBucketName refuses a name that is a host name bound to a bucket of another user.
-func (r NamingRegistry) CheckBucketName(ctx context.Context, b metadata.Bucket) error {
-	bound, err := object.New(object.Config{Registry: r.Raft, Hosts: r.Hosts}).NameIsBound(ctx, b)
-	if bound {
-		return fmt.Errorf(`%w: %q is a host name that is bound to a bucket of another user; choose another name, or see "partctl domain unbind --help"`, admin.ErrRefused, b.Name)
-	}
-	return err
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// applyWebhooks applies Config.Webhooks and Config.RemovedWebhooks. It contacts no receiver. A
-// target that the registry refuses is logged, and does not keep clients from being served.
+// applyWebhooks creates or updates a notification target for each of Config.Webhooks, and removes the targets
+// named in Config.RemovedWebhooks. It does not contact the webhook endpoints. It retries while the registry is
+// starting. Other errors are only logged, so that they do not prevent the node from serving clients.
 func (ap *Applier) applyWebhooks(ctx context.Context) {
 	apply := func(name string, change func() error) {
 		for stopped := ctx.Err(); stopped == nil; stopped = tick.Sleep(ctx, calls.StartRetry) {
@@ -32,6 +33,8 @@ func (ap *Applier) applyWebhooks(ctx context.Context) {
 	}
 }
 
+// ensureWebhook creates or updates the target for w. If an operator has added a target with the same name, that
+// target is left unchanged.
 func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	created, err := ap.cfg.Targets.EnsureWebhook(ctx, w)
 	switch {
@@ -44,6 +47,8 @@ func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	return err
 }
 
+// removeWebhook removes the named target, even if buckets still use it. It keeps a target that ensureWebhook
+// cannot have created.
 func (ap *Applier) removeWebhook(ctx context.Context, name string) error {
 	t, err := ap.cfg.Registry.Target(ctx, name)
 	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && !target.LooksConfigured(t) {

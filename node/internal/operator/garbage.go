@@ -2,17 +2,16 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/partstore/partstore/metadata"
 	"github.com/partstore/partstore/node/admin"
 	"github.com/partstore/partstore/node/internal/calls"
-	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Garbage implements admin.Service.
+// Garbage implements admin.Service. It reports how much data of deleted parts is waiting to be freed, in total and
+// for each drive.
 func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	survey, err := o.open.Background.Garbage.Survey(ctx)
 	if err != nil {
@@ -35,7 +34,7 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	return s, nil
 }
 
-// SweepGarbage implements admin.Service: it has the leader free what is due.
+// SweepGarbage implements admin.Service. It asks the leader to free the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader
 	switch {
@@ -49,29 +48,4 @@ func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error)
 		err = fmt.Errorf("%w: %w", metadata.ErrUnavailable, err)
 	}
 	return swept, err
-}
-
-// ReleaseRegistry implements admin.HoldService.
-func (o *Operator) ReleaseRegistry(ctx context.Context) error {
-	err := o.changeHold(ctx, holds.Change{Release: true})
-	if failed := o.open.Registry.ReleaseVersions(ctx); failed != nil {
-		err = errors.Join(err, fmt.Errorf("versions in buckets with object lock may still be held; repeat the command: %w", failed))
-	}
-	return err
-}
-
-// PauseGarbage implements admin.HoldService.
-func (o *Operator) PauseGarbage(ctx context.Context, d time.Duration) error {
-	return o.changeHold(ctx, holds.Change{Pause: d})
-}
-
-func (o *Operator) changeHold(ctx context.Context, change holds.Change) (err error) {
-	_, silent := calls.Question[holds.Change, struct{}]{Service: calls.Hold, Local: o.open.Background.HandleHold, Timeout: holds.Timeout}.AskAll(ctx, o.cfg.Calls, o.open.View.Nodes(), change)
-	for _, node := range silent {
-		err = errors.Join(err, fmt.Errorf("%s: %s", node.Name, node.Why))
-	}
-	if err != nil {
-		return fmt.Errorf("%w: applied on all nodes except the following; repeat the command when they are back online: %w", admin.ErrUnavailable, err)
-	}
-	return nil
 }

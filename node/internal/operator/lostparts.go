@@ -13,10 +13,12 @@ import (
 	"github.com/partstore/partstore/node/internal/lost"
 )
 
-// lostTimeout limits the wait for one node's list of lost parts.
+// lostTimeout limits the wait for one node's list of lost parts. A part is lost if too few of its chunks remain to
+// read it.
 const lostTimeout = 5 * time.Second
 
-// LostEndpoint lists the objects of the lost parts that any node has recorded.
+// LostEndpoint returns the route that lists the objects with lost parts. Each node records the lost parts that it
+// finds, so the route merges the lists of all nodes.
 func (o *Operator) LostEndpoint() admin.Binding { return admin.ListLost.Handle(o.listLost) }
 
 func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostList, error) {
@@ -24,8 +26,8 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	var incomplete admin.Lapses
 	nodes := slices.DeleteFunc(o.open.Status.Nodes(ctx), admin.Node.Retired)
 	for i, r := range fanout.Map(nodes, func(node admin.Node) lostReport { return o.lostOn(ctx, node.ID) }) {
-		if uploads = append(uploads, r.uploads...); r.gap != "" {
-			incomplete = append(incomplete, admin.Lapse{NodeRef: nodes[i].Ref(), Detail: r.gap})
+		if uploads = append(uploads, r.uploads...); r.incomplete != "" {
+			incomplete = append(incomplete, admin.Lapse{NodeRef: nodes[i].Ref(), Detail: r.incomplete})
 		}
 	}
 	list, err := lost.List(ctx, o.open.Registry, uploads, q.After, q.Limit)
@@ -33,12 +35,13 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	return list, err
 }
 
-// lostReport is what one node has recorded.
+// lostReport lists the uploads in which one node has found lost parts.
 type lostReport struct {
-	uploads []layout.UploadID
-	gap     string // why there may be more
+	uploads    []layout.UploadID
+	incomplete string // why the list may be incomplete, or "" if it is complete
 }
 
+// lostOn fetches the lostReport of one node, which may be this one.
 func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) {
 	ctx, cancel := context.WithTimeout(ctx, lostTimeout)
 	defer cancel()
@@ -49,9 +52,9 @@ func (o *Operator) lostOn(ctx context.Context, id layout.NodeID) (r lostReport) 
 		r.uploads, err = calls.Ask[[]layout.UploadID](ctx, o.cfg.Calls, id, calls.Lost, struct{}{})
 	}
 	if err != nil {
-		r.gap = "the node is offline, is starting, or runs an older release"
+		r.incomplete = "the node is offline, is starting, or runs an older release"
 	} else if len(r.uploads) >= lost.MaxParts {
-		r.gap = fmt.Sprintf("the node records only %d parts; restore or delete these objects, then run partctl scrub run", lost.MaxParts)
+		r.incomplete = fmt.Sprintf("the node records only %d parts; restore or delete these objects, then run partctl scrub run", lost.MaxParts)
 	}
 	return r
 }

@@ -21,19 +21,22 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// BeginBackupEndpoint keeps the node's chunks, and returns its secrets and settings.
+// BeginBackupEndpoint returns the route that begins the backup of a single-node cluster. The response contains the
+// node's identity, secrets and settings, and the ID of a hold. A hold is a lease that stops the node from freeing
+// chunks, so that the client can copy them with backupChunks.
 func (o *Operator) BeginBackupEndpoint() admin.Binding {
 	return admin.BeginBackup.Handle(o.beginBackup)
 }
 
-// RenewBackupEndpoint extends the hold of a backup.
+// RenewBackupEndpoint returns the route that renews a backup's hold, which otherwise expires after
+// nodebackup.HoldTime.
 func (o *Operator) RenewBackupEndpoint() admin.Binding {
 	return admin.RenewBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
 		return admin.None{}, o.cfg.Holds.Backups.Renew(hold)
 	})
 }
 
-// EndBackupEndpoint ends the hold of a backup.
+// EndBackupEndpoint returns the route that releases a backup's hold.
 func (o *Operator) EndBackupEndpoint() admin.Binding {
 	return admin.EndBackup.Handle(func(_ context.Context, hold string) (admin.None, error) {
 		o.cfg.Holds.Backups.End(hold)
@@ -42,7 +45,7 @@ func (o *Operator) EndBackupEndpoint() admin.Binding {
 }
 
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if admin.ActorOf(ctx).Token == "" { // even where every local account may make changes
+	if admin.ActorOf(ctx).Token == "" { // a token is required even if local accounts may make other changes without one
 		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {
@@ -57,6 +60,8 @@ func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeB
 	return b, err
 }
 
+// describeForBackup collects everything except the registry and the chunks that is needed to restore this node:
+// its identity, drives, settings and secrets.
 func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b = admin.BackupNode{Release: version.String(), UID: os.Geteuid(), GID: os.Getegid(), SettingsFile: o.cfg.Settings.SettingsFile, Environment: o.cfg.Settings.OtherSettings}
 	b.AdminAddr, b.TokenSetting, b.Addresses = o.cfg.Servers.Addrs().Admin, o.cfg.Settings.AdminToken, maps.Clone(o.cfg.Settings.ShownSettings)
@@ -76,22 +81,23 @@ func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b.Notes = datadir.LoadNotes(b.DataDir)
 	nodebackup.ReadSettings(&b, o.cfg.Settings.SettingFiles, o.cfg.Settings.SettingCopies)
 
-	kept, err := datadir.LoadSecrets(b.DataDir)
+	saved, err := datadir.LoadSecrets(b.DataDir)
 	if err != nil {
 		return b, err
 	}
-	if o.cfg.Settings.Secrets.SealingKeys != kept.SealingKeys {
-		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(kept))
+	if o.cfg.Settings.Secrets.SealingKeys != saved.SealingKeys {
+		nodebackup.CheckKeys(&b, o.cfg.Settings.ConfiguredKeys(saved))
 	}
-	all := o.cfg.Settings.Secrets.Or(kept)
-	all.Told = kept.Told
+	all := o.cfg.Settings.Secrets.Or(saved)
+	all.Told = saved.Told
 	var errs [3]error
 	b.Identity, errs[0] = json.Marshal(o.cfg.Dir.Identity())
-	b.Secrets, errs[1] = json.Marshal(kept)
+	b.Secrets, errs[1] = json.Marshal(saved)
 	b.AllSecrets, errs[2] = json.Marshal(all)
 	return b, errors.Join(errs[:]...)
 }
 
+// backupChunks writes the requested chunks from this node's drives to w. It also renews the backup's hold.
 func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest, w io.Writer) (err error) {
 	if len(q.Chunks) > admin.MaxBackupChunks {
 		return fmt.Errorf("%w: a request can name at most %d chunks", admin.ErrInvalid, admin.MaxBackupChunks)
@@ -105,13 +111,13 @@ func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest
 	if err := o.cfg.Holds.Backups.Renew(q.Hold); err != nil {
 		return err
 	}
-	if !o.cfg.Servers.Hold() { // so that the drives stay open
+	if !o.cfg.Servers.Hold() { // keeps the drives open until Release
 		return fmt.Errorf("%w: the node is stopping", admin.ErrUnavailable)
 	}
 	defer o.cfg.Servers.Release()
 	var drives []*chunkstore.Disk
-	for _, s := range o.open.Drives.List() {
-		drives = append(drives, s.Disk)
+	for _, d := range o.open.Drives.List() {
+		drives = append(drives, d.Disk)
 	}
 	return nodebackup.SendChunks(ctx, w, drives, ids)
 }
