@@ -6,9 +6,12 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-// documents reads the settings of buckets, each as the dialect has it that wrote it.
+// settingsParser implements object.Settings. It parses the documents that hold a bucket's settings: its policy,
+// ACL, CORS rules and lifecycle rules. A document is stored in the format of the API that wrote it, S3 or
+// QingStor, so each method passes it to the parser of that API.
 type documents struct{}
 
+// parserFor returns the parser of the API that wrote document.
 func readerOf(document []byte) object.Settings {
 	if s3.Wrote(document) {
 		return s3.Settings{}

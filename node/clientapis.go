@@ -25,8 +25,9 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// serveClients lets clients in; before, they are answered 503. Both dialects speak over
-// the same objects.
+// serveClients creates the S3, QingStor, website and console handlers, and installs them on the client ports.
+// Until then, those ports respond with status 503. All handlers use the same object service, so they see the same
+// buckets and objects.
 func (c *core) serveClients() {
 	objects := c.objects
 	c.bucketLog.Attach(c.registry, objects)
@@ -61,7 +62,8 @@ func (c *core) serveClients() {
 	})
 }
 
-// newSTS returns the service that issues and checks temporary credentials, and its API.
+// newSTS returns the Security Token Service, which issues and verifies temporary credentials, and its HTTP
+// handler.
 func (c *core) newSTS() (*sts.Service, http.Handler) {
 	service := &sts.Service{Principals: c.iam, Registry: c.registry, Ring: c.ring, Cluster: c.dir.Cluster()}
 	service.ConsoleRing = c.consoleRing
@@ -71,7 +73,7 @@ func (c *core) newSTS() (*sts.Service, http.Handler) {
 	}))
 }
 
-// newConsole returns the web console, which calls the given S3 handler in process.
+// newConsole returns the handler of the web console. The console calls s3API directly, not over the network.
 func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
 		Sessions: sessions, IAM: c.iam, OIDC: oidc.NewVerifier(c.registry, c.iam.Now, c.log),
@@ -81,12 +83,13 @@ func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handle
 		TLS: c.servers.Certificate() != nil, BaseDomains: c.cfg.BaseDomains, TrustedProxies: c.proxies,
 		Region: c.cfg.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
 	}
-	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Validate has checked them
+	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Validate has checked the URLs
 	cfg.S3Port = c.servers.Ports().S3
 	return console.NewHandler(cfg)
 }
 
-// observe takes a client request that is over.
+// observe records a completed client request in the metrics, the access log and the bucket's log. If the request
+// changed a bucket setting, observe also records an audit event.
 func (n *Node) observe(a *dialect.Access) {
 	a.Node = n.cfg.Name
 	n.instruments.Request(a)
@@ -97,7 +100,8 @@ func (n *Node) observe(a *dialect.Access) {
 	}
 }
 
-// minioPaths serves MinIO's health URLs, also while the node is starting.
+// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. It also works
+// while the node is starting. n.core is set by the time the node serves clients.
 func (n *Node) minioPaths() *s3.MinIOPaths {
 	return &s3.MinIOPaths{
 		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),
@@ -113,12 +117,13 @@ func (n *Node) minioPaths() *s3.MinIOPaths {
 	}
 }
 
-// websiteURL returns the address that the site of a bucket would have, or "" if the listener is off.
+// websiteURL returns the URL at which a bucket is served if it is published as a website. It returns "" if the
+// website listener is off.
 func (n *Node) websiteURL(bucket string) string {
 	if n.servers.Ports().Website == 0 {
 		return ""
 	}
-	origin, _ := n.cfg.websiteOrigin() // Validate has checked it
+	origin, _ := n.cfg.websiteOrigin() // Validate has checked the URL
 	if origin == "" {
 		scheme, defaultPort, domain := "http", ":80", "localhost"
 		if n.servers.Certificate() != nil {

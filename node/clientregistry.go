@@ -12,13 +12,16 @@ import (
 	"github.com/partstore/partstore/node/replica"
 )
 
-// clientRegistry is the registry as the object service and the client APIs use it.
+// clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. It delays the
+// acknowledgement of two kinds of change. The embedded redundancy.Registry checks that written data is redundant
+// enough, and ChangeSetting waits until every node applies a bucket's default encryption.
 type clientRegistry struct {
 	*redundancy.Registry
 	member *membership.Member
 }
 
-// Other packages find these methods by type assertion.
+// Other packages obtain these interfaces by type assertion, so a missing method would otherwise not be a compile
+// error.
 var _ interface {
 	object.Editor
 	object.ContentCommitter
@@ -26,6 +29,7 @@ var _ interface {
 	replica.Registry
 } = clientRegistry{}
 
+// forClients returns the registry through which client requests must make their changes.
 func (c *core) forClients() clientRegistry {
 	healer := repair.HealerConfig{
 		Records: c.registry, Engine: c.engine, View: c.view.Current, Stores: c.view.Holders, Attempt: c.attempts.Next, Relabel: object.Relabel, Logger: c.log,
@@ -33,9 +37,10 @@ func (c *core) forClients() clientRegistry {
 	return clientRegistry{&redundancy.Registry{Raft: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}, c.member}
 }
 
-// ChangeSetting implements object.Editor. Other nodes may act on the previous default encryption
-// for metadata.RightsAge, so enabling it is acknowledged only after that time. Otherwise the
-// client's next write could be stored as plaintext, or start an upload whose parts are refused.
+// ChangeSetting implements object.Editor. Other nodes may use a cached copy of a bucket's encryption setting for
+// up to metadata.RightsAge, so ChangeSetting waits that long after it has enabled default encryption. Otherwise
+// the client's next request could reach such a node, which would store an object unencrypted, or start an
+// unencrypted multipart upload whose parts are then refused.
 func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error {
 	err := r.Raft.ChangeSetting(ctx, bucket, s, document)
 	if err != nil || s != metadata.SettingEncryption || document == nil || r.member.IsAlone() {

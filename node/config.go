@@ -23,353 +23,388 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// Config says how to run one node. The zero value of every optional field is a
-// working default, which WithDefaults has; required fields are marked.
+// Config holds the settings of one node. A field is optional unless its comment says that it is required, and its
+// zero value selects the default. Most fields correspond to a setting in docs/reference/configuration.md. The
+// terms are defined in docs/reference/glossary.md; in particular, the registry is the metadata store that Raft
+// replicates to every node.
+//
+// A node serves two client APIs for the same objects: the S3 API and the API of QingStor Object Storage.
 type Config struct {
-	// DataDir holds the node's identity, its registry copy and a store.
-	// Required; made if absent.
+	// DataDir is the directory for the node's identity, its copy of the registry and its first drive. (A drive is
+	// a directory that stores chunks of object data.) DataDir is required, and is created if it does not exist.
 	DataDir string
 
-	// StoreDirs are directories of further stores, each on a drive of its own,
-	// besides the one in DataDir. They must exist; an empty one gets a store. At
-	// most cluster.MaxCompactStores - 1; before cluster version 7, only cluster.MaxStores
-	// drives are used.
+	// StoreDirs are the directories of additional drives, normally each on its own disk. They must exist, and an
+	// empty directory is initialized as a new drive. At most cluster.MaxCompactStores - 1 directories may be
+	// listed. Until the cluster is upgraded to cluster version 7, the node uses only cluster.MaxStores drives.
 	StoreDirs []string
 
-	// NoChunksInDataDir leaves out the store in DataDir, so that only StoreDirs hold chunks. A node
-	// that has such a store refuses to start until it is moved to StoreDirs, or drained and marked dead.
+	// NoChunksInDataDir omits the drive in DataDir, so that only StoreDirs hold chunks. A node that already has a
+	// drive in DataDir refuses to start until that drive is moved to StoreDirs, or is drained and marked dead.
 	NoChunksInDataDir bool
 
-	// Temporary says that DataDir is deleted when the process ends. The node then writes no marker
-	// files outside it, by which a later start would recognize a drive that is not mounted.
+	// Temporary indicates that DataDir will be deleted when the process exits. Normally, a node writes marker
+	// files outside DataDir, so that a later start can tell an unmounted disk from a new node. A temporary node
+	// writes no such files.
 	Temporary bool
 
-	// Name is the operator's name for the node, unique in the cluster. It is
-	// recorded in DataDir and must not change. Default: that; for a new node, the host
-	// name, made unique with the node's ID if needed.
+	// Name is the node's name as operators see it. It must be unique in the cluster. It is saved in DataDir and
+	// cannot be changed. Default: the saved name. A new node uses its host name, and appends part of its ID if
+	// that name is taken.
 	Name string
 
-	// Zone is the node's failure domain.
+	// Zone is the node's failure domain, written as "zone" or "zone/rack". Chunks are spread across zones.
+	// Default: "default".
 	Zone string
 
-	// ClientListen, PeerListen, GossipListen and AdminListen are host:port addresses to
-	// listen on. Port 0 picks a free port.
+	// ClientListen, PeerListen, GossipListen and AdminListen are the host:port listen addresses of the QingStor
+	// API, the node-to-node protocol, gossip and the admin API, respectively. Port 0 selects a free port.
+	// Defaults: ":7070", ":7071", ":7072" and "127.0.0.1:7073".
 	ClientListen, PeerListen, GossipListen, AdminListen string
 
-	// S3Listen is the same for clients that speak S3, or "off". "auto" is ":9000", or
-	// "off" if that port is taken.
+	// S3Listen is the listen address of the S3 API: host:port, "off" or "auto". The default, "auto", means
+	// ":9000", or "off" if that port is in use.
 	S3Listen string
 
-	// ConsoleListen is the same for the web console. "auto" is "127.0.0.1:9001", or "off" if that
-	// port is taken.
+	// ConsoleListen is the listen address of the web console: host:port, "off" or "auto". The default, "auto",
+	// means "127.0.0.1:9001", or "off" if that port is in use.
 	ConsoleListen string
 
-	// WebsiteListen is the address at which buckets are served as websites. Default: "off".
+	// WebsiteListen is the listen address at which buckets are served as websites: host:port or "off". Default:
+	// "off".
 	WebsiteListen string
 
-	// WebsiteDomains are the domains below which a host name is the website of a bucket.
+	// WebsiteDomains are the domains for websites. The host name BUCKET.DOMAIN selects the website of that bucket.
 	WebsiteDomains []string
 
-	// InContainer changes the address of "auto" in ConsoleListen to ":9001", because a container's
-	// loopback address cannot be published.
+	// InContainer makes "auto" in ConsoleListen mean ":9001", because a port on a container's loopback address
+	// cannot be published to the host.
 	InContainer bool
 
-	// ConsoleURL and S3URL are the addresses at which browsers reach the console and the S3 API, such
-	// as "https://s3.example.com". They must differ. Default for S3URL: the console's host name with
-	// the port of S3Listen.
+	// ConsoleURL and S3URL are the URLs at which browsers reach the console and the S3 API, such as
+	// "https://s3.example.com". They must have different origins, or an uploaded page could steal console
+	// sessions. Only ConsoleURL may have a path. S3URL defaults to the console's host name with the port of
+	// S3Listen.
 	ConsoleURL, S3URL string
 
-	// ClientTLSCert and ClientTLSKey are PEM files, read again when they change. With them
-	// clients must speak TLS, and so must operators on other machines. Default: plain HTTP.
+	// ClientTLSCert and ClientTLSKey are the paths of PEM files with a TLS certificate and its private key. The
+	// node reloads the files when they change. If they are set, all clients must use TLS, and so must admin API
+	// connections from other machines. Default: plain HTTP.
 	ClientTLSCert, ClientTLSKey string
 
-	// ClientCertificate is used instead of those files and never reloaded. It is for a process that
-	// gives up the permission to read them.
+	// ClientCertificate, if not nil, is used instead of ClientTLSCert and ClientTLSKey, and is never reloaded. It
+	// is for a process that drops its privileges and can then no longer read those files.
 	ClientCertificate *front.Certificate
 
-	// PeerTLS says whether nodes talk to each other by mutual TLS: "on", "off" or "auto",
-	// which is on unless PeerListen is a loopback address. It must come to the same on
-	// every node.
+	// PeerTLS selects whether nodes use mutual TLS with each other: "on", "off" or "auto". TLS must be on for all
+	// nodes or for none. The default, "auto", means "on", unless PeerListen is a loopback address and the node did
+	// not join with a join token.
 	PeerTLS string
 
-	// Advertise is the host name or IP address under which peers reach this
-	// node. Default: the address of PeerListen if it names one, else the
-	// address of the interface that leads to the first seed on another machine.
+	// Advertise is the host name or IP address at which other nodes reach this node. Default: the host in
+	// PeerListen if it specifies one, otherwise the address of the network interface that routes to the first seed
+	// on another machine.
 	Advertise string
 
-	// Seeds are gossip addresses, host:port, of nodes to join. A node's own
-	// address among them is harmless.
+	// Seeds are the gossip addresses (host:port) of nodes in the cluster to join. The list may include this node.
 	Seeds []string
 
-	// BootstrapExpect is the number of nodes that found a new cluster together.
-	// It has no effect on a node that already belongs to a cluster. It must be
-	// more than half of the nodes that have it and may start at that time. Default:
-	// a node with Seeds joins their cluster, or waits for it; one without founds a
-	// cluster of its own.
+	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. It is ignored once the node
+	// belongs to a cluster. It must be more than half of the number of new nodes that have this setting and may
+	// start at the same time; otherwise they could bootstrap two separate clusters. Default: a node with Seeds
+	// waits until it can join their cluster, and a node without Seeds bootstraps its own.
 	BootstrapExpect int
 
-	// Scheme for new parts of a new cluster. Default: it follows the stores there are.
+	// Scheme is the erasure coding scheme with which a new cluster starts. Default: the cluster chooses a scheme
+	// that suits its nodes and drives, and changes it as drives are added.
 	Scheme layout.Scheme
 
-	// SmallPartLimit is the largest part, in bytes, that this node stores as full copies instead
-	// of erasure coding it; at most layout.SmallPartSize, which applies before cluster version 7.
+	// SmallPartLimit is the size in bytes of the largest part (the data of one PUT) that this node stores as full
+	// copies instead of erasure coding it. It must be between 1 KiB and layout.SmallPartSize. Before cluster
+	// version 7, the limit is always layout.SmallPartSize. Default: 16 KiB.
 	SmallPartLimit int
 
-	// AccessKeyID and SecretAccessKey are the root credential of the client
-	// API. Required, and so is ClusterSecret, unless DataDir keeps them or the node
-	// founds a cluster of its own: then it makes what is missing, SealingKeys too.
+	// AccessKeyID and SecretAccessKey are the root user's credentials for the S3 and QingStor APIs. These two
+	// fields and ClusterSecret are required, with three exceptions: the values are already saved in DataDir,
+	// Invitation supplies them, or the node bootstraps a cluster alone and ClusterSecret is empty. In the last
+	// case, the node generates and saves the missing values, including SealingKeys.
 	AccessKeyID, SecretAccessKey string
 
-	// AllowShortSecrets accepts secrets of fewer than 16 bytes for imported access keys.
+	// AllowShortSecrets allows imported and provisioned access keys to have secrets shorter than 16 bytes.
 	AllowShortSecrets bool
 
-	// SealingKeys seal the secrets of all other access keys, and data keys: base64 of
-	// 32 bytes each, separated by commas or white space, the same on every node. The
-	// first seals, all open. Without one there is neither.
+	// SealingKeys lists the key-encryption keys. They encrypt the secrets in the registry, such as those of access
+	// keys other than the root key, and the data keys of SSE-S3 objects. Without a key, these features are
+	// unavailable. Each key is 32 bytes in base64, and keys are separated by commas or white space. The first key
+	// encrypts, and all keys decrypt. The list must be the same on every node. Default: the keys saved in DataDir.
 	SealingKeys string
 
-	// PrimarySealingKey is put in front of SealingKeys and of the keys that DataDir keeps, which
-	// all keep opening. The node does not save it. Default: none.
+	// PrimarySealingKey is one more key-encryption key, which encrypts in place of the first of SealingKeys. The
+	// keys in SealingKeys and those saved in DataDir are still used to decrypt. The node does not save
+	// PrimarySealingKey. Default: none.
 	PrimarySealingKey string
 
-	// KeepSavedSealingKeys lets the keys that DataDir keeps go on opening although SealingKeys is set.
+	// KeepSavedSealingKeys makes the node also decrypt with the keys saved in DataDir. Without it, a non-empty
+	// SealingKeys replaces the saved keys.
 	KeepSavedSealingKeys bool
 
-	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3.
+	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3, unless the client uses
+	// SSE-C. It requires a key-encryption key.
 	DefaultEncryption bool
 
-	// ClusterSecret authenticates nodes to each other and encrypts gossip; at
-	// least 16 bytes, the same on every node.
+	// ClusterSecret authenticates nodes to each other and encrypts gossip. It must be at least 16 bytes long and
+	// the same on every node. See AccessKeyID for when it is required.
 	ClusterSecret string
 
-	// Invitation is what the cluster that the node is to join handed to it (see
-	// Accept). It counts where nothing else is set, and is kept. It has no effect on a
-	// node that already belongs to a cluster.
+	// Invitation holds the secrets and seeds of the cluster to join, as returned by Accept for a join token. The
+	// node uses them for the fields that are not set in this Config, and saves them in DataDir. Invitation has no
+	// effect on a node that already belongs to a cluster.
 	Invitation *datadir.Secrets
 
-	// AdminToken is the bearer token of the admin API. Required unless
-	// AdminListen is a loopback address, or there is an AdminTokensFile.
+	// AdminToken is the bearer token of the admin API. It is required unless AdminListen is a loopback address or
+	// AdminTokensFile is set.
 	AdminToken string
 
-	// AdminTokensFile has further tokens, each with a name and a role (admin.ReadTokens).
+	// AdminTokensFile is the path of a file with more admin API tokens, each with a name and a role. See
+	// admin.ReadTokens for the format.
 	AdminTokensFile string
 
-	// AdminLocalAccess applies while neither of these is set. Default: LocalAccessAuto.
+	// AdminLocalAccess selects which local accounts can make changes and read secrets through the admin API
+	// without a token. It applies only if AdminToken and AdminTokensFile are both empty. Default: LocalAccessAuto.
 	AdminLocalAccess LocalAccess
 
-	// BaseDomains are the domains clients address, such as "qs.example.com"; a host name
-	// below one names a bucket or zone. QingStorZone is the zone ID shown to clients.
+	// BaseDomains are the domains for virtual-hosted-style requests, such as "qs.example.com". A host name below
+	// one of them selects a bucket or a QingStor zone.
 	BaseDomains []string
 
-	// WebsiteURL is one of the website domains as browsers reach it, such as https://sites.example.com.
-	WebsiteURL   string
+	// WebsiteURL is the URL at which browsers reach one of WebsiteDomains, such as "https://sites.example.com". It
+	// is used to show the addresses of websites.
+	WebsiteURL string
+
+	// QingStorZone is the zone ID that QingStor clients see. It is unrelated to Zone. Default: "pek3a".
 	QingStorZone string
 
-	// S3Region is the region of all buckets, as S3 clients see it.
+	// S3Region is the region that S3 clients see for all buckets. Default: "us-east-1".
 	S3Region string
 
-	// MinIOLiveDelay is the longest time for which /minio/health/live fails while the node starts.
-	// Default: it never fails.
+	// MinIOLiveDelay makes the MinIO-compatible probe /minio/health/live fail while the node is starting, for at
+	// most this long. Default: the probe never fails.
 	MinIOLiveDelay time.Duration
 
-	// CustomDomains are the domains below which users may bind host names to
-	// their buckets. Default: none.
+	// CustomDomains are the domains below which users may bind host names to their buckets. Default: none.
 	CustomDomains []string
 
 	// CORSOrigins are the web origins, such as "https://app.example.com", that may use
 	// STS, ListBuckets and buckets without CORS rules through the S3 API. Default: none.
 	CORSOrigins []string
 
-	// S3SignatureV2 is whether the S3 API accepts Signature Version 2: "on" or "off".
-	// Default: "on".
+	// S3SignatureV2 selects whether the S3 API accepts Signature Version 2: "on" or "off". Default: "on".
 	S3SignatureV2 string
 
-	// S3ACLHeaders is how the S3 API treats ACL headers where ACLs are disabled. Default: s3.RefuseACLHeaders.
+	// S3ACLHeaders selects how the S3 API treats ACL headers in requests to a bucket that has ACLs disabled.
+	// Default: s3.RefuseACLHeaders.
 	S3ACLHeaders s3.ACLHeaders
 
-	// S3MaxPutSize is the largest object, in bytes, that one S3 PUT, form or copy may write. Default: 5 GiB.
+	// S3MaxPutSize is the size in bytes of the largest object that one S3 PUT, form upload or copy may write.
+	// Default: 5 GiB.
 	S3MaxPutSize int
 
-	// FetchHosts are the servers that clients may have objects fetched from:
-	// host, or host:port for other than the usual port. Addresses that are not
-	// public are never asked. Default: none.
+	// FetchHosts lists the servers from which clients may ask the node to fetch objects. Each entry is a host
+	// name, or host:port for a non-standard port. The node never contacts an address that is not public, even for
+	// a listed host. Default: none, which disables fetching.
 	FetchHosts []string
 
-	// FetchPublic reports whether an address of such a server may be contacted. Only tests
-	// set it, to reach their own servers. Default: addresses of the public internet.
+	// FetchPublic reports whether an IP address of a host in FetchHosts counts as public, and so may be contacted.
+	// Only tests set it, to reach their own servers. Default: only addresses on the public internet count.
 	FetchPublic func(netip.Addr) bool
 
-	// TrustedProxies are the networks, such as "10.0.0.0/8", of proxies that are
-	// believed about whose request they pass on. Default: none.
+	// TrustedProxies are the networks of reverse proxies, such as "10.0.0.0/8". For connections from these
+	// networks, the node trusts the X-Forwarded-For, X-Forwarded-Proto and PROXY protocol headers. Default: none.
 	TrustedProxies []string
 
-	// Buckets are created for the root user at each start if they are missing, before clients
-	// are served: NAME, or NAME:download for one whose objects anyone may download.
+	// Buckets lists buckets to create for the root user. At each start, before it serves clients, the node creates
+	// those that are missing. An entry is NAME, or NAME:download to create the bucket with public downloads
+	// allowed.
 	Buckets []string
 
-	// Webhooks are targets that each start creates or updates, and RemovedWebhooks names those that
-	// it deletes, both before clients are served. WebhookCreated is called for each that did not exist.
+	// Webhooks lists notification targets to create or update, and RemovedWebhooks lists the names of targets to
+	// delete. The node applies both at each start, before it serves clients. WebhookCreated, if not nil, is called
+	// with the name of each target that the node had to create.
 	Webhooks        []target.Webhook
 	RemovedWebhooks []string
 	WebhookCreated  func(name string) error
 
-	// Provision is applied after Buckets, also before clients are served. Default: none.
+	// Provision is a document that declares buckets, policies, users and access keys. The node applies it after
+	// Buckets, and before it serves clients. Default: none.
 	Provision *manifest.Document
 
-	// MaxBuckets bounds the buckets of a user, and MaxOpenUploads the unfinished uploads
-	// of a bucket. What is there stays.
+	// MaxBuckets limits the number of buckets per user, and MaxOpenUploads limits the number of incomplete
+	// multipart uploads per bucket. Lowering a limit does not remove existing buckets or uploads. Defaults: 10,000
+	// and 100,000.
 	MaxBuckets, MaxOpenUploads int
 
-	// MaxUploadAge is how long an upload may be unfinished before it is aborted.
-	// Default: for ever, for its parts were acknowledged.
+	// MaxUploadAge is the age at which an incomplete multipart upload is aborted. Default: no limit, because
+	// aborting an upload deletes parts that were acknowledged to the client.
 	MaxUploadAge time.Duration
 
-	// MaxUploadIdle is how long an upload may receive no part before it is aborted. Downtime does
-	// not count. Default: for ever.
+	// MaxUploadIdle is how long a multipart upload may go without receiving a part before it is aborted. The
+	// cluster's downtime does not count. If set, it must be at least one second. Default: no limit.
 	MaxUploadIdle time.Duration
 
-	// TrustClock ends compliance locks at their date by the system clock, even after downtime.
-	// Default: downtime extends them, so that a clock that is set ahead cannot end them early.
+	// TrustClock makes object locks in compliance mode expire at their retention date according to the system
+	// clock. By default, they are extended by the cluster's downtime, so that stopping the cluster and setting the
+	// clock ahead cannot end them early.
 	TrustClock bool
 
-	// RegistryTimeout bounds how long a request waits for the registry through an election
-	// before it is answered 503.
+	// RegistryTimeout limits how long a request waits for the registry, for example during an election, before it
+	// fails with status 503. A request may wait up to six times as long while a drive is slow or the node is
+	// overloaded. Default: 5s.
 	RegistryTimeout time.Duration
 
-	// ElectionTimeout is how long the registry goes without its leader before it elects
-	// another. Shorter makes a shorter pause when a leader dies; too short makes a busy
-	// machine elect for nothing.
+	// ElectionTimeout is roughly how long Raft followers wait to hear from the leader before they start an
+	// election. A lower value shortens the outage when the leader fails, but a value that is too low causes
+	// needless elections on busy machines. Default: 400ms.
 	ElectionTimeout time.Duration
 
-	// GossipProbeTimeout is how long a gossip probe waits for a response. It should exceed the
-	// round trip between nodes. Detecting an offline node takes about 15 times as long.
+	// GossipProbeTimeout is how long a gossip probe waits for a response. It should exceed the round-trip time
+	// between nodes. Detecting an offline node takes about 15 times as long. Default: 100ms.
 	GossipProbeTimeout time.Duration
 
-	// SnapshotEntries is how many log entries make a snapshot of the registry worth while;
-	// a few more stay in the log behind it. A node that missed more is brought up by a
-	// snapshot.
+	// SnapshotEntries is the number of Raft log entries between snapshots of the registry. After a snapshot, the
+	// log retains 1.25 times this many entries. A node that falls further behind resyncs from a snapshot. Default:
+	// 8192.
 	SnapshotEntries int
 
-	// RegistryCache limits the memory that caches the registry's rows, in bytes. Default: 1/32 of
-	// the memory of the machine or container, from 64 MiB to 4 GiB; below 1 GiB of memory, 1/16.
+	// RegistryCache limits the memory for caching the registry's database, in bytes. It must be at least 16 MiB.
+	// Default: 1/32 of MemoryLimit, but between 64 MiB and 4 GiB. If MemoryLimit is below 1 GiB, the default is
+	// 1/16 of it.
 	RegistryCache int
 
-	// BackupDir gets a backup of the registry every BackupInterval, and keeps the last
-	// BackupKeep of this node. It is made if absent. "off": no backups. Default: backups/ in
-	// DataDir.
+	// BackupDir is the directory for automatic backups of the registry, or "off" to disable them. It is created if
+	// it does not exist. The node writes a backup every BackupInterval, and keeps the newest BackupKeep of its own
+	// backups. Defaults: the directory "backups" in DataDir, 24h and 14.
 	BackupDir      string
 	BackupInterval time.Duration
 	BackupKeep     int
 
-	// GCGrace is how long the chunks of deleted, replaced and aborted uploads wait before
-	// they are freed, in registry time: a reader that takes longer may be cut off.
+	// GCGrace is how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted
+	// uploads. A download of such an object that takes longer may fail. GCGrace is measured with the registry's
+	// monotonic time, not with the wall clock. Default: 10m.
 	GCGrace time.Duration
 
-	// GCInterval is the pause between two looks at what is to be freed.
+	// GCInterval is the time between the starts of two garbage collection runs. Default: 10s.
 	GCInterval time.Duration
 
-	// OrphanInterval is the pause between two passes over each of the node's stores that
-	// look for chunks no record names.
+	// OrphanInterval is the time between two scans of a drive for orphans, which are chunks that the registry does
+	// not reference. Large clusters scan less often. Default: 1h.
 	OrphanInterval time.Duration
 
-	// PayloadMemory bounds the payload this node holds in memory for its own clients, in
-	// MiB. Requests wait for it in a queue. Default: it grows with the memory of the machine or container.
+	// PayloadMemory limits the memory for the request and response bodies of this node's clients, in MiB. When it
+	// is used up, requests wait in a queue. Default: between 16 MiB and 8 GiB, depending on MemoryLimit.
 	PayloadMemory int
 
-	// QueueTimeout is how long a queue may stand still before its requests get 503. Default: 50s.
+	// QueueTimeout is how long a queue of requests may make no progress before the requests in it fail with status
+	// 503. Default: 50s.
 	QueueTimeout time.Duration
 
-	// DriveType is how the drives are accessed: "auto", "ssd" or "hdd". Default: "auto".
+	// DriveType selects the I/O pattern for the drives: "ssd" for concurrent I/O, "hdd" for long reads and writes,
+	// one at a time, or "auto" to decide for each drive from its sync latency. Default: "auto".
 	DriveType string
 
-	// IgnoreSharedHardware keeps the node from reporting its host and disks, so that they count as separate.
+	// IgnoreSharedHardware stops the node from reporting which host and disks it uses. The cluster then counts the
+	// node as a separate host and each of its drives as a separate disk, even if they are shared.
 	IgnoreSharedHardware bool
 
-	// HealInterval is the pause between two passes over the part records that look for
-	// chunks missing on the node's stores.
+	// HealInterval is the time between two healing passes. A pass checks the registry for chunks that are missing
+	// from this node's drives, and rebuilds them. Default: 10m.
 	HealInterval time.Duration
 
-	// HealBandwidth is how many bytes a second the node moves to rebuild chunks, what it
-	// reads for that included. 0: as many as the drives and links have spare.
+	// HealBandwidth limits how many bytes per second the node reads and writes to rebuild, move and re-encode
+	// chunks. Default: the node uses the spare bandwidth of its drives and network links.
 	HealBandwidth int
 
-	// OutGrace is how long a node does not answer the leader of the registry before its
-	// stores are out and their slots go to others.
+	// OutGrace is how long a node may be unreachable before the leader marks its drives out and their data is
+	// rebuilt on other drives. Default: 10m.
 	OutGrace time.Duration
 
-	// Rebalance is whether stores with fewer slots than others are filled up: "on" or
-	// "off".
+	// Rebalance selects whether data moves automatically to drives that hold less than their share, such as new
+	// drives: "on" or "off". Default: "on".
 	Rebalance string
 
-	// ScrubPeriod is how long the node takes to read a whole store once and verify every
-	// byte. Zero: repair.DefaultScrubPeriod of each drive's size.
+	// ScrubPeriod is the time over which the node reads and verifies all data on a drive once. Default:
+	// repair.DefaultScrubPeriod, which depends on the size of the drive.
 	ScrubPeriod time.Duration
 
-	// FeedBucketLimit and FeedTotalLimit bound the change feed of one bucket and of all buckets, in
-	// bytes. The leader's values apply.
+	// FeedBucketLimit limits the size in bytes of one bucket's change feed, which holds the changes that wait for
+	// notification or replication. FeedTotalLimit limits the size of all feeds together. Only the values on the
+	// current leader take effect. Defaults: 256 MiB and 1 GiB.
 	FeedBucketLimit, FeedTotalLimit int
 
-	// ReplicationScanInterval is the time between two comparisons of a bucket with its destination.
+	// ReplicationScanInterval is the time between two scans that compare a replicated bucket with its destination.
+	// Default: 24h.
 	ReplicationScanInterval time.Duration
 
-	// FeedInterval is how often consumers of the change feed store their progress. Their other
-	// delays are multiples of it. Tests shorten it.
+	// FeedInterval is how often notifications and replication save their position in a change feed. Their other
+	// delays are multiples of it. Tests shorten it. Default: 1s.
 	FeedInterval time.Duration
 
-	// StallTimeout is how long a client may send nothing of a body it announced, or take
-	// nothing of an answer, before its connection is cut. A client that is merely slow
-	// never is.
+	// StallTimeout is how long a client may stop sending its request body or reading its response before the node
+	// closes the connection. This timeout does not apply to a client that is slow but makes progress. Default: 1m.
 	StallTimeout time.Duration
 
-	// AccessLog is which client requests are logged: "off", "errors", "all", or "1/100" for a
-	// share of them and all errors. AccessLogPath has the lines; "-" is standard output.
+	// AccessLog selects which client requests are logged: "off", "errors", "all", or "1/N" for one in N requests
+	// and all errors. AccessLogPath is the log file, or "-" for standard output. Defaults: "off" and "-".
 	AccessLog, AccessLogPath string
 
-	// BucketLogInterval is how long a node collects the requests for a bucket's log before it
-	// writes them. Tests shorten it.
+	// BucketLogInterval is how long the node buffers the records for bucket logging before it writes them to the
+	// log bucket. Tests shorten it. Default: 1m.
 	BucketLogInterval time.Duration
 
-	// DrainTimeout bounds how long Run waits for requests in flight after its context
-	// ended.
+	// DrainTimeout limits how long Run waits for requests in flight after its context is canceled. Default: 20s.
 	DrainTimeout time.Duration
 
-	// DialPeer and GossipReachable are how the node reaches others, by peer
-	// protocol and by gossip. Tests cut the network with them. Default: the
-	// real network.
+	// DialPeer opens connections to other nodes, and GossipReachable reports whether gossip may be exchanged with
+	// an address. Tests set them to simulate network partitions. Default: the real network, with every address
+	// reachable.
 	DialPeer        func(ctx context.Context, network, addr string) (net.Conn, error)
 	GossipReachable func(addr string) bool
 
-	// StoreFS holds the stores, and Now is the wall clock. Tests fill the drives and
-	// set the clock wrong with them. Defaults: the operating system's.
+	// StoreFS is the file system of the drives, and Now returns the wall-clock time. Tests set them to simulate
+	// failing or full drives and wrong clocks. Defaults: the operating system's file system and time.Now.
 	StoreFS vfs.FS
 	Now     func() time.Time
 
-	// Greet is called once in the life of a node that made its secrets, or was handed them,
-	// as soon as it serves: nobody knows them yet. An error has it called again at the
-	// next start. Default: nobody is told.
+	// Greet, if not nil, shows the operator the access keys of a new node. It is called only on a node that
+	// generated its cluster secret or received it through Invitation. The call is made when the node is ready, or
+	// after five seconds if it is still not ready. If Greet returns an error, it is called again at the next
+	// start. After it has succeeded, it is never called again.
 	Greet func(Greeting) error
 
-	// Logger receives all logs of the node. Default: discard.
+	// Logger receives all log messages of the node. Default: they are discarded.
 	Logger *slog.Logger
 
-	// RecentLog and ShownSettings go into support bundles: the end of what Logger received,
-	// and the settings by the names that operators know, secrets hidden. Default: nothing.
+	// RecentLog and ShownSettings are included in support bundles, if set. RecentLog holds the latest messages
+	// that Logger received. ShownSettings maps the names of settings, as the manual spells them, to their values.
+	// The caller must redact the secrets in it.
 	RecentLog     *support.Log
 	ShownSettings map[string]string
 
-	// SettingsFile, SettingFiles and OtherSettings go into backups of the node. SettingsFile is the
-	// absolute path of the settings file, if any. SettingFiles are the absolute paths of the files that
-	// the settings and the provisioning document refer to. OtherSettings are the values that do not come
-	// from that file, secrets included, by PARTSTORE_* variable; DataDir and StoreDirs are left out.
+	// SettingsFile, SettingFiles and OtherSettings tell a backup of the node which configuration to include.
+	// SettingsFile is the absolute path of the configuration file, if there is one. SettingFiles are the absolute
+	// paths of the files that the settings and the provisioning document refer to. OtherSettings holds the
+	// settings that do not come from SettingsFile, keyed by the name of their PARTSTORE_* environment variable. It
+	// includes secrets, but not DataDir and StoreDirs.
 	SettingsFile  string
 	SettingFiles  []string
 	OtherSettings map[string]string
 
-	// SettingCopies go into backups in place of those files that the process may no longer read.
+	// SettingCopies are copies of SettingsFile and SettingFiles. A backup uses a copy if the process no longer has
+	// permission to read the file. See CopySettingFiles.
 	SettingCopies []admin.BackupFile
 }
 
-// WithDefaults returns c with every optional field set: the only list of defaults.
+// WithDefaults returns a copy of c in which unset fields have their default values. Fields whose default is
+// determined later, such as Name, Advertise and Scheme, stay unset.
 func (c Config) WithDefaults() Config {
 	c.Zone = cmp.Or(c.Zone, "default")
 	c.ClientListen = cmp.Or(c.ClientListen, ":7070")

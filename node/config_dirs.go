@@ -6,18 +6,20 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// driveDirs are StoreDirs and the directories of the drives that were added to the running node.
+// driveDirs returns the directories of the drives outside DataDir: those in StoreDirs, and those that an operator
+// added with "partctl drive add".
 func (c Config) driveDirs() []string { return datadir.DriveDirs(c.DataDir, c.StoreDirs) }
 
-// namesNoOthers reports whether the settings are those of a single node.
+// isStandalone reports whether c configures a single node, with no other nodes to join or wait for.
 func (c Config) namesNoOthers() bool {
 	return len(c.Seeds) == 0 && c.BootstrapExpect <= 1 && c.Invitation == nil
 }
 
-// backupsOff is the value of backup_dir that turns the default backups off.
+// backupsOff is the value of Config.BackupDir that disables automatic registry backups.
 const backupsOff = "off"
 
-// backupDir is the directory that the settings name for backups, or empty.
+// backupDir returns the configured directory for registry backups. It returns "" if backups are disabled or use
+// the default directory.
 func (c Config) backupDir() string {
 	if c.BackupDir == backupsOff {
 		return ""
@@ -25,7 +27,9 @@ func (c Config) backupDir() string {
 	return c.BackupDir
 }
 
-// CopySettingFiles sets SettingCopies, for a process that will continue as the user with this ID.
+// CopySettingFiles reads SettingsFile and SettingFiles into SettingCopies. A process calls it before it drops its
+// privileges, so that backups of the node can still include those files. uid is the ID of the user that the
+// process will then run as.
 func (c *Config) CopySettingFiles(uid int) {
 	b := admin.BackupNode{UID: uid, SettingsFile: c.SettingsFile}
 	nodebackup.ReadSettings(&b, c.SettingFiles, nil)

@@ -15,7 +15,8 @@ import (
 	"github.com/partstore/partstore/node/internal/servers"
 )
 
-// Examine is what Doctor can find out of a node that is not running. c must be valid.
+// Examine runs the diagnostic ("doctor") checks that are possible while the node is not running. They cover its
+// drives, admin API access, resource limits, host names, ports and certificate. c must have passed Validate.
 func (c Config) Examine(ctx context.Context) []admin.Check {
 	ctx, cancel := context.WithTimeout(ctx, 2*operator.ExamineTime)
 	defer cancel()
@@ -42,22 +43,22 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	} else if c.S3Listen != "off" {
 		listens = append(listens, c.S3Listen)
 	}
-	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node does not need the default port
+	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node can start without the console's default port
 		listens = append(listens, c.ConsoleListen)
 	}
 	if c.WebsiteListen != "off" {
 		listens = append(listens, c.WebsiteListen)
 	}
 	var described *admin.Certificate
-	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports one that does not load
+	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports a certificate that does not load
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
 	}
-	id, _ := datadir.Load(c.DataDir, "") // an unreadable identity counts as none
+	id, _ := datadir.Load(c.DataDir, "") // an unreadable identity is treated as a node without a cluster
 	checks = append(checks, c.examineAdminAccess(id.Cluster))
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
 }
 
-// nearest is a directory, or the one in which it would be made.
+// nearestExistingDir returns dir if it exists, and otherwise its closest ancestor that exists.
 func nearest(dir string) string {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
 		return nearest(filepath.Dir(dir))

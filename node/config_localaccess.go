@@ -8,15 +8,15 @@ import (
 	"github.com/partstore/partstore/node/doctor"
 )
 
-// LocalAccess says which local accounts may change things and read secrets through the admin
-// API without a token.
+// LocalAccess selects which operating system accounts on the node's machine can make changes and read secrets
+// through the admin API without a token.
 type LocalAccess string
 
-// The values of LocalAccess.
+// These are the values of LocalAccess.
 const (
-	LocalAccessAuto       LocalAccess = "auto"       // restricted, except in a cluster that an earlier release bootstrapped
-	LocalAccessRestricted LocalAccess = "restricted" // root and the account that runs the node
-	LocalAccessOpen       LocalAccess = "open"       // all
+	LocalAccessAuto       LocalAccess = "auto"       // like restricted, but open in a cluster bootstrapped by a release without this setting
+	LocalAccessRestricted LocalAccess = "restricted" // only root and the account that runs the node
+	LocalAccessOpen       LocalAccess = "open"       // every local account
 )
 
 func (c Config) checkLocalAccess() error {
@@ -34,7 +34,9 @@ func (c Config) checkLocalAccess() error {
 
 func (c Config) requiresAdminToken() bool { return c.AdminToken != "" || c.AdminTokensFile != "" }
 
-// restrictsAdmin resolves AdminLocalAccess for a node of a cluster, which is zero while it has none.
+// restrictsAdmin reports whether AdminLocalAccess means restricted access for a node of the given cluster. The
+// cluster ID is zero if the node has no cluster yet. An ID records whether the release that bootstrapped the
+// cluster had this setting, so that an upgrade does not lock out accounts that had access before.
 func (c Config) restrictsAdmin(cluster layout.ClusterID) bool {
 	if c.AdminLocalAccess == LocalAccessAuto {
 		return cluster.IsZero() || cluster.Restricted()

@@ -7,11 +7,12 @@ import (
 	"github.com/partstore/partstore/node/doctor"
 )
 
-// MemoryLimit returns how many bytes the machine or container allows this process, or math.MaxInt64
-// if that is unknown. The defaults of PayloadMemory and RegistryCache follow it.
+// MemoryLimit returns how many bytes of memory the machine or container allows this process, or math.MaxInt64 if
+// that is unknown. The defaults of Config.PayloadMemory and Config.RegistryCache are derived from it.
 func MemoryLimit() int64 { return doctor.Memory() }
 
-// defaultPayloadMemory is in MiB, for a process that may use so many bytes.
+// defaultPayloadMemory returns the default of Config.PayloadMemory, in MiB. memory is the result of MemoryLimit,
+// in bytes.
 func defaultPayloadMemory(memory int64) int {
 	if memory == math.MaxInt64 {
 		return 128
@@ -20,18 +21,17 @@ func defaultPayloadMemory(memory int64) int {
 	return int(max(16, min(mib/4, 128), min(mib/8, 768), min(mib/32, 8<<10)))
 }
 
-// Limits of the registry cache, in bytes. It takes memory only as rows are read, so a small registry
-// never uses a large limit.
+// These constants determine the size of the cache for the registry (the metadata database). Sizes are in bytes.
+// The cache allocates memory only as rows are read, so a large limit costs nothing for a small registry.
 const (
-	minRegistryCache        = 16 << 20 // the memtables count against it
+	minRegistryCache        = 16 << 20 // Pebble's memtables are charged to the cache, so it cannot be smaller
 	minDefaultRegistryCache = 64 << 20
 	maxDefaultRegistryCache = 4 << 30
-	registryCacheShare      = 32 // the default is the memory divided by this
-	smallRegistryCacheShare = 16 // or by this, up to minDefaultRegistryCache
+	registryCacheShare      = 32 // the default is 1/32 of the memory
+	smallRegistryCacheShare = 16 // a small machine uses 1/16, up to minDefaultRegistryCache
 )
 
-// registryCache returns the size of the cache for a process that may use so much memory;
-// math.MaxInt64 means that this is unknown.
+// registryCache returns the size of the registry cache in bytes. memory is the result of MemoryLimit.
 func (c Config) registryCache(memory int64) int64 {
 	switch {
 	case c.RegistryCache != 0:

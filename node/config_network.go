@@ -19,14 +19,14 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-// peerTLS is what PeerTLS comes to.
+// peerTLS reports whether the node uses TLS with other nodes. It resolves the value "auto" of PeerTLS.
 func (c Config) peerTLS() bool {
 	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !servers.IsLoopback(c.PeerListen)
 }
 
 const defaultConsoleListen = "127.0.0.1:9001"
 
-// autoConsoleListen is the address that "auto" in ConsoleListen stands for.
+// autoConsoleListen returns the address that "auto" in ConsoleListen stands for.
 func (c Config) autoConsoleListen() string {
 	if c.InContainer {
 		return ":9001"
@@ -34,7 +34,7 @@ func (c Config) autoConsoleListen() string {
 	return defaultConsoleListen
 }
 
-// loadCertificate returns the certificate for clients and operators; nil if none is set.
+// loadCertificate returns the TLS certificate for the client APIs and the admin API, or nil if none is configured.
 func (c Config) loadCertificate() (*front.Certificate, error) {
 	if c.ClientCertificate != nil || c.ClientTLSCert == "" && c.ClientTLSKey == "" {
 		return c.ClientCertificate, nil
@@ -49,7 +49,8 @@ func (c Config) loadCertificate() (*front.Certificate, error) {
 	return cert, nil
 }
 
-// publicURLs returns ConsoleURL and S3URL in the form in which browsers write them, without a trailing slash.
+// publicURLs validates ConsoleURL and S3URL, and returns them normalized as by a browser: the scheme and host are
+// in lower case, and there is no default port or trailing slash.
 func (c Config) publicURLs() (consoleURL, s3URL string, err error) {
 	origin, base, errConsole := parseConsoleURL(c.ConsoleURL)
 	s3URL, errS3 := parseOrigin("s3_url", c.S3URL)
@@ -76,6 +77,8 @@ func parseConsoleURL(text string) (origin, base string, err error) {
 		"and an optional path of letters, digits and -._~, such as https://example.com/console")
 }
 
+// parseOrigin validates a URL without a path, and returns it in lower case and without a default port.
+// setting is the name of the setting, for the error message.
 func parseOrigin(setting, text string) (string, error) {
 	if text == "" {
 		return "", nil
@@ -93,7 +96,8 @@ func parseOrigin(setting, text string) (string, error) {
 	return u.Scheme + "://" + strings.TrimSuffix(net.JoinHostPort(u.Hostname(), strconv.FormatUint(port, 10)), ":"+defaultPort), nil
 }
 
-// websiteOrigin returns WebsiteURL in the form in which browsers send an origin.
+// websiteOrigin validates WebsiteURL, and returns it in the form of a browser's Origin header. It returns "" if
+// WebsiteURL is not set.
 func (c Config) websiteOrigin() (string, error) {
 	origin, err := parseOrigin("website_url", c.WebsiteURL)
 	if origin == "" {
@@ -113,6 +117,8 @@ func (c Config) websiteHosts() s3.WebsiteHosts {
 	return hosts
 }
 
+// hosts returns the configured domains and host names, against which the object service checks
+// the names that users choose for buckets and custom domains.
 func (c Config) hosts() object.Hosts {
 	hosts := object.Hosts{API: front.NewDomains(c.BaseDomains), Website: front.NewDomains(c.WebsiteDomains), Custom: front.NewDomains(c.CustomDomains)}
 	for _, address := range []string{c.ConsoleURL, c.S3URL} {
@@ -136,8 +142,9 @@ func (c Config) checkWebsite() error {
 	return errors.Join(errs...)
 }
 
-// ownNames are the hosts that the nodes of the cluster answer to, as far as this
-// one knows, some with a port. Those that are down count too.
+// ownNames returns the host names and addresses of the cluster's nodes, as far as this node knows them. It
+// includes offline nodes, and some entries have a port. The QingStor API uses the list to keep users from binding
+// one of these names to a bucket.
 func (n *Node) ownNames() []string {
 	c := n.cfg
 	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)

@@ -14,13 +14,17 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// A node that founds a cluster of its own needs no settings: it makes the secrets, and
-// keeps them in its data directory. So does one that was let in with what it was handed.
-// Settings win.
+// This file determines a node's secrets: the root access key, the cluster secret and the key-encryption keys
+// (SealingKeys). They need not be configured. A node that bootstraps a cluster alone generates them, and a node
+// that joins with a join token receives them in Config.Invitation. Both save them in secrets.json in the data
+// directory. A configured value takes precedence over a saved one.
 
-// withSecrets returns c with the secrets that its data directory keeps. If it is to keep
-// others once the node has a cluster, these count, and come as well. Nothing changes on
-// disk.
+// withSecrets returns a copy of c that is completed from secrets.json. Besides the secrets, that file can supply
+// the seeds and the advertised address.
+//
+// If the node has no cluster yet and generates or receives new secrets, the copy uses those instead. They are then
+// also returned as unsaved, and the caller must save them once the node has a cluster. Otherwise unsaved is nil.
+// withSecrets writes nothing to disk.
 func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	if c.DataDir == "" {
 		return c, nil, nil
@@ -37,10 +41,10 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 		}
 	}
 	if c.Invitation != nil || len(set.Seeds) == 0 && len(kept.Seeds) > 0 {
-		c.BootstrapExpect = 0 // the cluster is there
+		c.BootstrapExpect = 0 // a node with a join token joins an existing cluster
 	}
 	if len(kept.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
-		c.PeerTLS = "on" // as in every cluster that invites
+		c.PeerTLS = "on" // only clusters that use peer TLS issue join tokens
 	}
 	if c.Advertise == "" && isOwnAddress(kept.Host) {
 		c.Advertise = kept.Host
@@ -54,10 +58,11 @@ func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
 	return c, fresh, nil
 }
 
-// usesSavedKeys reports whether the key-encryption keys in secrets.json decrypt whatever sealing_keys is.
+// usesSavedKeys reports whether the node decrypts with the key-encryption keys in secrets.json even if SealingKeys
+// is configured.
 func (c Config) usesSavedKeys() bool { return c.PrimarySealingKey != "" || c.KeepSavedSealingKeys }
 
-// joinKeys combines lists of key-encryption keys, and leaves out repeats.
+// joinKeys concatenates lists of key-encryption keys, and removes duplicates.
 func joinKeys(lists ...string) string {
 	var keys []string
 	for _, key := range sealing.SplitKeys(strings.Join(lists, ",")) {
@@ -68,7 +73,7 @@ func joinKeys(lists ...string) string {
 	return strings.Join(keys, ",")
 }
 
-// checkEncryption validates the key-encryption keys. c must have its secrets.
+// checkEncryption validates the key-encryption keys. c must be a result of withSecrets.
 func (c Config) checkEncryption() error {
 	if primary, err := sealing.ParseRing(c.PrimarySealingKey); err != nil || len(primary) > 1 {
 		return errors.New("primary_sealing_key must be one key of 32 bytes, encoded in base64")
@@ -80,7 +85,8 @@ func (c Config) checkEncryption() error {
 	return err
 }
 
-// configuredKeys returns the key-encryption keys that the node needs from its settings.
+// configuredKeys returns the key-encryption keys that must be in the node's settings, as a comma-separated list.
+// If the node also uses the keys in secrets.json (saved), those are left out. c must be a result of withSecrets.
 func (c Config) configuredKeys(kept datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
 	if c.usesSavedKeys() {
@@ -89,8 +95,8 @@ func (c Config) configuredKeys(kept datadir.Secrets) string {
 	return strings.Join(keys, ",")
 }
 
-// SamePeerSecurity reports whether the node keeps its cluster secret and its use of TLS between
-// peers if its settings change to next.
+// SamePeerSecurity reports whether the node would have the same cluster secret, and the same choice of TLS between
+// nodes, if its settings changed from c to next. If not, the change must be made on all nodes together.
 func (c Config) SamePeerSecurity(next Config) bool {
 	next.DataDir = c.DataDir
 	was, _, _ := c.withSecrets() // if the saved secrets are unreadable, only the settings are compared
@@ -98,7 +104,8 @@ func (c Config) SamePeerSecurity(next Config) bool {
 	return was.WithDefaults().peerTLS() == now.WithDefaults().peerTLS() && was.ClusterSecret == now.ClusterSecret
 }
 
-// missingSecrets returns an error if a directory belongs to a cluster and has no secrets.json.
+// missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. Call it
+// only if a required secret is not configured, as the error message assumes.
 func missingSecrets(dir string) error {
 	path := filepath.Join(dir, datadir.SecretsFile)
 	if _, err := os.Stat(path); dir == "" || !errors.Is(err, os.ErrNotExist) || !datadir.HasCluster(dir) {
@@ -108,13 +115,14 @@ func missingSecrets(dir string) error {
 		path, datadir.RestoreAdvice(dir, datadir.SecretsFile))
 }
 
-// newSecrets are those of a node without a cluster, if it was handed some, or makes what
-// it lacks. It makes none where settings give the cluster secret, or call for other
-// nodes: these have to have the same.
+// newSecrets returns the secrets for a node that has no cluster yet. They are those of Invitation if it is set,
+// and otherwise the saved secrets with the missing ones generated. ok is false if the node must not generate
+// secrets, because it has a configured cluster secret, has seeds, or expects other nodes. All nodes of a cluster
+// need the same secrets, and other nodes could not know generated ones.
 func (c Config) newSecrets(kept datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	if c.Invitation != nil {
 		handed := *c.Invitation
-		if c.PrimarySealingKey != "" { // the settings have that one
+		if c.PrimarySealingKey != "" { // the primary key stays in the settings and is never saved
 			others := slices.DeleteFunc(sealing.SplitKeys(handed.SealingKeys), func(key string) bool { return key == strings.TrimSpace(c.PrimarySealingKey) })
 			handed.SealingKeys = strings.Join(others, ",")
 		}
@@ -124,12 +132,12 @@ func (c Config) newSecrets(kept datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	return kept.Or(datadir.NewSecrets()), alone
 }
 
-// secrets are what the nodes of a cluster have in common.
+// secrets returns the secrets in c that all nodes of a cluster share.
 func (c Config) secrets() datadir.Secrets {
 	return datadir.Secrets{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, ClusterSecret: c.ClusterSecret, SealingKeys: c.SealingKeys}
 }
 
-// isOwnAddress reports whether this machine has an address.
+// isOwnAddress reports whether host is the IP address of one of this machine's network interfaces.
 func isOwnAddress(host string) bool {
 	addrs, err := net.InterfaceAddrs()
 	return err == nil && slices.ContainsFunc(addrs, func(a net.Addr) bool {

@@ -6,7 +6,7 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// Who makes secrets is alone: nobody else could know them.
+// A node generates secrets only if it bootstraps a cluster alone, because other nodes could not know them.
 func TestWhoMakesSecrets(t *testing.T) {
 	member, guest := t.TempDir(), t.TempDir()
 	if err := datadir.Save(member, datadir.Identity{Version: 1, Node: [16]byte{1}, Formed: true}); err != nil {
@@ -42,8 +42,8 @@ func TestWhoMakesSecrets(t *testing.T) {
 	}
 }
 
-// Only clusters whose nodes talk by TLS invite, so a node that was let in does as well,
-// wherever it listens.
+// Only clusters that use peer TLS issue join tokens. A node that joined with a token must therefore use TLS, even
+// if it listens on a loopback address.
 func TestWhoWasLetInTalksByTLS(t *testing.T) {
 	for _, setting := range []string{"", "auto"} {
 		c := Config{DataDir: t.TempDir(), PeerListen: "127.0.0.1:7171", PeerTLS: setting, Invitation: &datadir.Secrets{ClusterSecret: "0123456789abcdef", Seeds: []string{"a:1"}}}

@@ -100,7 +100,7 @@ func TestPublicURLs(t *testing.T) {
 		"https://Example.com/My/ui/": "https://example.com/My/ui", "https://example.com/a/../b": "", "https://example.com//a": "",
 		"https://example.com/a%2Fb": "", "https://example.com/a#b": "", "https://s3.example.com/console": "",
 		"https://user@example.com": "", "https://example.com:99999": "",
-		"https://S3.example.com:443/": "", // the origin of the S3 API
+		"https://S3.example.com:443/": "", // invalid, because the S3 API has the same origin
 	} {
 		got, _, err := Config{ConsoleURL: text, S3URL: "https://s3.example.com"}.publicURLs()
 		if got != want || (err == nil) != (want != "") {

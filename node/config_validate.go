@@ -25,10 +25,10 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Validate reports everything wrong with c at once, what its data directory keeps
-// included.
+// Validate checks c, and returns one error that lists all problems. It first applies the defaults and the secrets
+// that are saved in DataDir. It also checks that the node can start in its directories.
 func (c Config) Validate() error {
-	errDirs := c.checkDirectories() // by the settings alone
+	errDirs := c.checkDirectories() // must see only the configured values, not the saved secrets and seeds
 	c, _, err := c.WithDefaults().withSecrets()
 	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
 	need := func(name, v string) {
@@ -47,7 +47,7 @@ func (c Config) Validate() error {
 		err = missingSecrets(c.DataDir)
 		errs = append(errs, err)
 	}
-	if err == nil { // else the directory may have them
+	if err == nil { // otherwise the real problem is an unreadable or missing secrets.json
 		need("access key ID", c.AccessKeyID)
 		need("secret access key", c.SecretAccessKey)
 	}
@@ -146,11 +146,11 @@ func (c Config) checkSmallPartLimit() error {
 	return nil
 }
 
-// minSecret is the least number of bytes of a secret that nobody guesses.
+// minSecret is the minimum length in bytes of a secret that is considered safe from guessing.
 const minSecret = 16
 
-// guessable names the secrets that are shorter. They go on working, for a cluster that
-// has them must go on.
+// shortSecrets returns the names of the configured secrets that are shorter than minSecret. They cause a warning
+// instead of an error, so that an existing cluster with such a secret can still start.
 func (c Config) guessable() (names []string) {
 	for _, s := range []struct{ name, secret string }{{"secret access key", c.SecretAccessKey}, {"admin token", c.AdminToken}} {
 		if s.secret != "" && len(s.secret) < minSecret {
@@ -160,7 +160,7 @@ func (c Config) guessable() (names []string) {
 	return names
 }
 
-// checkBackups reports what is wrong with the settings of backups.
+// checkBackups validates the settings for automatic registry backups.
 func (c Config) checkBackups() error {
 	switch {
 	case c.BackupInterval < backups.MinInterval:
@@ -179,10 +179,10 @@ func (c Config) checkBuckets() error {
 	return err
 }
 
-// checkProvision validates Config.Provision. c must have its secrets.
+// checkProvision validates Config.Provision. c must be a result of withSecrets, which adds the saved secrets.
 func (c Config) checkProvision() error {
 	ring, err := sealing.ParseRing(c.SealingKeys)
-	if c.Provision == nil || err != nil { // Validate reports that error
+	if c.Provision == nil || err != nil { // checkEncryption reports invalid keys
 		return nil
 	}
 	if _, err := provision.Compile(c.Provision, &iam.Service{Ring: ring, RootKeyID: c.AccessKeyID, AllowShortSecrets: c.AllowShortSecrets}); err != nil {
@@ -191,7 +191,8 @@ func (c Config) checkProvision() error {
 	return nil
 }
 
-// checkDirectories reports why the node should not start in the configured directories.
+// checkDirectories returns an error if the node must not start in the configured directories, for example because
+// a restore into them is unfinished, or because they hold data of MinIO or of a previous node.
 func (c Config) checkDirectories() error {
 	err := errors.Join(datadir.CheckRestoring(c.DataDir), datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
 	if c.NoChunksInDataDir {

@@ -37,8 +37,9 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// core is the components that need the registry. newCore creates them in the order of the fields, and
-// no field changes afterwards.
+// core holds the components that need an open registry (the metadata store that Raft replicates). Run creates it
+// once the registry is open, so its methods need not check whether a component exists yet. newCore creates the
+// components in the order of the fields, and no field changes afterwards.
 type core struct {
 	*Node
 	registry *metadata.Raft
@@ -58,7 +59,7 @@ type core struct {
 	objects       *object.Service
 	migrator      *migrate.Migrator
 	lifecycle     *object.Lifecycle
-	backups       *backups.Schedule // nil if the node makes none
+	backups       *backups.Schedule // nil if automatic registry backups are disabled
 	keys          *keycheck.Scanner
 
 	manager    *manage.Operator
@@ -70,7 +71,10 @@ type core struct {
 	adminAPI   http.Handler
 }
 
-// newCore creates the components, and starts none of them. fail ends the node.
+// newCore creates the components, but does not start them. A component calls fail to stop the node with an error.
+//
+// Some components depend on one that is created after them. They receive a closure or a method of c, which reads
+// the field only when it is called.
 func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspects *background.Suspects, fail func(error)) *core {
 	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
 	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
@@ -80,7 +84,8 @@ func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspe
 	return c
 }
 
-// activate lets other nodes and operators use the components. Clients are served later; see startWorkers.
+// activate publishes c, so that requests from other nodes and to the admin API use its components. The client APIs
+// are enabled later, by startWorkers.
 func (c *core) activate() {
 	c.core.Store(c)
 	c.member.Activate()
@@ -117,7 +122,9 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 	})
 }
 
-// drivesToRegister first lets a new cluster reach the version that supports all of this node's drives.
+// drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
+// than cluster.MaxStores drives only from cluster version 7 on, and a new cluster begins at version 1. A node with
+// that many drives therefore first waits for a new cluster to raise its version.
 func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
 	if len(c.drives.List()) > cluster.MaxStores {
 		c.upgrade.AwaitFirstRaise(ctx)
@@ -125,7 +132,7 @@ func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
 	return c.driveManager.ToRegister()
 }
 
-// lifecyclePace is the shortest pause between two commands of lifecycle rules.
+// lifecyclePace is the minimum pause between two registry commands that apply bucket lifecycle rules.
 const lifecyclePace = 5 * time.Millisecond
 
 // createServices creates the components that work on users, buckets and objects.
@@ -157,7 +164,8 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
 }
 
-// clocks reads the clocks of the nodes from their status.
+// clocks returns a clock.Peers, with which this node compares its clock with those of other nodes. It reads each
+// node's time from that node's status report.
 func (c *core) clocks() clock.Peers {
 	return clock.Peers{
 		Nodes: func() []layout.NodeID { return clock.Reference(c.registry.Status().Servers) },
@@ -168,7 +176,7 @@ func (c *core) clocks() clock.Peers {
 // createManagement creates the components behind the admin API.
 func (c *core) createManagement() {
 	cfg := c.cfg
-	consoleURL, s3URL, _ := cfg.publicURLs() // Validate has checked them
+	consoleURL, s3URL, _ := cfg.publicURLs() // Validate has checked the URLs
 	naming := configured.NamingRegistry{Raft: c.registry, Hosts: cfg.hosts()}
 	provisioner := provision.Service{Registry: naming, Now: cfg.Now}
 	c.manager = &manage.Operator{
@@ -203,13 +211,14 @@ func (c *core) createManagement() {
 	c.adminAPI = c.operator.Handler()
 }
 
-// Leading reports whether this node leads the registry, as far as it knows.
+// Leading reports whether this node believes that it is the Raft leader of the registry.
 func (n *Node) Leading() bool {
 	c := n.core.Load()
 	return c != nil && c.registry.Leads()
 }
 
-// EmptyCaches frees memory that only makes a busy node faster.
+// EmptyCaches frees the memory of the registry's cache, which an idle node does not need. The cache fills again as
+// the registry is read.
 func (n *Node) EmptyCaches() {
 	if c := n.core.Load(); c != nil {
 		c.registry.EmptyCache()

@@ -1,12 +1,20 @@
-// Package node assembles one member of a Partstore cluster. It has the settings, and creates, connects
-// and stops the components. Each component is a package under node/internal with its own state.
+// Package node assembles one member of a Partstore cluster. It defines the node's settings, and creates, connects
+// and stops its components. The components are the packages below this directory, and each owns its state.
 //
-// The files follow the order of a start:
+// To run a node, fill in a Config, and call Open and then Run. Serve is like Run, but restarts the node after an
+// error that a restart can resolve.
 //
-//   - config.go has the settings. The config_ files validate them.
-//   - node.go (Open) locks the data directory, binds the ports, and creates the components that need no registry.
-//   - run.go (Run) finds the cluster, and opens the drives and the registry.
+// A node starts in two phases, which are divided by the opening of the registry (the metadata store that Raft
+// replicates to every node). Node holds the components that work without the registry, and core holds those that
+// need it. The files follow the order of a start:
+//
+//   - config.go defines the settings. The config_*.go files validate and interpret them.
+//   - node.go (Open) locks the data directory and creates the components that need no registry. network.go binds
+//     the ports.
+//   - run.go (Run) bootstraps or joins a cluster, and opens the drives and the registry.
 //   - core.go creates the components that need the registry, and workers.go starts their background work.
 //   - clientapis.go creates the client APIs, and peerservices.go lists what other nodes can call.
-//   - stop.go shuts down gracefully, or at once (Close). reopen.go (Serve) restarts a node after a fault.
+//   - ready.go decides whether the node is ready for clients.
+//   - stop.go shuts the node down, either gracefully or immediately (Close).
+//   - reopen.go (Serve) restarts the node after a fault.
 package node

@@ -9,16 +9,17 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// NextAttempt returns a new attempt ID of this node.
+// NextAttempt returns a new ID for an attempt to upload a part through this node.
 func (n *Node) NextAttempt() (layout.AttemptID, error) { return n.core.Load().attempts.Next() }
 
 // QueuedGarbage returns the length of the garbage queue.
 func (n *Node) QueuedGarbage() (int64, error) { return n.core.Load().registry.GarbageCount() }
 
-// LifecycleHeld asks what the lifecycle worker asks before each pass.
+// LifecycleHeld reports whether lifecycle rules are suspended after a restore. The lifecycle worker makes the same
+// check before each pass.
 func (n *Node) LifecycleHeld(ctx context.Context) bool { return n.core.Load().lifecycle.Held(ctx) }
 
-// PassLifecycleAt applies the lifecycle rules as the node would at a later time.
+// PassLifecycleAt runs one pass of the lifecycle rules as if the current time were at.
 func (n *Node) PassLifecycleAt(ctx context.Context, at time.Time) (object.LifecycleStatus, error) {
 	w := &object.Lifecycle{
 		Registry: n.core.Load().registry, Settings: documents{}, Leads: func() bool { return true }, Now: time.Now, Pace: lifecyclePace,
@@ -29,15 +30,17 @@ func (n *Node) PassLifecycleAt(ctx context.Context, at time.Time) (object.Lifecy
 	return w.Status(), err
 }
 
-// RegistryForClients is the registry as the client APIs use it.
+// RegistryForClients returns the node's registry (the metadata store).
 func (n *Node) RegistryForClients() *metadata.Raft { return n.core.Load().forClients().Raft }
 
-// CommitForClient checks a part before and after propose, as for a client's upload.
+// CommitForClient calls propose in place of the command that commits part p. It runs the same redundancy checks
+// before and after the call as for a client's upload.
 func (n *Node) CommitForClient(ctx context.Context, upload layout.UploadID, p metadata.Part, propose func() error) error {
 	return n.core.Load().forClients().CommitContent(ctx, metadata.Content{ID: upload, Part: p}, propose)
 }
 
-// SurvivesAfterCensus takes a census and returns what the groups survive, and what status reports.
+// SurvivesAfterCensus counts the stored parts now, and returns two fault tolerances. groups follows from the
+// placement groups alone. reported is the one in the cluster status, which also considers parts that lack chunks.
 func (n *Node) SurvivesAfterCensus(ctx context.Context) (groups, reported layout.Level, err error) {
 	c := n.core.Load()
 	err = c.census.TakeNow(ctx)

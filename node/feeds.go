@@ -14,7 +14,8 @@ import (
 	"github.com/partstore/partstore/node/replicate"
 )
 
-// runFeeds delivers the buckets' changes while this node leads.
+// runFeeds runs the worker that delivers the change feeds while this node is the Raft leader. A change feed is the
+// ordered list of a bucket's changes that still have to be sent as notifications or replicated.
 func (c *core) runFeeds(ctx context.Context) error {
 	w := &feed.Worker{
 		Registry: c.registry, Notifier: c.notifications, Open: c.newSyncer().Open, Started: c.started, Leads: c.registry.Leads,
@@ -26,6 +27,7 @@ func (c *core) runFeeds(ctx context.Context) error {
 	return w.Run(ctx)
 }
 
+// newSyncer returns a Syncer, which copies the objects of a replicated bucket to its destination.
 func (c *core) newSyncer() *replicate.Syncer {
 	return &replicate.Syncer{
 		Registry: c.registry, Consumers: c.registry, Objects: c.objects, Targets: c.targets,
@@ -38,7 +40,9 @@ func (c *core) replicationProgress() *replicate.Progress {
 	return &replicate.Progress{Registry: c.registry}
 }
 
-// removeStoredURLs cleans the notification rules of earlier releases, once in each run of a leader.
+// removeStoredURLs migrates the notification rules that earlier releases wrote: it replaces the webhook URLs in
+// them with the names of targets. It acts only on the leader, and only from cluster version 8 on. It retries until
+// it has succeeded once in this run of the node.
 func (c *core) removeStoredURLs(ctx context.Context) error {
 	done := false
 	return tick.EveryWhileLeading(ctx, c.registry.Leads, 10*c.cfg.FeedInterval, nil, func(ctx context.Context) {
@@ -51,14 +55,15 @@ func (c *core) removeStoredURLs(ctx context.Context) error {
 	})
 }
 
-// warnOfPlainReplication names the replications that default_encryption stops: encrypted objects
-// are sent only over HTTPS.
+// warnOfPlainReplication logs a warning for each bucket that is replicated to an http:// target. It runs only if
+// Config.DefaultEncryption is set. All new objects are then encrypted, and replication sends encrypted objects
+// only over HTTPS.
 func (c *core) warnOfPlainReplication(ctx context.Context) error {
 	targets, err := c.registry.Targets(ctx)
 	for err != nil && tick.Sleep(ctx, calls.StartRetry) == nil {
 		targets, err = c.registry.Targets(ctx)
 	}
-	consumers, _ := c.registry.Consumers() // the replication itself reports each object that fails
+	consumers, _ := c.registry.Consumers() // on an error, skip the warning; replication reports each failed object anyway
 	for _, consumer := range consumers {
 		plain := func(t metadata.Target) bool { return t.Name == consumer.Target && strings.HasPrefix(t.URL, "http://") }
 		if consumer.Kind == metadata.ConsumerReplication && consumer.Deleted.IsZero() && slices.ContainsFunc(targets, plain) {

@@ -24,7 +24,7 @@ var (
 	deleteRate     = flag.Int("delete-rate", 2000, "deletes a second in BenchmarkGarbage/paced")
 )
 
-// forEach calls do for 0 to n-1, with so many calls at a time.
+// forEach calls do for each i from 0 to n-1, with up to atOnce calls running concurrently.
 func forEach(c *testcluster.Cluster, n, atOnce int, do func(i int) error) {
 	var workers errgroup.Group
 	for first := range atOnce {
@@ -42,9 +42,10 @@ func putKiB(c *testcluster.Cluster, through int, key string) error {
 	return c.Client(through).PutObject(c.T.Context(), "bucket", key, strings.NewReader(strings.Repeat("x", 1024)), 1024)
 }
 
-// BenchmarkGarbage deletes objects of 1 KiB, at a fixed rate or by a lifecycle rule, and waits until
-// their chunks are freed. The grace period and the interval are one second, so a collector that
-// keeps up has at most two to three seconds of deletes queued. One client reads meanwhile.
+// BenchmarkGarbage deletes objects of 1 KiB, at a fixed rate or by a lifecycle rule, and waits until garbage
+// collection has freed their chunks. GCGrace and GCInterval are both one second, so if the collector keeps up, its
+// queue holds at most the deletes of two to three seconds. One client reads an object meanwhile, to measure the
+// effect on latency.
 func BenchmarkGarbage(b *testing.B) {
 	for _, nodes := range []int{1, 6} {
 		b.Run(fmt.Sprintf("nodes=%d/paced", nodes), func(b *testing.B) { measureGarbage(b, nodes, deleteAtRate) })
@@ -86,7 +87,7 @@ func measureGarbage(b *testing.B, nodes int, deleteAll func(*testcluster.Cluster
 		deleteAll(c)
 		deleted := time.Since(began)
 		c.Await("the queue is empty", func() error {
-			c.Must(c.Node(1).RegistryForClients().ChangeSetting(b.Context(), "bucket", metadata.SettingLifecycle, nil)) // any command advances registry time
+			c.Must(c.Node(1).RegistryForClients().ChangeSetting(b.Context(), "bucket", metadata.SettingLifecycle, nil)) // garbage ages by the registry's time, which advances only with a command
 			n, err := c.Node(1).QueuedGarbage()
 			if err == nil && n > 0 {
 				err = fmt.Errorf("%d entries are queued", n)
@@ -102,8 +103,8 @@ func measureGarbage(b *testing.B, nodes int, deleteAll func(*testcluster.Cluster
 	b.ReportMetric(0, "ns/op")
 }
 
-// watchGarbage reads an object and the length of the queue until finish is called. The latencies
-// are sorted.
+// watchGarbage repeatedly reads an object and the length of the garbage queue, until finish is called. finish
+// returns the greatest length, and the latencies of the reads in ascending order.
 func watchGarbage(c *testcluster.Cluster) (finish func() (longest int64, reads []time.Duration)) {
 	var longest int64
 	var reads []time.Duration
@@ -138,8 +139,9 @@ func watchGarbage(c *testcluster.Cluster) (finish func() (longest int64, reads [
 	}
 }
 
-// BenchmarkGarbageScrape times one uncached request for /metrics with a long garbage queue, and the
-// exact count of "partctl gc status". The queued parts have records but no chunks.
+// BenchmarkGarbageScrape times two requests while the garbage queue is long: an uncached request for /metrics, and
+// the request behind "partctl gc status", which counts the queue exactly. The queued parts have records but no
+// chunks.
 func BenchmarkGarbageScrape(b *testing.B) {
 	c := testcluster.Start(b, 1, layout.Scheme{}, func(cfg *node.Config) { cfg.GCGrace = time.Hour })
 	registry := c.Node(1).RegistryForClients()
@@ -154,7 +156,7 @@ func BenchmarkGarbageScrape(b *testing.B) {
 		}
 		return err
 	})
-	for _, path := range []string{"/metrics", "/v1/gc"} { // once, whatever b.N is: the next scrape would be cached
+	for _, path := range []string{"/metrics", "/v1/gc"} { // each is requested once, regardless of b.N, because a second scrape would be cached
 		began := time.Now()
 		resp, err := http.Get("http://" + c.Addrs(1).Admin + path)
 		c.Must(err)

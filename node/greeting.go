@@ -11,36 +11,39 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// Greeting is what somebody has to know who started a node for the first time.
+// Greeting is the information that an operator needs after the first start of a node, such as its addresses and
+// the root access key. It is passed to Config.Greet.
 type Greeting struct {
 	Cluster layout.ClusterID
-	Node    string // its name
-	Founded bool   // the cluster; else the node joined it
+	Node    string // the node's name
+	Founded bool   // true if the node bootstrapped the cluster, false if it joined
 	DataDir string
 
-	// SecretsFile has the keys, as far as settings do not give them; those that they give
-	// are "" here.
+	// SecretsFile is the path of the file in which the node saved its secrets. AccessKeyID and SecretAccessKey are
+	// the root credentials from that file. Each is empty if the value was configured instead of saved.
 	SecretsFile                  string
 	AccessKeyID, SecretAccessKey string
 
-	Certificate *admin.Certificate // nil: clients speak plain HTTP
+	Certificate *admin.Certificate // nil if clients use plain HTTP
 
 	Addrs   Addrs
-	Host    string            // at which others reach the node
-	Invite  *admin.Invitation // for the next node; nil if there can be none
-	OneCopy bool              // of everything, for there is one drive
-	Waits   error             // why the node does not serve yet; nil: it does
+	Host    string            // the host at which other nodes reach this node
+	Invite  *admin.Invitation // a join token for the next node; nil if the node cannot issue one
+	OneCopy bool              // true if there are too few drives for redundancy, as in a cluster with one drive
+	Waits   error             // why the node is not ready yet; nil if it is ready
 }
 
 const (
-	// greetingRound is how often a new node looks whether it serves.
+	// greetingPollInterval is how often awaitReady checks whether the node is ready.
 	greetingRound = 20 * time.Millisecond
-	// greetingTimeout is how long it waits for that. With some settings it takes more
-	// nodes, and who is to start these has to know the keys.
+	// greetingTimeout is how long awaitReady waits. The greeting cannot wait indefinitely: with some settings the
+	// node is not ready until more nodes have joined, and the operator needs the greeting to add them.
 	greetingTimeout = 5 * time.Second
 )
 
-// greet tells once what a new node made up, or was handed.
+// greet calls Config.Greet if the node has generated or received its cluster secret and has not shown a greeting
+// yet. After a successful call, it records in secrets.json that the greeting was shown. An error is only logged,
+// and the next start tries again.
 func (c *core) greet(ctx context.Context) error {
 	if c.cfg.Greet == nil {
 		return nil
@@ -73,8 +76,8 @@ func (c *core) greet(ctx context.Context) error {
 	return nil
 }
 
-// awaitService returns the host at which others reach the node once it serves, or for how
-// long it is worth waiting, with the reason.
+// awaitReady waits until the node is ready and knows the host at which other nodes reach it, or until
+// greetingTimeout has passed. It returns that host. If the node is not ready, it also returns the reason.
 func (c *core) awaitService(ctx context.Context) (host string, waits error) {
 	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
 	defer cancel()

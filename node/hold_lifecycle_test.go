@@ -15,6 +15,7 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
+// After a restore, a hold suspends deletions, including those of lifecycle rules, until an operator releases it.
 func TestLifecycleBeginsNoPassUntilTheHoldIsReleased(t *testing.T) {
 	testbubble.Run(t, func(t *testing.T) {
 		release := time.Now().Add(72 * time.Hour)
@@ -24,7 +25,7 @@ func TestLifecycleBeginsNoPassUntilTheHoldIsReleased(t *testing.T) {
 		w := &object.Lifecycle{
 			Leads: func() bool { return true }, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 			Held: func(context.Context) bool { return time.Now().Before(release) },
-			Agree: func(context.Context) (time.Time, error) { // the first step of a pass
+			Agree: func(context.Context) (time.Time, error) { // a pass calls Agree first, so this marks its start
 				began = time.Now()
 				cancel()
 				return began, context.Canceled

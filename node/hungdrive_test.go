@@ -32,7 +32,7 @@ func TestOneHungDriveBlocksNeitherProbesNorUploads(t *testing.T) {
 		}}
 	})
 	upload := func(ctx context.Context) {
-		for i := range 20 { // enough to use every drive
+		for i := range 20 { // enough uploads to use every drive
 			c.Must(c.Client(1).PutObject(ctx, "bucket", fmt.Sprint(i), bytes.NewReader(make([]byte, 1024)), 1024))
 		}
 	}
@@ -41,7 +41,7 @@ func TestOneHungDriveBlocksNeitherProbesNorUploads(t *testing.T) {
 
 	hung.Lock()
 	defer hung.Unlock()
-	ctx, cancel := context.WithTimeout(t.Context(), 29*time.Second) // before the erasure engine would give up
+	ctx, cancel := context.WithTimeout(t.Context(), 29*time.Second) // shorter than the erasure engine's own timeout for a hung drive
 	defer cancel()
 	for _, path := range []string{"/readyz", "/metrics"} {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.Addrs(1).Admin+path, nil)

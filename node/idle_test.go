@@ -17,7 +17,7 @@ func TestIdleNodeAnswersProbesWithoutWriting(t *testing.T) {
 	var writes atomic.Int64
 	var unplugged atomic.Bool
 	c := testcluster.Start(t, 1, layout.Scheme{}, func(cfg *node.Config) {
-		cfg.OutGrace = 4 * time.Second // the first findings are recorded sooner
+		cfg.OutGrace = 4 * time.Second // makes the node record its first health findings, and become idle, sooner
 		cfg.StoreFS = &vfs.Fault{FS: cfg.StoreFS, Before: func(op vfs.Op) error {
 			if unplugged.Load() {
 				return syscall.EIO

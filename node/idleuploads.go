@@ -11,12 +11,16 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
+// handleReceiving reports whether this node is receiving a part of a multipart upload right now.
+// It handles the requests that anyReceiving sends.
 func (c *core) handleReceiving(_ context.Context, _ layout.NodeID, upload layout.UploadID) (bool, error) {
 	return c.objects.Receives(upload), nil
 }
 
-// anyReceiving reports whether a node may be receiving a part of an upload. That includes a node
-// that runs but cannot tell, such as one of an older release.
+// anyReceiving reports whether any node may be receiving a part of a multipart upload right now. The worker that
+// aborts idle uploads (Config.MaxUploadIdle) calls it, so that it does not abort an upload during a slow part. A
+// node that is online but returns an error, such as one that runs an older release, is assumed to be receiving. An
+// offline node is not.
 func (c *core) anyReceiving(ctx context.Context, upload layout.UploadID) bool {
 	q := calls.Question[layout.UploadID, bool]{Service: calls.Receiving, Local: c.handleReceiving, Timeout: calls.StatusTimeout}
 	return slices.Contains(fanout.Map(c.view.Nodes(), func(node admin.NodeRef) bool {

@@ -32,7 +32,8 @@ func TestAnUploadSurvivesWhileAnotherNodeReceivesItsPart(t *testing.T) {
 	_, err = io.WriteString(sender, "a")
 	c.Must(err)
 
-	// This one is younger, and a pass comes to it later.
+	// The second upload is newer than the slow one, and the scan for idle uploads reaches it later. So once it has
+	// been aborted, the scan has already considered the slow upload.
 	unused, err := follower.Initiate(ctx, "bucket", "unused")
 	c.Must(err)
 	c.Eventually("the unused upload is aborted", func() bool {

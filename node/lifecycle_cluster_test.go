@@ -17,7 +17,8 @@ import (
 const expiringRules = `{"rule":[{"status":"enabled","noncurrent_version_expiration":{"days":1}},
 	{"status":"enabled","filter":{"prefix":"gone/"},"expiration":{"days":1}}]}`
 
-// startVersioned starts a cluster with a versioned bucket that has a number of lone delete markers.
+// startVersioned starts a cluster with a versioned bucket that holds the given number of delete markers. Each
+// marker is the only version of its key.
 func startVersioned(t testing.TB, nodes, markers int) *testcluster.Cluster {
 	c := testcluster.Start(t, nodes, layout.Scheme{}, func(cfg *node.Config) {
 		cfg.GCGrace, cfg.GCInterval = 100*time.Millisecond, 100*time.Millisecond
@@ -63,7 +64,7 @@ func TestExpiredVersionsAreFreed(t *testing.T) {
 				t.Errorf("usage after the pass: %+v, %v", u, err)
 			}
 			c.Await("the chunks of both versions are freed", func() error {
-				c.Must(registry.ChangeSetting(ctx, "bucket", metadata.SettingLifecycle, nil)) // any command advances registry time
+				c.Must(registry.ChangeSetting(ctx, "bucket", metadata.SettingLifecycle, nil)) // garbage ages by the registry's time, which advances only with a command
 				g, err := operator.Garbage(ctx)
 				freed := int64(0)
 				for _, s := range g.Stores {

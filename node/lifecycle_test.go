@@ -18,8 +18,8 @@ import (
 
 const day = 24 * time.Hour
 
-// agedRegistry has a bucket with an object and an upload of some age under each key, and
-// a rule that objects expire after 30 days.
+// agedRegistry is a fake registry with one bucket, whose lifecycle rule expires objects after 30 days. Its maps
+// hold the creation time of each object and each multipart upload, by key.
 type agedRegistry struct {
 	objects, uploads map[string]time.Time
 	listed           func()
@@ -62,15 +62,16 @@ func (r *agedRegistry) left() []string {
 	return slices.Concat(slices.Sorted(maps.Keys(r.objects)), slices.Sorted(maps.Keys(r.uploads)))
 }
 
-// Rule 8: whatever one clock says, the leader's or another's, nothing is deleted
-// before its time, and the rules go on.
+// This tests safety rule 8: wall clocks never affect safety. If any one clock is wrong, even the leader's,
+// lifecycle rules delete nothing early. They still delete what has expired, as long as a majority of the clocks
+// agree.
 func TestNoSingleClockDeletesAnything(t *testing.T) {
 	const away = 1 << 20
 	now := time.Unix(1700000000, 0)
 	for name, tc := range map[string]struct {
-		ahead []int // days by which the clocks are ahead, the leader's first
-		jumps int   // days by which all of them do once the pass has begun
-		stay  bool  // also what is old enough
+		ahead []int // how many days each node's clock is ahead; the leader is first
+		jumps int   // how many days all clocks jump ahead after the pass has begun
+		stay  bool  // the pass must fail and delete nothing, not even what has expired
 	}{
 		"all are right":                          {ahead: []int{0, 0, 0}},
 		"the leader's is ahead":                  {ahead: []int{60, 0, 0}},

@@ -10,7 +10,9 @@ import (
 	"github.com/partstore/partstore/node/object"
 )
 
-// newMigrator returns the Migrator from which objects reads what is not copied yet.
+// newMigrator returns the Migrator, which copies buckets from another object store into this cluster. It also
+// connects the object service to the Migrator, so that objects that have not been copied yet are read from the
+// other store.
 func (c *core) newMigrator(objects *object.Service) *migrate.Migrator {
 	m := migrate.New(migrate.Config{
 		Registry: c.registry, Store: objects, Source: c.migrationSource, Leads: c.registry.Leads, TellLeader: c.sendMigrationHint,
@@ -20,6 +22,8 @@ func (c *core) newMigrator(objects *object.Service) *migrate.Migrator {
 	return m
 }
 
+// migrationSource returns a client for a bucket of the other store. name is the name of the target,
+// which is the registry entry with that store's URL and credentials.
 func (c *core) migrationSource(ctx context.Context, name, bucket string) (source.Bucket, error) {
 	client, err := c.targets.Source(ctx, name, bucket)
 	if err != nil {
@@ -28,6 +32,8 @@ func (c *core) migrationSource(ctx context.Context, name, bucket string) (source
 	return source.New(client, c.dir.Cluster().String(), bucket), nil
 }
 
+// sendMigrationHint asks the Raft leader, which does all the copying, to give priority to the object
+// in h. The hint is dropped if no leader is known.
 func (c *core) sendMigrationHint(ctx context.Context, h migrate.Hint) (err error) {
 	if c.registry.Leads() {
 		c.migrator.Prefer(h)
@@ -37,6 +43,7 @@ func (c *core) sendMigrationHint(ctx context.Context, h migrate.Hint) (err error
 	return err
 }
 
+// handleMigrationHint receives the hint that sendMigrationHint sent from another node.
 func (c *core) handleMigrationHint(_ context.Context, _ layout.NodeID, h migrate.Hint) (struct{}, error) {
 	if !c.servers.ServesClients() {
 		return struct{}{}, calls.ErrStarting

@@ -9,13 +9,14 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Addrs are the addresses a node is bound to, host:port.
+// Addrs holds the addresses that a node listens on, each as host:port. Client is the address of the QingStor API,
+// and Peer is the address for requests from other nodes.
 type Addrs struct {
 	Client, Peer, Gossip, Admin string
-	S3, Console, Website        string // "" if it is off
+	S3, Console, Website        string // empty if the listener is off
 }
 
-// Addrs returns the addresses that the node is bound to.
+// Addrs returns the addresses that the node listens on.
 func (n *Node) Addrs() Addrs {
 	a := n.servers.Addrs()
 	return Addrs{
@@ -24,7 +25,8 @@ func (n *Node) Addrs() Addrs {
 	}
 }
 
-// openNetwork binds all ports, and creates gossip and the client of the peer protocol.
+// openNetwork binds all ports, and creates the gossip member and the client for requests to other nodes. It binds
+// the console's port last, so that the console's default cannot take a port that another setting specifies.
 func (n *Node) openNetwork() error {
 	cfg, id := n.cfg, n.dir.Identity()
 	certificate, err := cfg.loadCertificate()
@@ -69,6 +71,7 @@ func (n *Node) openNetwork() error {
 	return n.servers.ListenConsole(cfg.ConsoleListen, cfg.autoConsoleListen())
 }
 
+// openPeerServer creates the server for requests from other nodes. Run starts it.
 func (n *Node) openPeerServer() (err error) {
 	n.services.Set(n.startingServices())
 	n.peerServer, err = peer.NewServer(peer.ServerConfig{

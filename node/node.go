@@ -31,26 +31,29 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Node is one member of a cluster.
+// Node is one member of a cluster. Create it with Open, and start it with Run.
+//
+// Node holds the components that work without the registry (the metadata store that Raft replicates), and the
+// field core holds the others. The fields above core do not change after Open has returned.
 type Node struct {
 	cfg     Config
 	log     *slog.Logger
 	id      layout.NodeID
-	started time.Time // by cfg.Now
+	started time.Time // when Open was called, according to cfg.Now
 
-	ring        sealing.Ring
-	consoleRing sealing.Ring // lets the root user sign in to the console if ring is empty
+	ring        sealing.Ring // the key-encryption keys, which encrypt stored secrets
+	consoleRing sealing.Ring // encrypts console sessions if ring has no keys; derived from the cluster secret
 	proxies     front.Proxies
-	memory      *shares.Pool // for the payload of client requests, in bytes
+	memory      *shares.Pool // the memory budget for the bodies of client requests and responses, in bytes
 	engine      *erasure.Engine
 	load        clientload.Meter
 
-	// Open creates these components in this order.
+	// Open creates these components.
 	dir         *membership.Dir
 	holds       *holds.Holds
 	events      *events.Recorder
 	instruments *status.Instruments
-	accessLog   *accesslog.Log // nil if it is off
+	accessLog   *accesslog.Log // nil if the access log is off
 	bucketLog   *bucketlog.Log
 	servers     *servers.Servers
 	gossip      *cluster.Cluster
@@ -62,18 +65,19 @@ type Node struct {
 	services    calls.Table
 	peerServer  *peer.Server
 
-	// core has the components that need the registry. It is nil until Run has opened that.
+	// core holds the components that need the registry. It is nil until Run has opened the registry.
 	core atomic.Pointer[core]
 
-	reopen   chan error // has the reason why the node must be closed and opened again
+	reopen   chan error // receives the reason for a restart; see requestReopen
 	draining atomic.Bool
 
 	mu      sync.Mutex
-	fail    context.CancelCauseFunc     // ends Run
-	closers [closeStages][]func() error // of each stage, in the order of opening
+	fail    context.CancelCauseFunc     // makes Run return; guarded by mu
+	closers [closeStages][]func() error // what Close calls in each stage, in the order of opening; guarded by mu
 }
 
-// Open locks the data directory, binds the listeners and prepares the node. Nothing is served before Run.
+// Open validates cfg, locks the data directory, binds the listeners and creates the components that need no
+// registry. The node serves no requests until Run is called. If the caller does not call Run, it must call Close.
 func Open(_ context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -86,8 +90,9 @@ func Open(_ context.Context, cfg Config) (*Node, error) {
 	return n, nil
 }
 
+// open creates the components for Open. After an error, Close releases those that it has created.
 func (n *Node) open() error {
-	configuredSecret := n.cfg.ClusterSecret != "" // openDir adds the saved secrets to n.cfg
+	configuredSecret := n.cfg.ClusterSecret != "" // read this before openDir adds the saved secrets to n.cfg
 	if err := n.openDir(); err != nil {
 		return err
 	}
@@ -115,8 +120,8 @@ func (n *Node) open() error {
 	return nil
 }
 
-// openDir locks the data directory and reads the node's identity. It completes the settings with the
-// name and the secrets that are saved there.
+// openDir locks the data directory and reads the node's identity. It completes n.cfg with the name and the secrets
+// that are saved there, or with new ones for a new node.
 func (n *Node) openDir() error {
 	if err := datadir.Make(n.cfg.DataDir); err != nil {
 		return err
@@ -147,7 +152,8 @@ func (n *Node) openDir() error {
 	return nil
 }
 
-// parseSettings converts the settings that have a syntax of their own.
+// parseSettings parses the key-encryption keys, the trusted proxies and the access log setting into fields of n.
+// It also warns about short secrets.
 func (n *Node) parseSettings() (err error) {
 	for _, name := range n.cfg.guessable() {
 		n.log.Warn("a secret is short enough to be guessed; use a longer one", "secret", name, "want_bytes", minSecret)
@@ -168,6 +174,8 @@ func (n *Node) parseSettings() (err error) {
 	return err
 }
 
+// newAgent returns the component that bootstraps or joins a cluster. privateSecret is true if the node
+// has no configured cluster secret and no seeds. A new node then generates a secret that no other node knows.
 func (n *Node) newAgent(privateSecret bool) *membership.Agent {
 	cfg := n.cfg
 	return membership.NewAgent(membership.Config{
@@ -197,6 +205,7 @@ func (n *Node) newReporter() *status.Reporter {
 	})
 }
 
+// newLocalOperator returns the part of the admin API that works before the registry is open.
 func (n *Node) newLocalOperator() *operator.Local {
 	cfg := n.cfg
 	return operator.NewLocal(operator.Config{

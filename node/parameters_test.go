@@ -13,7 +13,7 @@ import (
 	"github.com/partstore/partstore/internal/testcluster"
 )
 
-// The routes come from the manual, so the test also finds one that the node does not serve.
+// The test reads the routes from the manual, so it also fails for a documented route that the node does not serve.
 func TestEveryAdminRouteRefusesOrNamesAnUnknownParameter(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, 1, layout.Scheme{})

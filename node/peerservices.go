@@ -10,7 +10,10 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// startingServices are the services of the peer protocol on a node that has not opened its registry.
+// startingServices returns the handlers for requests from other nodes, by service name. They are used until this
+// node has opened its registry (the metadata store). Most services that need the registry return an error, and
+// mere hints are accepted and ignored. The map must contain every service, because the peer server registers only
+// these names.
 func (n *Node) startingServices() map[string]peer.Handler {
 	refuse := func(err error) peer.Handler {
 		return func(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, err }
@@ -29,7 +32,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Doctor:   calls.Handler(n.local.HandleDoctor),
 		calls.Support:  calls.Handler(n.local.HandleSupport),
 
-		calls.Receiving: respond(func() bool { return false }), // an error would count as receiving
+		calls.Receiving: respond(func() bool { return false }), // the caller would take an error to mean that a part may be arriving
 		calls.Suspect:   respond(func() struct{} { return struct{}{} }),
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 
@@ -39,7 +42,8 @@ func (n *Node) startingServices() map[string]peer.Handler {
 	}
 }
 
-// runningServices replaces those of startingServices that change once the registry is open.
+// runningServices returns the handlers that are used once the registry is open. A service that is not listed here
+// keeps its handler from startingServices.
 func (c *core) runningServices() map[string]peer.Handler {
 	raw := func(handle func(context.Context, []byte) ([]byte, error)) peer.Handler {
 		return func(ctx context.Context, _ layout.NodeID, request []byte) ([]byte, error) {
@@ -72,7 +76,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 	return services
 }
 
-// respond returns the handler of a service whose response does not depend on the request.
+// respond returns a handler that ignores the request and responds with the result of get.
 func respond[Response any](get func() Response) peer.Handler {
 	return calls.Handler(func(context.Context, layout.NodeID, json.RawMessage) (Response, error) { return get(), nil })
 }

@@ -6,9 +6,14 @@ import (
 	"fmt"
 )
 
-// Ready returns nil if the node can serve clients: it is registered, can read the registry, knows the
-// placement groups, has a clock that is not far off, and has a drive that is writable or merely full.
-// The error says what is missing.
+// Ready returns nil if the node can serve clients, and otherwise an error that says why not. A node is ready if:
+//   - it is not shutting down, being removed from the cluster, or waiting for an upgrade;
+//   - it is not quarantined, which happens if its metadata has diverged from that of the other nodes;
+//   - it has recorded this start in the registry (the metadata store), and can read the registry;
+//   - it knows the placement groups, which say on which drives new data is stored;
+//   - it has applied the buckets, webhooks and provisioning document from its settings;
+//   - its clock is close to those of the other nodes;
+//   - at least one of its drives is writable, or refuses writes only because it is full.
 func (n *Node) Ready(ctx context.Context) error {
 	c := n.core.Load()
 	switch outOfService := n.agent.OutOfService(); {
@@ -24,7 +29,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	return c.ready(ctx)
 }
 
-// ready makes the checks of Ready that need the registry.
+// ready performs the checks of Ready that need an open registry.
 func (c *core) ready(ctx context.Context) error {
 	switch {
 	case !c.attempts.Begun() && c.registry.Status().Room == "none":

@@ -12,8 +12,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A second node arrives while the commit of one part is under way, and its slots settle without
-// the chunk of another, as when an earlier release acknowledged that part. Repair is paused.
+// A single node stores two parts with one copy each, and a second node joins while repair is paused. The join
+// happens during the commit of the part "racing", which must get its second copy before it is acknowledged. The
+// part "left" keeps one copy, although the test marks all data moves to the new node as finished. An earlier
+// release could leave a part in that state. The status must report the reduced fault tolerance until the part is
+// healed.
 func TestNoPartKeepsOneCopyUnnoticed(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), testcluster.Start(t, 1, layout.Scheme{})

@@ -16,8 +16,8 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// scheduleBackups returns nil for a node that makes none. By default a node makes them in its
-// data directory.
+// scheduleBackups returns the schedule for automatic backups of the registry (the metadata store), or nil if they
+// are disabled. By default, the backups are written to a directory in the data directory.
 func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	if c.cfg.BackupDir == backupsOff {
 		return nil
@@ -29,7 +29,7 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	}
 	if cfg.Dir == "" {
 		cfg.Dir, cfg.Shared = filepath.Join(c.cfg.DataDir, datadir.BackupsDir), true
-		cfg.Verify = metadata.CheckBackup // the audit compares the rows, and the only copy needs a backup even if they disagree
+		cfg.Verify = metadata.CheckBackup // verifies only the checksums; see verifyBackup
 	} else {
 		cfg.Check = func() (bool, error) {
 			to, err := nodebackup.CheckDestination(c.cfg.BackupDir, c.cfg.DataDir, c.cfg.driveDirs())
@@ -39,7 +39,9 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	return backups.New(cfg)
 }
 
-// writeBackup waits for the cluster to form: a backup without its stores would restore nothing.
+// writeBackup writes a backup of the registry to w. It fails until the cluster has placement groups, and the
+// schedule then retries. An earlier backup might not list the cluster's drives, and would be useless for a
+// restore.
 func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	if admin.CountGroups(c.view.Current()).Total == 0 {
 		return calls.ErrStarting
@@ -47,7 +49,12 @@ func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	return c.registry.Backup(ctx, w)
 }
 
-// verifyBackup also refuses rows that contradict each other, or they would push out the sound backups.
+// verifyBackup verifies the checksums of a backup, and also that its rows are consistent with each other.
+// Otherwise inconsistent backups would in time replace all good ones.
+//
+// It is used only for a configured backup directory. The default directory may hold the only backups of the
+// registry, so an inconsistent backup there is better than none. The registry's periodic audit reports
+// inconsistent rows in either case.
 func verifyBackup(r io.Reader) error {
 	report, err := metadata.VerifyBackup(r, func(int) {})
 	if err == nil && len(report.Problems) > 0 {

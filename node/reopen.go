@@ -13,9 +13,10 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// Serve runs n until ctx ends or it fails. A node that gave up a damaged
-// registry, or whose disk had a fault, is opened again by reopen, until that
-// succeeds, and goes on.
+// Serve runs n until ctx is canceled or the node fails permanently. Some errors can be resolved by restarting the
+// node, such as a damaged copy of the registry (the metadata store) or a disk fault. After such an error, Serve
+// pauses, calls reopen for a new Node, and runs that. If reopen fails with such an error too, Serve tries again
+// with a longer pause. Serve closes every Node that it has run.
 func Serve(ctx context.Context, n *Node, reopen func(context.Context) (*Node, error)) error {
 	return serve(ctx, n.log, n.runAndClose, func(ctx context.Context) (func(context.Context) error, error) {
 		n, err := reopen(ctx)
@@ -28,6 +29,7 @@ func Serve(ctx context.Context, n *Node, reopen func(context.Context) (*Node, er
 
 func (n *Node) runAndClose(ctx context.Context) error { return errors.Join(n.Run(ctx), n.Close()) }
 
+// serve implements Serve. It takes functions instead of Nodes, so that tests can replace them.
 func serve(ctx context.Context, log *slog.Logger, run func(context.Context) error, reopen func(context.Context) (func(context.Context) error, error)) error {
 	err := run(ctx)
 	for pause := membership.RejoinPause; isTransient(err); pause = min(2*pause, membership.MaxRejoinPause) {
@@ -47,9 +49,11 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 	return err
 }
 
-// isTransient reports whether what ended a node that ran may pass by itself: damage
-// that it gave up, a fault of the disk under any of its files, a drive that was
-// mounted in the place of its directory, another address, another name, or a recovered identity.
+// isTransient reports whether a restart of the node may resolve err. That is the case if:
+//   - the node's copy of the registry was damaged or stale, so that the next start replaces or rebuilds it;
+//   - a disk failed or was full, or there were no free file descriptors;
+//   - a file system was mounted over the data directory;
+//   - the node has changed its address or name, or has recovered its identity from its drives.
 func isTransient(err error) bool {
 	if membership.EndsGeneration(err) || errors.Is(err, metadata.ErrDiskFault) || errors.Is(err, datadir.ErrCovered) || errors.Is(err, membership.ErrMoved) || errors.Is(err, membership.ErrRenamed) || errors.Is(err, membership.ErrReclaimed) {
 		return true

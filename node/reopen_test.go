@@ -14,16 +14,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Property: a node that ran outlasts damage and whatever a disk does, also while
-// it is opened again; other errors end it.
+// Serve must restart a node after registry damage or a disk fault, even if the fault also makes reopening fail.
+// Any other error must make Serve return.
 func TestServeOutlastsFaultsOfDisks(t *testing.T) {
 	fault := func(errno syscall.Errno) error {
 		return fmt.Errorf("save identity: %w", &os.PathError{Op: "write", Path: "node.json.tmp", Err: errno})
 	}
 	for _, tc := range []struct {
 		name   string
-		runs   []error // of each run
-		opens  []error // of each reopening
+		runs   []error // the result of each run, in order
+		opens  []error // the result of each call of reopen, in order
 		want   error
 		opened int
 	}{

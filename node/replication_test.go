@@ -62,7 +62,7 @@ func TestLifecycleWaitsForReplication(t *testing.T) {
 		status, err := operator.FeedStatus(ctx)
 		return err == nil && status.Consumers[0].State == admin.FeedIdle
 	})
-	if current, noncurrent := pass(); current != 1 || noncurrent != 2 { // gone/local has a noncurrent version again
+	if current, noncurrent := pass(); current != 1 || noncurrent != 2 { // the first pass expired the current version of gone/local, which made it noncurrent
 		t.Errorf("after the outage, %d current and %d noncurrent versions expired, want 1 and 2", current, noncurrent)
 	}
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/partstore/partstore/node/internal/clock"
 )
 
-// Run serves until ctx is canceled or a component fails. It then shuts down, and waits for every
-// goroutine that it started. It returns nil after a clean shutdown. The error wraps
-// metadata.ErrDamaged or metadata.ErrEarlierCopy if the node's registry was unusable, or
-// metadata.ErrDiskFault if its drive failed. The node can then be opened again; see Serve.
+// Run starts the node, and serves requests until ctx is canceled or a component fails. It then shuts the node
+// down, closes it, and waits for every goroutine that it started. It returns nil after a clean shutdown.
+//
+// The error wraps metadata.ErrDamaged or metadata.ErrEarlierCopy if the node's copy of the registry (the metadata
+// store) was damaged or stale, and metadata.ErrDiskFault if the registry's disk failed. After these errors, the
+// caller can open the node again; Serve does that automatically.
 func (n *Node) Run(ctx context.Context) error {
-	// The workers outlive ctx, because the requests in flight need them during the shutdown.
+	// The workers must outlive ctx, because the requests in flight need them during a graceful shutdown.
 	working, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	n.mu.Lock()
@@ -38,7 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() != nil {
-		n.gossip.AnnounceStop() // drain has done this, unless the node was still starting
+		n.gossip.AnnounceStop() // needed if the node was still starting; harmless if drain has already announced the stop
 		err = nil
 	}
 	if failed := n.agent.RecordFailure(registry, err); failed != nil {
@@ -50,7 +52,8 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// startListening starts what runs before the node knows its cluster.
+// startListening starts the workers that run even before the node belongs to a cluster, such as the listeners and
+// gossip.
 func (n *Node) startListening(w *workers) {
 	n.log.Info("starting Partstore", slices.Concat([]any{"version", version.String()}, n.servers.LogAttrs(),
 		[]any{"peer_tls", n.cfg.peerTLS(), "node_id", n.id, "data_dir", n.cfg.DataDir})...)
@@ -64,8 +67,9 @@ func (n *Node) startListening(w *workers) {
 	w.spawn("identity", n.agent.WatchDuplicates)
 }
 
-// start takes the node from finding its cluster to being registered in it. It returns the registry
-// if it has opened that, even with an error.
+// start bootstraps or joins a cluster if the node has none, opens the drives and the registry, starts the
+// remaining workers, and records this start of the node in the registry. If the registry was opened, start returns
+// it even together with an error.
 func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -93,8 +97,11 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	return registry, c.member.Register(ctx)
 }
 
-// openStorage opens the drives and then the registry. It returns the registry if it has opened that,
-// even with an error.
+// openStorage opens the drives and then the registry. If the registry was opened, openStorage returns it even
+// together with an error.
+//
+// If this release is too old for the data directory, openStorage opens only the drives and returns an error. Other
+// nodes can then still read their chunks, and the registry is left unchanged for a newer release.
 func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspects *background.Suspects) (*metadata.Raft, error) {
 	id := n.dir.Identity()
 	tooOld := id.CheckVersion()
@@ -104,7 +111,7 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspe
 	n.onClose(closeData, n.drives.Close)
 	n.onClose(closeData, n.engine.Close)
 	if tooOld != nil {
-		return nil, tooOld // other nodes can read the drives, and the registry is untouched
+		return nil, tooOld
 	}
 	registry, err := n.agent.OpenRegistry(ctx, metadata.Config{
 		Archive: true, Timeout: n.cfg.RegistryTimeout, HeartbeatTimeout: n.cfg.ElectionTimeout, TrustClock: n.cfg.TrustClock,
@@ -121,16 +128,19 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspe
 	return registry, err
 }
 
-// mirrorStalled is called by the registry when the drive of its mirror does not respond. While the
-// registry opens, there are no uploads yet that should avoid that drive.
+// mirrorStalled is called by the registry when the drive that holds its mirror stops responding. (The mirror is a
+// second copy of the registry, which a cluster with one voter keeps on another drive.) It makes uploads avoid that
+// drive. A call while the registry is still opening is ignored, because there are no uploads yet.
 func (n *Node) mirrorStalled(dir string, err error) {
 	if c := n.core.Load(); c != nil {
 		c.driveManager.MirrorStalled(dir, err)
 	}
 }
 
-// busyTransfers is how many transfers can keep a node's CPUs or drives from serving the registry in time.
+// busyTransfers is the number of concurrent data transfers at which a node counts as overloaded. That many can use
+// enough CPU or disk time to delay the registry.
 const busyTransfers = 24
 
-// busy counts no request that waits for the registry, so that the loss of quorum does not look like load.
+// busy reports whether the node is overloaded, in which case the registry extends its timeouts. It counts only
+// data transfers. If it counted requests that wait for the registry, a loss of quorum would look like overload.
 func (n *Node) busy() bool { return n.engine.Writes()+n.peerServer.Transfers() >= busyTransfers }

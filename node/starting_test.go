@@ -15,7 +15,8 @@ import (
 	"github.com/partstore/partstore/internal/testwait"
 )
 
-// runNode runs a node on loopback that bootstraps a cluster once the given number of nodes are online.
+// runNode runs a node on the loopback interface. The node bootstraps a cluster once expect nodes are online, so
+// with expect > 1 it never finishes starting.
 func runNode(t *testing.T, expect int) *Node {
 	t.Helper()
 	const anyPort, secret = "127.0.0.1:0", "a secret that is long enough"
@@ -55,7 +56,8 @@ func callAdmin(t *testing.T, n *Node, method, path string) (status int, body str
 	return resp.StatusCode, string(b)
 }
 
-// The routes come from the manual. None may reach a component that does not exist yet.
+// The test calls every admin API route in the manual on a node that has no registry yet. No route may use a
+// component that does not exist at that point.
 func TestAdminRoutesOfAStartingNode(t *testing.T) {
 	t.Parallel()
 	n := runNode(t, 2)
@@ -89,7 +91,7 @@ func TestAStartingNodeHasMetrics(t *testing.T) {
 	}
 }
 
-// The peer server takes the names of the services from startingServices.
+// The peer server registers only the service names in startingServices, so runningServices must not add any.
 func TestAStartingNodeHasEveryPeerService(t *testing.T) {
 	t.Parallel()
 	starting, running := runNode(t, 2).startingServices(), runNode(t, 1)

@@ -8,13 +8,16 @@ import (
 	"time"
 )
 
-// drain ends what clients began, and hands over what others rely on.
+// drain shuts the node down gracefully. It reports the node as not ready, transfers Raft leadership, and waits for
+// the client requests in flight. It then leaves gossip, and waits for the requests of other nodes. Run calls Close
+// afterwards. This is unrelated to draining a drive, which moves data.
 func (c *core) drain() {
 	c.draining.Store(true)
 	c.log.Info("shutting down; finishing requests in progress")
-	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // Run's context is over
+	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // Run's context may be canceled already
 	defer cancel()
-	// Requests that are still queued near the end get an error response instead of a closed connection.
+	// Requests that are still queued after 80% of the timeout are rejected, so that their clients get an error
+	// response instead of a closed connection.
 	defer time.AfterFunc(c.cfg.DrainTimeout*4/5, c.engine.CloseQueues).Stop()
 	transfer, done := context.WithTimeout(ctx, handOverTimeout)
 	if err := c.registry.TransferLeadership(transfer); err != nil {
@@ -25,11 +28,11 @@ func (c *core) drain() {
 	if err := c.servers.Drain(ctx); err != nil {
 		c.log.Warn("shutdown interrupted client requests that were still running", "err", err)
 	}
-	logs, done := context.WithTimeout(context.Background(), bucketLogTimeout) // also if the requests used up ctx
+	logs, done := context.WithTimeout(context.Background(), bucketLogTimeout) // not derived from ctx, which may have expired
 	c.bucketLog.Flush(logs)
 	done()
 	c.gossip.AnnounceStop()
-	c.gossip.Leave() // from here on peers look elsewhere
+	c.gossip.Leave() // other nodes now stop sending new requests to this node
 	peers, done := context.WithTimeout(ctx, handOverTimeout)
 	defer done()
 	if err := c.peerServer.Shutdown(peers); err != nil {
@@ -37,25 +40,28 @@ func (c *core) drain() {
 	}
 }
 
-// handOverTimeout bounds the wait for another leader, and for the peers' own
-// requests, before shutdown.
+// handOverTimeout limits each of two waits in drain: for the leadership transfer, and for the requests of other
+// nodes to finish.
 const handOverTimeout = 2 * time.Second
 
-// bucketLogTimeout limits the time for writing the last bucket logs before shutdown.
+// bucketLogTimeout limits how long drain may take to write the buffered records of bucket logging.
 const bucketLogTimeout = 5 * time.Second
 
-// The stages of Close, in their order. What brings requests is closed before what they rely on.
+// These are the stages of Close, in order. Components that receive requests are closed before the components that
+// those requests use.
 const (
 	closeRequests = iota // the HTTP servers and gossip
-	closePeers           // the peer protocol and all listeners
-	closeData            // the registry and the drives
+	closePeers           // the client and server of the node-to-node protocol, and all listeners
+	closeData            // the registry (the metadata store), the drives and their users
 	closeDir             // the lock on the data directory
 	closeStages
 )
 
-// Close drops everything at once, as a crash would: the network first, then
-// registry and stores, then the directory; each in reverse order of opening. It
-// may be called twice, and during Run, which then returns.
+// Close stops the node immediately, without waiting for requests to complete. To clients and other nodes, this
+// looks like a crash. Close closes the network first, then the registry and the drives, and finally unlocks the
+// data directory. Within a stage, it closes components in the reverse order of opening.
+//
+// Close may be called more than once. If it is called during Run, Run returns.
 func (n *Node) Close() error {
 	n.mu.Lock()
 	closers, fail := n.closers, n.fail
@@ -75,6 +81,7 @@ func (n *Node) Close() error {
 
 var errClosed = errors.New("node closed")
 
+// onClose registers f to be called in the given stage of Close.
 func (n *Node) onClose(stage int, f func() error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -12,14 +12,15 @@ import (
 	"github.com/partstore/partstore/node/rollback"
 )
 
-// workers runs the goroutines of a node. The first that fails ends all of them.
+// workers runs the long-lived goroutines of a node. If one returns an error, all of them are canceled. A worker
+// that returns nil does not affect the others.
 type workers struct {
 	ctx     context.Context
 	fail    func(error) // cancels ctx
 	running sync.WaitGroup
 }
 
-// spawn runs a function in a new goroutine. The name is added to its error.
+// spawn calls run in a new goroutine. If run fails, name becomes the prefix of its error.
 func (w *workers) spawn(name string, run func(context.Context) error) {
 	w.running.Go(func() {
 		if err := run(w.ctx); err != nil && w.ctx.Err() == nil {
@@ -28,7 +29,9 @@ func (w *workers) spawn(name string, run func(context.Context) error) {
 	})
 }
 
-// startWorkers starts the background work of a node whose registry is open, and lets it serve clients.
+// startWorkers starts the background work that needs the registry (the metadata store), and enables the client
+// APIs. If the settings declare buckets, webhooks or a provisioning document, a worker applies those first, and
+// the client APIs may be enabled after startWorkers has returned.
 func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("registry", c.member.RunRegistry)
 	w.spawn("view", c.view.Run)
@@ -52,7 +55,9 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("bucket logs", c.bucketLog.Run)
 	w.spawn("greeting", c.greet)
 
-	if err := c.holds.HoldVersions(ctx, c.registry); err != nil { // before anything that deletes versions
+	// A registry that was just recovered from its mirror (a copy on another drive) may lack recent object
+	// locks. Protect the object versions before starting any worker that deletes versions.
+	if err := c.holds.HoldVersions(ctx, c.registry); err != nil {
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
 	w.spawn("lifecycle", c.lifecycle.Run)
@@ -74,7 +79,8 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	return nil
 }
 
-// startLeaderWork starts the loops that manage the cluster while this node is the leader.
+// startLeaderWork starts the workers that manage the cluster. They run on every node, but act only while the node
+// is the Raft leader.
 func (c *core) startLeaderWork(w *workers) {
 	keeper := groups.NewKeeper(groups.Config{
 		Registry: c.registry, Member: c.member, View: c.view, Status: c.status, Upgrade: c.upgrade, Planner: c.planner, IAM: c.iam,
@@ -92,8 +98,8 @@ func (c *core) startLeaderWork(w *workers) {
 	w.spawn("usage", c.status.WatchUsage)
 }
 
-// onceServing delays a worker until the node serves clients, so that the configured buckets and
-// targets exist.
+// onceServing wraps run so that it starts only when the client APIs are enabled. By then, the buckets and webhooks
+// from the settings exist.
 func (c *core) onceServing(run func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for !c.servers.ServesClients() {
