@@ -11,7 +11,7 @@ import (
 func (c Config) driveDirs() []string { return datadir.DriveDirs(c.DataDir, c.StoreDirs) }
 
 // isStandalone reports whether c configures a single node, with no other nodes to join or wait for.
-func (c Config) namesNoOthers() bool {
+func (c Config) isStandalone() bool {
 	return len(c.Seeds) == 0 && c.BootstrapExpect <= 1 && c.Invitation == nil
 }
 

@@ -21,7 +21,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	ctx, cancel := context.WithTimeout(ctx, 2*operator.ExamineTime)
 	defer cancel()
 	c = c.WithDefaults()
-	dirs := append([]string{nearest(c.DataDir)}, c.driveDirs()...)
+	dirs := append([]string{nearestExistingDir(c.DataDir)}, c.driveDirs()...)
 	checks := new(doctor.Drives).Examine(ctx, vfs.OS{}, dirs)
 	if err := datadir.CheckMmap(dirs[0]); err != nil {
 		checks = append(checks, admin.Check{Check: "drives", Found: err.Error(), Cure: datadir.MmapAdvice})
@@ -59,9 +59,9 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 }
 
 // nearestExistingDir returns dir if it exists, and otherwise its closest ancestor that exists.
-func nearest(dir string) string {
+func nearestExistingDir(dir string) string {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
-		return nearest(filepath.Dir(dir))
+		return nearestExistingDir(filepath.Dir(dir))
 	}
 	return dir
 }

@@ -25,37 +25,37 @@ import (
 // If the node has no cluster yet and generates or receives new secrets, the copy uses those instead. They are then
 // also returned as unsaved, and the caller must save them once the node has a cluster. Otherwise unsaved is nil.
 // withSecrets writes nothing to disk.
-func (c Config) withSecrets() (_ Config, fresh *datadir.Secrets, err error) {
+func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	if c.DataDir == "" {
 		return c, nil, nil
 	}
-	kept, err := datadir.LoadSecrets(c.DataDir)
+	saved, err := datadir.LoadSecrets(c.DataDir)
 	if err != nil {
 		return c, nil, err
 	}
 	set := c.secrets()
 	set.Seeds = c.Seeds
-	if next, ok := c.newSecrets(kept); ok && !datadir.HasCluster(c.DataDir) {
-		if next = next.Without(set); !reflect.DeepEqual(next, kept) {
-			kept, fresh = next, &next
+	if next, ok := c.newSecrets(saved); ok && !datadir.HasCluster(c.DataDir) {
+		if next = next.Without(set); !reflect.DeepEqual(next, saved) {
+			saved, unsaved = next, &next
 		}
 	}
-	if c.Invitation != nil || len(set.Seeds) == 0 && len(kept.Seeds) > 0 {
+	if c.Invitation != nil || len(set.Seeds) == 0 && len(saved.Seeds) > 0 {
 		c.BootstrapExpect = 0 // a node with a join token joins an existing cluster
 	}
-	if len(kept.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
+	if len(saved.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
 		c.PeerTLS = "on" // only clusters that use peer TLS issue join tokens
 	}
-	if c.Advertise == "" && isOwnAddress(kept.Host) {
-		c.Advertise = kept.Host
+	if c.Advertise == "" && isOwnAddress(saved.Host) {
+		c.Advertise = saved.Host
 	}
-	all := set.Or(kept)
+	all := set.Or(saved)
 	c.AccessKeyID, c.SecretAccessKey = all.AccessKeyID, all.SecretAccessKey
 	c.ClusterSecret, c.SealingKeys, c.Seeds = all.ClusterSecret, all.SealingKeys, all.Seeds
 	if c.usesSavedKeys() {
-		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, kept.SealingKeys)
+		c.SealingKeys = joinKeys(c.PrimarySealingKey, c.SealingKeys, saved.SealingKeys)
 	}
-	return c, fresh, nil
+	return c, unsaved, nil
 }
 
 // usesSavedKeys reports whether the node decrypts with the key-encryption keys in secrets.json even if SealingKeys
@@ -87,10 +87,10 @@ func (c Config) checkEncryption() error {
 
 // configuredKeys returns the key-encryption keys that must be in the node's settings, as a comma-separated list.
 // If the node also uses the keys in secrets.json (saved), those are left out. c must be a result of withSecrets.
-func (c Config) configuredKeys(kept datadir.Secrets) string {
+func (c Config) configuredKeys(saved datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
 	if c.usesSavedKeys() {
-		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(kept.SealingKeys, key) })
+		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.Contains(saved.SealingKeys, key) })
 	}
 	return strings.Join(keys, ",")
 }
@@ -119,17 +119,17 @@ func missingSecrets(dir string) error {
 // and otherwise the saved secrets with the missing ones generated. ok is false if the node must not generate
 // secrets, because it has a configured cluster secret, has seeds, or expects other nodes. All nodes of a cluster
 // need the same secrets, and other nodes could not know generated ones.
-func (c Config) newSecrets(kept datadir.Secrets) (_ datadir.Secrets, ok bool) {
+func (c Config) newSecrets(saved datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	if c.Invitation != nil {
-		handed := *c.Invitation
+		received := *c.Invitation
 		if c.PrimarySealingKey != "" { // the primary key stays in the settings and is never saved
-			others := slices.DeleteFunc(sealing.SplitKeys(handed.SealingKeys), func(key string) bool { return key == strings.TrimSpace(c.PrimarySealingKey) })
-			handed.SealingKeys = strings.Join(others, ",")
+			others := slices.DeleteFunc(sealing.SplitKeys(received.SealingKeys), func(key string) bool { return key == strings.TrimSpace(c.PrimarySealingKey) })
+			received.SealingKeys = strings.Join(others, ",")
 		}
-		return handed, true
+		return received, true
 	}
-	alone := c.ClusterSecret == "" && len(c.Seeds)+len(kept.Seeds) == 0 && c.BootstrapExpect <= 1
-	return kept.Or(datadir.NewSecrets()), alone
+	alone := c.ClusterSecret == "" && len(c.Seeds)+len(saved.Seeds) == 0 && c.BootstrapExpect <= 1
+	return saved.Or(datadir.NewSecrets()), alone
 }
 
 // secrets returns the secrets in c that all nodes of a cluster share.

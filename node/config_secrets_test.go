@@ -7,12 +7,12 @@ import (
 )
 
 // A node generates secrets only if it bootstraps a cluster alone, because other nodes could not know them.
-func TestWhoMakesSecrets(t *testing.T) {
-	member, guest := t.TempDir(), t.TempDir()
+func TestOnlyAStandaloneNodeGeneratesSecrets(t *testing.T) {
+	member, joining := t.TempDir(), t.TempDir()
 	if err := datadir.Save(member, datadir.Identity{Version: 1, Node: [16]byte{1}, Formed: true}); err != nil {
 		t.Fatal(err)
 	}
-	if err := datadir.SaveSecrets(guest, datadir.Secrets{ClusterSecret: "of the cluster it was let into", Seeds: []string{"a:1"}}); err != nil {
+	if err := datadir.SaveSecrets(joining, datadir.Secrets{ClusterSecret: "secret of the cluster to join", Seeds: []string{"a:1"}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
@@ -21,37 +21,37 @@ func TestWhoMakesSecrets(t *testing.T) {
 		makes bool
 	}{
 		{"a node without settings", Config{}, true},
-		{"one that founds a cluster alone", Config{BootstrapExpect: 1}, true},
+		{"one that bootstraps a cluster alone", Config{BootstrapExpect: 1}, true},
 		{"one with a root key", Config{AccessKeyID: "me", SecretAccessKey: "mine"}, true},
 		{"one with seeds", Config{Seeds: []string{"a:1"}}, false},
-		{"one of several that found a cluster", Config{BootstrapExpect: 3}, false},
+		{"one of several that bootstrap a cluster", Config{BootstrapExpect: 3}, false},
 		{"one with a cluster secret, which others may have", Config{ClusterSecret: "0123456789abcdef"}, false},
 		{"a member", Config{DataDir: member}, false},
-		{"one that was let in, and killed before it had joined", Config{DataDir: guest, BootstrapExpect: 1}, false},
+		{"one that used a join token, and was killed before it had joined", Config{DataDir: joining, BootstrapExpect: 1}, false},
 	} {
 		if tc.cfg.DataDir == "" {
 			tc.cfg.DataDir = t.TempDir()
 		}
-		full, fresh, err := tc.cfg.withSecrets()
-		if err != nil || (fresh != nil) != tc.makes || tc.makes && (full.ClusterSecret == "" || full.Validate() != nil) {
-			t.Errorf("%s: makes %+v, and has %+v, %v", tc.name, fresh, full, err)
+		full, unsaved, err := tc.cfg.withSecrets()
+		if err != nil || (unsaved != nil) != tc.makes || tc.makes && (full.ClusterSecret == "" || full.Validate() != nil) {
+			t.Errorf("%s: makes %+v, and has %+v, %v", tc.name, unsaved, full, err)
 		}
-		if tc.cfg.DataDir == guest && full.BootstrapExpect != 0 {
-			t.Errorf("%s founds one of its own", tc.name)
+		if tc.cfg.DataDir == joining && full.BootstrapExpect != 0 {
+			t.Errorf("%s bootstraps its own cluster", tc.name)
 		}
 	}
 }
 
 // Only clusters that use peer TLS issue join tokens. A node that joined with a token must therefore use TLS, even
 // if it listens on a loopback address.
-func TestWhoWasLetInTalksByTLS(t *testing.T) {
+func TestANodeThatJoinedWithATokenUsesPeerTLS(t *testing.T) {
 	for _, setting := range []string{"", "auto"} {
 		c := Config{DataDir: t.TempDir(), PeerListen: "127.0.0.1:7171", PeerTLS: setting, Invitation: &datadir.Secrets{ClusterSecret: "0123456789abcdef", Seeds: []string{"a:1"}}}
-		first, fresh, err := c.withSecrets()
+		first, unsaved, err := c.withSecrets()
 		if err != nil || !first.peerTLS() {
-			t.Errorf("peer_tls %q, and let in: TLS is off, %v", setting, err)
+			t.Errorf("peer_tls %q, after a join: TLS is off, %v", setting, err)
 		}
-		if err := datadir.SaveSecrets(c.DataDir, *fresh); err != nil {
+		if err := datadir.SaveSecrets(c.DataDir, *unsaved); err != nil {
 			t.Fatal(err)
 		}
 		c.Invitation = nil
@@ -66,8 +66,8 @@ func TestAJoinDoesNotSaveTheConfiguredPrimaryKey(t *testing.T) {
 	both := primary + "," + generated
 	for setting, saved := range map[string]string{primary: generated, "": both} {
 		c := Config{DataDir: t.TempDir(), PrimarySealingKey: setting, Invitation: &datadir.Secrets{SealingKeys: both}}
-		if full, fresh, err := c.withSecrets(); err != nil || full.SealingKeys != both || fresh.SealingKeys != saved {
-			t.Errorf("primary key %q: uses %q, saves %+v, %v", setting, full.SealingKeys, fresh, err)
+		if full, unsaved, err := c.withSecrets(); err != nil || full.SealingKeys != both || unsaved.SealingKeys != saved {
+			t.Errorf("primary key %q: uses %q, saves %+v, %v", setting, full.SealingKeys, unsaved, err)
 		}
 	}
 }

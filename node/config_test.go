@@ -31,7 +31,7 @@ func TestPeersEncryptUnlessOnLoopback(t *testing.T) {
 	}
 }
 
-func TestStoresFitIntoAnAnnouncement(t *testing.T) {
+func TestTheNumberOfDrivesIsLimited(t *testing.T) {
 	c := Config{StoreDirs: make([]string, cluster.MaxCompactStores-1)}
 	if err := c.Validate(); strings.Contains(err.Error(), "store_dirs lists") {
 		t.Errorf("Validate with %d stores = %v", cluster.MaxCompactStores, err)
@@ -68,7 +68,7 @@ func TestTheSmallPartLimitHasBounds(t *testing.T) {
 
 func TestShortSecretsAreNamed(t *testing.T) {
 	c := Config{SecretAccessKey: strings.Repeat("s", 15), AdminToken: strings.Repeat("t", 16)}
-	if got := c.guessable(); !slices.Equal(got, []string{"secret access key"}) {
+	if got := c.shortSecrets(); !slices.Equal(got, []string{"secret access key"}) {
 		t.Errorf("%q", got)
 	}
 }

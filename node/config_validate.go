@@ -151,7 +151,7 @@ const minSecret = 16
 
 // shortSecrets returns the names of the configured secrets that are shorter than minSecret. They cause a warning
 // instead of an error, so that an existing cluster with such a secret can still start.
-func (c Config) guessable() (names []string) {
+func (c Config) shortSecrets() (names []string) {
 	for _, s := range []struct{ name, secret string }{{"secret access key", c.SecretAccessKey}, {"admin token", c.AdminToken}} {
 		if s.secret != "" && len(s.secret) < minSecret {
 			names = append(names, s.name)
@@ -198,7 +198,7 @@ func (c Config) checkDirectories() error {
 	if c.NoChunksInDataDir {
 		err = errors.Join(err, datadir.CheckNoOwnStore(c.DataDir, c.StoreDirs))
 	}
-	if err == nil && c.namesNoOthers() {
+	if err == nil && c.isStandalone() {
 		err = datadir.CheckLeftovers(c.DataDir, c.driveDirs(), c.ClusterSecret != "")
 	}
 	return err

@@ -148,7 +148,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 		Registry: c.registry, Targets: c.targets, Zone: cmp.Or(cfg.QingStorZone, qingstor.DefaultZone), Recheck: 10 * cfg.FeedInterval, Region: cfg.S3Region,
 	})
 	c.objects = object.New(object.Config{
-		Registry: c.forClients(), Settings: documents{}, Sealing: c.ring, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
+		Registry: c.forClients(), Settings: settingsParser{}, Sealing: c.ring, Engine: c.engine, Holders: c.view.Holders, Attempts: c.attempts,
 		Avoid: c.view.Avoid.Add, GiveUp: c.driveManager.AbandonIfHung, Recheck: c.view.AwaitPlacement, AvoidReads: c.view.AvoidReads,
 		Suspect: suspects.Unreadable, Split: c.member.Diverged,
 		Limits: object.Limits{Buckets: cfg.MaxBuckets, OpenUploads: cfg.MaxOpenUploads}, Hosts: cfg.hosts(), Now: cfg.Now, Logger: c.log,
@@ -156,7 +156,7 @@ func (c *core) createServices(suspects *background.Suspects) {
 	})
 	c.migrator = c.newMigrator(c.objects)
 	c.lifecycle = &object.Lifecycle{
-		Registry: c.registry, Settings: documents{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
+		Registry: c.registry, Settings: settingsParser{}, Leads: c.registry.Leads, Now: cfg.Now, Pace: lifecyclePace, MaxAge: cfg.MaxUploadAge, Logger: c.log,
 		Agree: c.clocks().Agree, Awaited: c.replicationProgress().Awaited, Schedule: c.background.Tasks.Add("lifecycle scan"),
 		Held: func(ctx context.Context) bool { return c.status.RestoreHeld(ctx) },
 	}
@@ -196,7 +196,7 @@ func (c *core) createManagement() {
 		Registry: c.registry, Member: c.member, View: c.view, Drives: c.driveManager, Background: c.background, Census: c.census,
 		Load: c.loadMonitor, Clock: c.clock, Keys: c.keys, Configured: c.configured, Manager: c.manager, Objects: c.objects,
 		Lifecycle: c.lifecycle, Backups: c.backups, Events: c.events,
-		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.namesNoOthers(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
+		Scheme: cfg.Scheme, Rebalance: cfg.Rebalance == "on", Standalone: cfg.isStandalone(), S3URL: s3URL, OutGrace: cfg.OutGrace, HealInterval: cfg.HealInterval,
 	})
 	c.planner = &plan.Planner{
 		Self: c.id, Registry: c.registry, GCGrace: cfg.GCGrace, Now: c.clock.Now, View: c.view.Last,

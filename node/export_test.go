@@ -22,7 +22,7 @@ func (n *Node) LifecycleHeld(ctx context.Context) bool { return n.core.Load().li
 // PassLifecycleAt runs one pass of the lifecycle rules as if the current time were at.
 func (n *Node) PassLifecycleAt(ctx context.Context, at time.Time) (object.LifecycleStatus, error) {
 	w := &object.Lifecycle{
-		Registry: n.core.Load().registry, Settings: documents{}, Leads: func() bool { return true }, Now: time.Now, Pace: lifecyclePace,
+		Registry: n.core.Load().registry, Settings: settingsParser{}, Leads: func() bool { return true }, Now: time.Now, Pace: lifecyclePace,
 		Awaited: n.core.Load().lifecycle.Awaited,
 		Agree:   func(context.Context) (time.Time, error) { return at, nil },
 	}

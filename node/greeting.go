@@ -35,7 +35,7 @@ type Greeting struct {
 
 const (
 	// greetingPollInterval is how often awaitReady checks whether the node is ready.
-	greetingRound = 20 * time.Millisecond
+	greetingPollInterval = 20 * time.Millisecond
 	// greetingTimeout is how long awaitReady waits. The greeting cannot wait indefinitely: with some settings the
 	// node is not ready until more nodes have joined, and the operator needs the greeting to add them.
 	greetingTimeout = 5 * time.Second
@@ -48,16 +48,16 @@ func (c *core) greet(ctx context.Context) error {
 	if c.cfg.Greet == nil {
 		return nil
 	}
-	kept, err := datadir.LoadSecrets(c.cfg.DataDir)
-	if err == nil && (kept.Told || kept.ClusterSecret == "") {
+	saved, err := datadir.LoadSecrets(c.cfg.DataDir)
+	if err == nil && (saved.Told || saved.ClusterSecret == "") {
 		return nil
 	}
 	g := Greeting{
-		Cluster: c.dir.Cluster(), Node: c.cfg.Name, Founded: len(kept.Seeds) == 0, DataDir: c.cfg.DataDir,
-		SecretsFile: filepath.Join(c.cfg.DataDir, datadir.SecretsFile), AccessKeyID: kept.AccessKeyID, SecretAccessKey: kept.SecretAccessKey,
+		Cluster: c.dir.Cluster(), Node: c.cfg.Name, Founded: len(saved.Seeds) == 0, DataDir: c.cfg.DataDir,
+		SecretsFile: filepath.Join(c.cfg.DataDir, datadir.SecretsFile), AccessKeyID: saved.AccessKeyID, SecretAccessKey: saved.SecretAccessKey,
 		Addrs: c.Addrs(), Certificate: c.servers.CertificateStatus(),
 	}
-	if g.Host, g.Waits = c.awaitService(ctx); ctx.Err() != nil {
+	if g.Host, g.Waits = c.awaitReady(ctx); ctx.Err() != nil {
 		return nil
 	}
 	g.OneCopy = admin.CountGroups(c.view.Current()).Empty > 0
@@ -78,22 +78,22 @@ func (c *core) greet(ctx context.Context) error {
 
 // awaitReady waits until the node is ready and knows the host at which other nodes reach it, or until
 // greetingTimeout has passed. It returns that host. If the node is not ready, it also returns the reason.
-func (c *core) awaitService(ctx context.Context) (host string, waits error) {
+func (c *core) awaitReady(ctx context.Context) (host string, notReady error) {
 	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
 	defer cancel()
-	tick := time.NewTicker(greetingRound)
+	tick := time.NewTicker(greetingPollInterval)
 	defer tick.Stop()
 	for {
 		self, _ := c.gossip.Member(c.id)
 		if err := c.Ready(ctx); err == nil || ctx.Err() == nil {
-			waits = err
+			notReady = err
 		}
-		if waits == nil && self.Host != "" {
+		if notReady == nil && self.Host != "" {
 			return self.Host, nil
 		}
 		select {
 		case <-ctx.Done():
-			return self.Host, waits
+			return self.Host, notReady
 		case <-tick.C:
 		}
 	}

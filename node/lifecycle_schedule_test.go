@@ -22,7 +22,7 @@ func TestLifecycleRunsByTheCalendar(t *testing.T) {
 			var minutes []int
 			start := time.Now()
 			w := &object.Lifecycle{
-				Registry: &agedRegistry{listed: func() {}}, Settings: documents{}, Leads: func() bool { return leads },
+				Registry: &agedRegistry{listed: func() {}}, Settings: settingsParser{}, Leads: func() bool { return leads },
 				Now: time.Now, Schedule: task, Logger: slog.New(slog.DiscardHandler),
 				Agree: func(context.Context) (time.Time, error) {
 					minutes = append(minutes, int(time.Since(start).Minutes()))

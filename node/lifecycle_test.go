@@ -66,23 +66,23 @@ func (r *agedRegistry) left() []string {
 // lifecycle rules delete nothing early. They still delete what has expired, as long as a majority of the clocks
 // agree.
 func TestNoSingleClockDeletesAnything(t *testing.T) {
-	const away = 1 << 20
+	const offline = 1 << 20
 	now := time.Unix(1700000000, 0)
 	for name, tc := range map[string]struct {
 		ahead []int // how many days each node's clock is ahead; the leader is first
 		jumps int   // how many days all clocks jump ahead after the pass has begun
 		stay  bool  // the pass must fail and delete nothing, not even what has expired
 	}{
-		"all are right":                          {ahead: []int{0, 0, 0}},
-		"the leader's is ahead":                  {ahead: []int{60, 0, 0}},
-		"the leader's is behind":                 {ahead: []int{-60, 0, 0}},
-		"another's is ahead":                     {ahead: []int{0, 60, 0}},
-		"one is away":                            {ahead: []int{0, away, 0}},
-		"they jump during the pass":              {ahead: []int{0, 0, 0}, jumps: 60},
-		"the leader's is ahead, and one is away": {ahead: []int{60, 0, away}, stay: true},
-		"the leader's is ahead of one other":     {ahead: []int{60, 0}, stay: true},
-		"only the leader's is known":             {ahead: []int{60, away, away}, stay: true},
-		"half agree":                             {ahead: []int{0, 60, 0, away}, stay: true},
+		"all are right":                             {ahead: []int{0, 0, 0}},
+		"the leader's is ahead":                     {ahead: []int{60, 0, 0}},
+		"the leader's is behind":                    {ahead: []int{-60, 0, 0}},
+		"another's is ahead":                        {ahead: []int{0, 60, 0}},
+		"one is offline":                            {ahead: []int{0, offline, 0}},
+		"they jump during the pass":                 {ahead: []int{0, 0, 0}, jumps: 60},
+		"the leader's is ahead, and one is offline": {ahead: []int{60, 0, offline}, stay: true},
+		"the leader's is ahead of one other":        {ahead: []int{60, 0}, stay: true},
+		"only the leader's is known":                {ahead: []int{60, offline, offline}, stay: true},
+		"half agree":                                {ahead: []int{0, 60, 0, offline}, stay: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &agedRegistry{objects: map[string]time.Time{}, uploads: map[string]time.Time{}}
@@ -105,14 +105,14 @@ func TestNoSingleClockDeletesAnything(t *testing.T) {
 					return nodes
 				},
 				Ask: func(_ context.Context, node layout.NodeID) (time.Time, error) {
-					if tc.ahead[node[0]] == away {
-						return time.Time{}, errors.New("no answer")
+					if tc.ahead[node[0]] == offline {
+						return time.Time{}, errors.New("no response")
 					}
 					return read(int(node[0])), nil
 				},
 			}
 			w := &object.Lifecycle{
-				Registry: r, Settings: documents{}, Leads: func() bool { return true }, Agree: c.Agree, Now: func() time.Time { return read(0) },
+				Registry: r, Settings: settingsParser{}, Leads: func() bool { return true }, Agree: c.Agree, Now: func() time.Time { return read(0) },
 				MaxAge: 30 * day, Logger: slog.New(slog.DiscardHandler),
 			}
 			if err := w.Pass(t.Context()); err != nil != tc.stay {

@@ -138,7 +138,7 @@ func (n *Node) openDir() error {
 	}
 	n.dir, err = membership.OpenDir(membership.DirConfig{
 		Path: n.cfg.DataDir, Lock: lock, Name: n.cfg.Name, Temporary: n.cfg.Temporary, NewSecrets: newSecrets, Logger: n.cfg.Logger,
-		Standalone: n.cfg.namesNoOthers(), ForgetDeleted: configured.namesNoOthers(),
+		Standalone: n.cfg.isStandalone(), ForgetDeleted: configured.isStandalone(),
 		Mirror: func() { n.drives.MirrorFiles() },
 		Announce: func(id datadir.Identity) error {
 			return n.gossip.Update(func(self *cluster.Member) { self.Cluster, self.Formed = id.Cluster, id.Formed })
@@ -155,7 +155,7 @@ func (n *Node) openDir() error {
 // parseSettings parses the key-encryption keys, the trusted proxies and the access log setting into fields of n.
 // It also warns about short secrets.
 func (n *Node) parseSettings() (err error) {
-	for _, name := range n.cfg.guessable() {
+	for _, name := range n.cfg.shortSecrets() {
 		n.log.Warn("a secret is short enough to be guessed; use a longer one", "secret", name, "want_bytes", minSecret)
 	}
 	if n.ring, err = sealing.ParseRing(n.cfg.SealingKeys); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // Serve must restart a node after registry damage or a disk fault, even if the fault also makes reopening fail.
 // Any other error must make Serve return.
-func TestServeOutlastsFaultsOfDisks(t *testing.T) {
+func TestServeRestartsAfterDiskFaults(t *testing.T) {
 	fault := func(errno syscall.Errno) error {
 		return fmt.Errorf("save identity: %w", &os.PathError{Op: "write", Path: "node.json.tmp", Err: errno})
 	}
@@ -32,7 +32,7 @@ func TestServeOutlastsFaultsOfDisks(t *testing.T) {
 		{"damage", []error{fmt.Errorf("registry: %w", metadata.ErrDamaged), nil}, []error{nil}, nil, 1},
 		{"damage that cannot be noted at once", []error{errors.Join(metadata.ErrDamaged, fault(syscall.EIO)), nil}, []error{fault(syscall.EIO), fault(syscall.EROFS), nil}, nil, 3},
 		{"the identity cannot be written", []error{fault(syscall.ENOSPC), fault(syscall.EMFILE), nil}, []error{nil, nil}, nil, 2},
-		{"somebody else took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
+		{"another process took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
