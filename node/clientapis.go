@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -135,4 +137,24 @@ func (n *Node) websiteURL(bucket string) string {
 		origin = strings.TrimSuffix(fmt.Sprintf("%s://%s:%d", scheme, domain, n.servers.Ports().Website), defaultPort)
 	}
 	return strings.Replace(origin, "://", "://"+bucket+".", 1) + "/"
+}
+
+// ownNames returns the host names and addresses of the cluster's nodes, as far as this node knows them. It
+// includes offline nodes, and some entries have a port. The QingStor API uses the list to keep users from binding
+// one of these names to a bucket.
+func (n *Node) ownNames() []string {
+	c := n.cfg
+	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)
+	for _, address := range []string{c.ConsoleURL, c.S3URL} {
+		if u, err := url.Parse(address); err == nil {
+			names = append(names, u.Host)
+		}
+	}
+	if host, err := os.Hostname(); err == nil {
+		names = append(names, host)
+	}
+	for _, p := range n.dir.KnownPeers() {
+		names = append(names, p.Name, p.Addr)
+	}
+	return names
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -140,24 +139,4 @@ func (c Config) checkWebsite() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// ownNames returns the host names and addresses of the cluster's nodes, as far as this node knows them. It
-// includes offline nodes, and some entries have a port. The QingStor API uses the list to keep users from binding
-// one of these names to a bucket.
-func (n *Node) ownNames() []string {
-	c := n.cfg
-	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)
-	for _, address := range []string{c.ConsoleURL, c.S3URL} {
-		if u, err := url.Parse(address); err == nil {
-			names = append(names, u.Host)
-		}
-	}
-	if host, err := os.Hostname(); err == nil {
-		names = append(names, host)
-	}
-	for _, p := range n.dir.KnownPeers() {
-		names = append(names, p.Name, p.Addr)
-	}
-	return names
 }
