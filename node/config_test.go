@@ -31,7 +31,7 @@ func TestPeersEncryptUnlessOnLoopback(t *testing.T) {
 	}
 }
 
-func TestStoresFitIntoAnAnnouncement(t *testing.T) {
+func TestTheNumberOfDrivesIsLimited(t *testing.T) {
 	c := Config{StoreDirs: make([]string, cluster.MaxCompactStores-1)}
 	if err := c.Validate(); strings.Contains(err.Error(), "store_dirs lists") {
 		t.Errorf("Validate with %d stores = %v", cluster.MaxCompactStores, err)
@@ -68,7 +68,7 @@ func TestTheSmallPartLimitHasBounds(t *testing.T) {
 
 func TestShortSecretsAreNamed(t *testing.T) {
 	c := Config{SecretAccessKey: strings.Repeat("s", 15), AdminToken: strings.Repeat("t", 16)}
-	if got := c.guessable(); !slices.Equal(got, []string{"secret access key"}) {
+	if got := c.shortSecrets(); !slices.Equal(got, []string{"secret access key"}) {
 		t.Errorf("%q", got)
 	}
 }
@@ -100,7 +100,7 @@ func TestPublicURLs(t *testing.T) {
 		"https://Example.com/My/ui/": "https://example.com/My/ui", "https://example.com/a/../b": "", "https://example.com//a": "",
 		"https://example.com/a%2Fb": "", "https://example.com/a#b": "", "https://s3.example.com/console": "",
 		"https://user@example.com": "", "https://example.com:99999": "",
-		"https://S3.example.com:443/": "", // the origin of the S3 API
+		"https://S3.example.com:443/": "", // invalid, because the S3 API has the same origin
 	} {
 		got, _, err := Config{ConsoleURL: text, S3URL: "https://s3.example.com"}.publicURLs()
 		if got != want || (err == nil) != (want != "") {

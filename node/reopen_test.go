@@ -14,16 +14,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Property: a node that ran outlasts damage and whatever a disk does, also while
-// it is opened again; other errors end it.
-func TestServeOutlastsFaultsOfDisks(t *testing.T) {
+// Serve must restart a node after registry damage or a disk fault, even if the fault also makes reopening fail.
+// Any other error must make Serve return.
+func TestServeRestartsAfterDiskFaults(t *testing.T) {
 	fault := func(errno syscall.Errno) error {
 		return fmt.Errorf("save identity: %w", &os.PathError{Op: "write", Path: "node.json.tmp", Err: errno})
 	}
 	for _, tc := range []struct {
 		name   string
-		runs   []error // of each run
-		opens  []error // of each reopening
+		runs   []error // the result of each run, in order
+		opens  []error // the result of each call of reopen, in order
 		want   error
 		opened int
 	}{
@@ -32,7 +32,7 @@ func TestServeOutlastsFaultsOfDisks(t *testing.T) {
 		{"damage", []error{fmt.Errorf("registry: %w", metadata.ErrDamaged), nil}, []error{nil}, nil, 1},
 		{"damage that cannot be noted at once", []error{errors.Join(metadata.ErrDamaged, fault(syscall.EIO)), nil}, []error{fault(syscall.EIO), fault(syscall.EROFS), nil}, nil, 3},
 		{"the identity cannot be written", []error{fault(syscall.ENOSPC), fault(syscall.EMFILE), nil}, []error{nil, nil}, nil, 2},
-		{"somebody else took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
+		{"another process took the directory", []error{metadata.ErrDiskFault}, []error{fault(syscall.EIO), net.ErrClosed}, net.ErrClosed, 2},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testbubble.Run(t, func(t *testing.T) {
