@@ -104,7 +104,7 @@ func (f *fleet) growTo(ctx context.Context, stores []layout.Candidate) (s Step, 
 	}
 	p := f.plan(nil)
 	filled := applyAll(ctx, p, p.Fill)
-	moved := applyAll(ctx, p, p.Widen) + applyAll(ctx, p, p.Balance)
+	moved := applyAll(ctx, p, p.Spread) + applyAll(ctx, p, p.Balance)
 	f.groups, s.Slots = p.Groups, f.spread(p, nil)
 	for _, g := range f.groups {
 		if !g.Old {

@@ -256,7 +256,7 @@ func (f *fleet) shrink(ctx context.Context) (m Movement, err error) {
 				continue
 			}
 			m.Share++
-			to, ok := p.Successor(g.ID, uint8(slot))
+			to, ok := p.NextHolder(g.ID, uint8(slot))
 			if !ok {
 				m.Stuck++
 				continue
@@ -395,7 +395,7 @@ func (f *fleet) heal(p *layout.Plan, id layout.GroupID, dead map[layout.StoreID]
 		if !dead[s] {
 			continue
 		}
-		to, ok := p.Successor(id, uint8(slot))
+		to, ok := p.NextHolder(id, uint8(slot))
 		if !ok {
 			r.Stuck++
 			continue
