@@ -148,16 +148,16 @@ func (dm *Manager) finishDriveChanges(ctx context.Context) {
 	}
 	id := dm.cfg.Dir.Identity()
 	for _, store := range dm.knownDrives() {
-		duty := t.Duty(store)
-		if !plan.AwaitsRetirement(duty) && (duty.State != metadata.DutyDead || !id.Known(store).Added) {
+		state := t.Duty(store)
+		if !plan.AwaitsRetirement(state) && (state.State != metadata.DutyDead || !id.Known(store).Added) {
 			continue
 		}
 		_, open := dm.Get(store)
 		switch slots := plan.CountSlots(t)[store]; {
 		case slots.Held+slots.Leaving > 0:
-		case duty.State != metadata.DutyDead:
-			duty.State = metadata.DutyDead
-			err = errors.Join(err, dm.open.Registry.SetDuty(ctx, duty))
+		case state.State != metadata.DutyDead:
+			state.State = metadata.DutyDead
+			err = errors.Join(err, dm.open.Registry.SetDuty(ctx, state))
 		case !open:
 			err = errors.Join(err, dm.cfg.Dir.Update(func(id *datadir.Identity) { id.Forget(store) }))
 			dm.cfg.Dir.LeaveTrace()

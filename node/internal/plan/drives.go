@@ -22,10 +22,10 @@ func Candidates(t metadata.Topology) (stores []layout.Candidate) {
 // DescribeStore returns the admin API's description of the drive s, built from the registry's topology t and from
 // the given slot counts and state. FreeBytes is -1 (unknown), because the registry does not record free space.
 func DescribeStore(t metadata.Topology, s metadata.Store, slots SlotCount, state admin.StoreState) admin.Store {
-	duty := t.Duty(s.ID)
+	current := t.Duty(s.ID)
 	return admin.Store{
 		ID: s.ID, State: state, CapacityBytes: s.CapacityBytes, FreeBytes: -1,
-		Duty: duty.State.String(), Reason: duty.Reason, Version: duty.Version,
+		Duty: current.State.String(), Reason: current.Reason, Version: current.Version,
 		Slots: slots.Held, Arriving: slots.Arriving, Leaving: slots.Leaving,
 	}
 }
