@@ -20,10 +20,17 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/partstore/partstore/internal/testwait"
 )
 
-// catchTimeout is how long the tests may take to catch a mutant.
-const catchTimeout = 2 * time.Minute
+const (
+	// exploreTime is how long the randomized tests search for a mutant.
+	exploreTime = 105 * time.Second
+	// catchTimeout limits the whole run. A test that waits for something that the mutant prevents fails only
+	// after testwait.Timeout.
+	catchTimeout = testwait.Timeout + time.Minute
+)
 
 // A mutant is one change of one file. Old must be there exactly once.
 type mutant struct {
@@ -127,7 +134,7 @@ func (m mutant) hunt(dir string, begun *time.Time) (string, error) {
 	defer cancel()
 	args := []string{"-test.run", "^(" + m.tests + ")$", "-test.timeout", (catchTimeout - 5*time.Second).String(), "-test.failfast"}
 	if m.in == "" || m.in == catalog { // the other packages have no tests that explore
-		args = append(args, "-for", (catchTimeout - 15*time.Second).String())
+		args = append(args, "-for", exploreTime.String())
 	}
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Dir = m.testPackage()
