@@ -6,9 +6,12 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// run is a series of buffers that are adjacent in one segment file, and are written with one system call. Each
-// buffer is a piece (eight blocks of a chunk) or a record (the last blocks of a chunk, and its header); doc.go
-// describes the format. The fields unit and end are the run's start and end offsets, in units of 4 KiB.
+// Chunks are appended to files called segments, in which offsets and lengths are counted in units of 4 KiB. A lane
+// is a stream of appends that fills one segment at a time. Each appended buffer is either a piece (eight blocks of
+// a chunk) or a record (the last blocks of a chunk, and its header). doc.go describes the format.
+
+// run is a series of buffers that are adjacent in one segment, and are written with one system call. The run
+// starts at the offset unit and ends before the offset end.
 type run struct {
 	segment   *segment
 	unit, end uint32
@@ -16,8 +19,7 @@ type run struct {
 	buffers   [][]byte
 }
 
-// appender appends buffers to a lane, which is the write position in a growing segment. It combines adjacent
-// buffers into one write.
+// appender appends buffers to a lane. It combines adjacent buffers into one write.
 type appender struct {
 	lane    *lane
 	runs    []*run // each run holds a reference to its segment until release is called
@@ -25,7 +27,7 @@ type appender struct {
 }
 
 // add reserves space for buf, whose length must be a whole number of units. It returns the run that contains buf
-// and the position of buf. The caller may change the content of buf until it calls write.
+// and the position of buf. The caller may change the content of buf until the caller calls write.
 func (a *appender) add(buf []byte) (*run, place, error) {
 	units := uint32(len(buf) / unitSize)
 	s, unit, err := a.lane.reserve(units)
@@ -43,21 +45,24 @@ func (a *appender) add(buf []byte) (*run, place, error) {
 }
 
 const (
-	// zeroUnits is how many units zeroAhead zeroes at a time. Writing them takes about as long as one commit of
-	// the file system's journal.
+	// zeroUnits is how many units zeroAhead zeroes at a time. Writing that many zeros takes about as long as one
+	// commit of the file system's journal.
 	zeroUnits = 4 << 20 / unitSize
-	// maxZeroedBatch is the longest run, in units, for which writing the space twice (first zeros, then data) is
-	// clearly cheaper than a journal commit.
+	// maxZeroedBatch is the longest run, in units, after which zeroAhead writes zeros. Zeroing means that the
+	// space is written twice, first with zeros and later with data. That is clearly cheaper than a journal commit
+	// for each run only if the runs are short.
 	maxZeroedBatch = 512 << 10 / unitSize
 )
 
 var zeros = sync.OnceValue(func() []byte { return vfs.AlignedBuffer(16 * unitSize) })
 
-// zeroAhead appends zeros to the last run if the run extends beyond the space that was zeroed before. The first
-// write to preallocated space makes the next sync commit the file system's journal, which costs a second flush and
-// two seeks. Overwriting zeros has no such cost.
+// zeroAhead makes later syncs cheaper by writing zeros to the space that later runs will use. Segments are
+// preallocated, and the first write to preallocated space makes the next sync commit the file system's journal.
+// That costs a second flush and two seeks. Overwriting zeros has no such cost.
 //
-// The zeros lie beyond the reserved space, so no other goroutine may append to the lane until write returns.
+// zeroAhead appends the zeros to the last run, if that run is short and extends beyond the space that was zeroed
+// before. The zeros cover space that add has not reserved, so no other goroutine may append to the lane until
+// write returns.
 func (a *appender) zeroAhead() {
 	last := a.runs[len(a.runs)-1]
 	s := last.segment

@@ -24,9 +24,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// Seal computes the checksums of one chunk. Each checksum covers the chunk ID and the block number as well as the
-// payload. A block from another chunk or another position therefore fails verification, just as a block with a
-// flipped bit does.
+// Seal computes the checksums of one chunk; it has nothing to do with encryption. Each checksum covers the chunk
+// ID and the block number as well as the payload. A block from another chunk or another position therefore fails
+// verification, just as a block with a flipped bit does.
 type Seal struct{ seed uint32 }
 
 // NewSeal returns the Seal of a chunk.
@@ -59,8 +59,8 @@ func (s Seal) Payload(n int64, frame []byte) ([]byte, error) {
 	return payload, s.Verify(n, payload, frame[size:])
 }
 
-// Verify checks the payload of block number n against its checksum, the first
-// ChecksumSize bytes of checksum. Errors wrap ErrCorrupt.
+// Verify checks the payload of block number n against the expected checksum, which is in the first ChecksumSize
+// bytes of the checksum argument. Errors wrap ErrCorrupt.
 func (s Seal) Verify(n int64, payload, checksum []byte) error {
 	if binary.LittleEndian.Uint32(checksum) != s.sum(n, payload) {
 		return fmt.Errorf("checksum of block %d: %w", n, ErrCorrupt)
@@ -85,8 +85,8 @@ func (s Seal) sum(number int64, data []byte) uint32 {
 	return crc32.Update(crc32.Update(s.seed, castagnoli, b[:]), castagnoli, data)
 }
 
-// Sequence counts the blocks of a chunk as they are written, and checks that their sizes follow the rules of
-// Writer.WriteBlock.
+// Sequence counts the blocks of a chunk as they are written. It checks that no block is empty or too large, and
+// that every block except the last is full.
 type Sequence struct {
 	Blocks int64 // number of blocks so far, which is also the number of the next block
 	Size   int64 // payload bytes so far

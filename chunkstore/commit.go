@@ -7,17 +7,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// This file makes new chunks durable. Chunks are appended to files called segments, and a lane is a stream of
+// appends that fills one segment at a time. A long chunk is written in groups of eight blocks, called pieces,
+// while its data arrives. Every chunk ends with a record, which holds its last blocks, a table of the positions of
+// its pieces, and a header. The chunk is committed once its pieces and its record are synced.
+
 const (
-	// measureEvery makes gather skip its wait for every 16th batch. The duration of that batch shows whether the
-	// drive is faster than estimated.
+	// measureEvery makes gather skip its wait for one batch in 16. A batch that waits takes as long as the
+	// estimated write rate predicts, so only a batch that does not wait can show that the drive is faster than
+	// estimated.
 	measureEvery = 16
 	// maxGather limits how long gather keeps a batch open for more records.
 	maxGather = 250 * time.Millisecond
 )
 
-// commit is a group commit: a batch of chunks that are made durable by one sync of each segment file involved. A
-// chunk is committed by writing its record, which holds its last blocks and its header. Its earlier blocks are in
-// pieces, most of which have been written already. See "Writing" in DESIGN.md.
+// commit is a group commit: a batch of chunks that are made durable by one sync of each segment involved. See
+// "Writing" in DESIGN.md.
 type commit struct {
 	appender
 	segments []*segment // segments to sync: those that hold the records and their pieces
@@ -49,8 +54,9 @@ func (l *lane) commit(b *batch[*record]) error {
 }
 
 // gather keeps the batch open, and writes records as they arrive, for as long as the drive is estimated to be
-// still writing earlier data from its cache. The sync would have to wait for that data anyway. gather does this
-// only on a slow drive that has had several writers within the last second.
+// still writing earlier data from its cache. The batch's sync would have to wait for that data anyway, so more
+// chunks can share the sync at little cost. gather does nothing unless the drive is slow and the lane has had
+// several writers within the last second.
 func (c *commit) gather(b *batch[*record]) error {
 	l := c.lane
 	if l.disk.medium.get() == vfs.Fast || time.Since(l.shared) > time.Second {
@@ -74,14 +80,15 @@ func (c *commit) gather(b *batch[*record]) error {
 	return nil
 }
 
-// append writes records, together with any of their pieces that are still held in memory.
+// append writes records, together with any pieces of the same chunks that are still held in memory.
 func (c *commit) append(records []*record) error {
 	l, d := c.lane, c.lane.disk
 	if err := d.writable(); err != nil || len(records) == 0 {
 		return err
 	}
-	// An interim footer lists only durable records, and recovery skips the range before it, so it must precede all
-	// records of this batch.
+	// From time to time, the lane writes an interim footer: a list of the records that are already durable in the
+	// segment. Recovery after a crash trusts that list, and does not scan the range that precedes the footer. The
+	// records of this batch are not in the list, so they must come after the footer, or recovery would miss them.
 	if c.records == 0 {
 		footer, err := l.interim()
 		if err != nil {
@@ -112,8 +119,9 @@ func (c *commit) append(records []*record) error {
 	return nil
 }
 
-// place reserves space for a record and for its pieces that are still in memory. It then assigns the record's
-// sequence number and encodes its table, label and header.
+// place reserves space for a record, and for the chunk's pieces that are still in memory. It then assigns the
+// record's sequence number, which orders all records of the drive. Finally it encodes the end of the record: the
+// table of the pieces' positions, the chunk's label (opaque metadata from the caller) and the header.
 func (c *commit) place(r *record) error {
 	if err := r.body.place(&c.appender, r.body.buffers()); err != nil {
 		return err

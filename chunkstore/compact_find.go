@@ -7,20 +7,27 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// Chunks are appended to files called segments. A segment that has stopped growing is sealed: it ends with a
+// footer that lists its records. Each chunk has one record (its last blocks and its header) and any number of
+// pieces (its earlier blocks, in groups of eight), which may be in different segments.
+//
+// Compaction moves the live (undeleted) data out of a sealed segment, so that the file can be deleted. A round is
+// one pass of compaction over several segments. This file finds the chunks that a round must move.
+
 const (
 	// scanPage is how many index entries are examined each time that Disk.mu is locked.
 	scanPage = 1024
-	// maxScanned limits the number of chunks that one scanIndex collects. A later round of compaction finds the
-	// others.
+	// maxScanned limits the number of chunks that one call of scanIndex collects. A later round finds the
+	// remaining chunks.
 	maxScanned = 1 << 18
 )
 
-// chunksIn returns the chunks that compaction must move to empty the segment file s, sorted by position. s must be
-// sealed, that is, no longer growing. A chunk consists of a record (its header and last blocks) and any number of
-// pieces (its earlier blocks), which may be in different segments.
+// chunksIn returns the chunks that compaction must move to empty the segment s, sorted by position. s must be
+// sealed.
 //
-// The segment's footer lists only the chunks whose record is in s. If those do not account for all live data in s,
-// chunksIn scans the index for the rest. One scan serves all segments of the round.
+// The footer of s lists only the chunks whose record is in s. It omits a chunk that has pieces in s but its record
+// elsewhere. If the listed chunks do not account for all live data in s, chunksIn scans the drive's in-memory
+// index for the rest. One scan serves all segments of the round.
 func (r *round) chunksIn(s *segment) ([]layout.ChunkID, error) {
 	d := r.disk
 	ids, err := s.footerChunks()
@@ -77,8 +84,9 @@ func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 	return slices.Compact(ids), nil
 }
 
-// chunksWithDataIn returns those of the given chunks that have live data in s, and reports whether they account
-// for all live data in s. It also updates s.compaction.outside.
+// chunksWithDataIn returns the chunks in ids that have live data in s, and reports whether they account for all
+// live data in s. It also sets s.compaction.outside to the total size of those chunks' records in other segments,
+// which compaction must rewrite too.
 func (d *Disk) chunksWithDataIn(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
 	var inside, outside int64
 	for page := range slices.Chunk(ids, scanPage) {
@@ -103,7 +111,8 @@ func (d *Disk) chunksWithDataIn(s *segment, ids []layout.ChunkID) (found []layou
 	return found, inside >= s.live
 }
 
-// unitsIn returns how many 4 KiB units of a chunk are stored in the given segment.
+// unitsIn returns how many 4 KiB units of a chunk are stored in the given segment. e describes the chunk's record,
+// and table has the positions of its pieces.
 func unitsIn(segment uint32, e entry, table []place) (units int64) {
 	if e.at.segment == segment {
 		units = int64(e.units())
@@ -116,8 +125,9 @@ func unitsIn(segment uint32, e entry, table []place) (units int64) {
 	return units
 }
 
-// scanIndex fills r.found with the chunks that have pieces in the remaining segments of the round. For the current
-// segment, whose footer may be damaged, it also includes the chunks whose record is there.
+// scanIndex fills r.found with the chunks that have pieces in the segments that the round has yet to compact
+// (r.left). The footer of the current segment, r.left[0], may be damaged, so scanIndex also includes the chunks
+// whose record is in that segment.
 func (r *round) scanIndex() error {
 	d := r.disk
 	r.found = map[uint32][]layout.ChunkID{}
@@ -147,6 +157,6 @@ func (r *round) scanIndex() error {
 		more = len(entries) > 0
 	}
 	r.scanTime = time.Since(began)
-	r.resumed = r.resumed.Add(r.scanTime) // the scan did no I/O, so yield must not count it as time spent on the drive
+	r.resumed = r.resumed.Add(r.scanTime) // round.yield pauses in proportion to the time since r.resumed; leave out the scan, which did no I/O
 	return d.closing.Err()
 }

@@ -8,20 +8,28 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// Chunks are appended to files called segments. Compaction moves the remaining chunks out of a mostly empty
+// segment, so that the file can be deleted. This file does the moving.
+//
+// A chunk consists of any number of pieces (groups of eight blocks) and one record, which may all be in different
+// segments. The record holds the chunk's last blocks, a table of the positions of its pieces, and a header.
+// Positions and lengths are in units of 4 KiB. doc.go describes the format.
+
 const (
-	// maxMoveUnits is the size, in 4 KiB units, of each of a mover's two buffers, for records and for pieces.
+	// maxMoveUnits limits the size, in 4 KiB units, of each of a mover's two buffers. One buffer holds records,
+	// and the other holds pieces.
 	maxMoveUnits = 4 << 20 / unitSize
 	// maxBatchPieces is the number of copied pieces after which a batch is committed.
 	maxBatchPieces = 64
 )
 
-// mover moves chunks out of a segment for compaction, in batches that share their syncs. A chunk consists of
-// pieces, which may be in several segments, and a record that lists them (see doc.go). The mover copies only the
-// pieces that are in the source segment. It then writes a new record that references the copies and the chunk's
+// mover moves chunks out of a source segment, in batches that share their syncs. It copies only those pieces of a
+// chunk that are in the source segment. It then writes a new record that references the copies and the chunk's
 // other pieces.
 //
-// A chunk is claimed (locked against deletion and replacement) only while its batch is committed, so that deletes
-// do not wait while compaction pauses for clients.
+// A chunk is claimed (locked against deletion and replacement) only while its batch is being committed. While it
+// copies, the mover calls yield, which may pause to leave the drive to clients. Deletes therefore never wait for
+// such a pause.
 type mover struct {
 	disk  *Disk
 	yield func() error
@@ -52,9 +60,9 @@ func newMover(d *Disk, yield func() error) *mover {
 	return &mover{disk: d, yield: yield, pieces: vfs.AlignedBuffer(size), records: vfs.AlignedBuffer(size)[:0:size], out: appender{lane: &d.moves}}
 }
 
-// empty moves the given chunks out of a segment, and reports whether any had to stay because it is damaged or
-// unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set it only on a
-// second attempt, so that a transient read error does not become permanent damage.
+// empty moves the given chunks out of a segment. stuck reports whether any chunk had to stay because it is damaged
+// or unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set damagedToo
+// only on a second attempt to empty the segment, so that a transient read error does not become permanent damage.
 func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stuck bool, _ error) {
 	defer m.reset()
 	m.from = from
@@ -89,8 +97,8 @@ func (m *mover) reset() {
 	m.out, m.batch, m.records, m.copied = appender{lane: m.out.lane}, nil, m.records[:0], 0
 }
 
-// copy copies a chunk's pieces and adds the chunk to the batch, if it still has data in the source segment. It
-// first commits the batch if that is full.
+// copy copies a chunk's pieces and adds the chunk to the batch. It does nothing if the chunk no longer has data in
+// the source segment. If the batch is full, copy commits it first.
 func (m *mover) copy(id layout.ChunkID, damagedToo bool) error {
 	d := m.disk
 	c, err := d.acquire(id)
@@ -177,7 +185,8 @@ func (d *Disk) admitMove(units int) error {
 	return err
 }
 
-// commit writes the new records of the batch, switches the index to them, and deletes the old records.
+// commit writes the new records of the batch, points the drive's in-memory index at them, and deletes the old
+// records.
 func (m *mover) commit() error {
 	d := m.disk
 	defer m.reset()
@@ -201,8 +210,8 @@ func (m *mover) commit() error {
 		mv.copied = nil // a record on the drive may now reference these pieces, so reset must not free them
 	}
 	if err := m.write(s, records); err != nil {
-		// Some of the new records may have reached the drive. Mark them as deleted, or a restart could find them
-		// and bring back a chunk that is deleted later.
+		// Some of the new records may have reached the drive. Mark them as deleted. A later delete of the chunk
+		// would mark only the old record, so a restart could otherwise find a new record and bring the chunk back.
 		d.addOrDeferTombstones(tombstonesOf(records))
 		return err
 	}
@@ -212,7 +221,7 @@ func (m *mover) commit() error {
 }
 
 // claim claims and returns the chunks of the batch. It skips chunks that were deleted or replaced after they were
-// copied, or that another goroutine has claimed.
+// copied, and chunks that another goroutine has claimed.
 func (m *mover) claim() (claimed []*move) {
 	d := m.disk
 	d.mu.Lock()
@@ -226,8 +235,9 @@ func (m *mover) claim() (claimed []*move) {
 	return claimed
 }
 
-// place reserves space for the records and for an interim footer after them, and encodes each record's new table
-// and header. The label and its checksum are left unchanged. The caller must release the returned segment.
+// place reserves space for the records, followed by space for an interim footer (see write). It encodes the new
+// table of piece positions and the new header of each record, and leaves the rest of the record unchanged. The
+// caller must release the returned segment.
 func (m *mover) place(records []*record) (*segment, error) {
 	d := m.disk
 	units := indexUnits(footerOf(records))
@@ -252,9 +262,10 @@ func (m *mover) place(records []*record) (*segment, error) {
 	return s, nil
 }
 
-// write makes the records durable, and then writes and syncs an interim footer, which lists them as complete.
-// Without the footer, a restart would treat a record with any damaged block as an interrupted write, and discard
-// the whole chunk.
+// write makes the records durable. It then writes and syncs an interim footer, a list of records that a restart
+// accepts without verifying them. A restart verifies each record that no footer lists, and treats any damaged
+// block as a sign of an interrupted write. Without the footer, it would therefore discard a whole chunk that was
+// moved with one damaged block.
 func (m *mover) write(s *segment, records []*record) error {
 	var buffers [][]byte
 	for _, r := range records {
@@ -283,8 +294,9 @@ func (m *mover) writeDurably(s *segment, buffers [][]byte, unit uint32, runs []*
 	return m.disk.syncAll(c.segments)
 }
 
-// freeOld deletes the old records of moved chunks, and any segments that become empty. It punches no holes,
-// because open readers may still use the old positions. It leaves those to punchStale.
+// freeOld deletes the old records of moved chunks, and any segments that become empty. It does not free the old
+// positions in other segments by punching holes, because open readers may still use those positions. Instead it
+// adds them to compactor.stale, and Disk.punchStale punches the holes later.
 func (m *mover) freeOld(moved []*move, records []*record) {
 	d := m.disk
 	dead := make([]tombstone, len(moved))
@@ -313,7 +325,7 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 }
 
 // addOrDeferTombstones writes tombstones, which mark records as deleted, and reports whether they are durable. If
-// the write fails, it keeps them in memory to be written later.
+// the write fails, it keeps the tombstones in memory to be written later.
 func (d *Disk) addOrDeferTombstones(dead []tombstone) bool {
 	err := d.addTombstones(dead...)
 	if err != nil {

@@ -10,6 +10,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// Chunks are appended to files called segments. On most file systems, deleting a chunk frees its space by punching
+// a hole in the segment. On the others, only compaction frees space: it moves the live (undeleted) chunks out of a
+// segment, and deletes the file. Lengths are in units of 4 KiB.
+
 const (
 	// retryDamaged is how long compaction skips a segment after one of its chunks could not be moved.
 	retryDamaged = time.Hour
@@ -19,14 +23,14 @@ const (
 	maxYield = 10 * time.Second
 	// gainTime is how long checkGain waits for the file system to free the space of a deleted segment.
 	gainTime = 40 * time.Second
-	// maxPause limits the pause after compaction has cost space instead of freeing it.
+	// maxPause limits how long checkGain suspends compaction.
 	maxPause = 6 * time.Hour
 )
 
 var errNoGain = errors.New("the file system does not free deleted segments; delete old snapshots of it, if there are any")
 
-// round is one pass of compaction. It picks the segment files with the most deleted data and moves their live
-// chunks elsewhere, so that the files can be deleted. See "Compaction" in DESIGN.md.
+// round is one pass of compaction. It picks the segments with the most deleted data and moves their live chunks
+// elsewhere, so that the files can be deleted. See "Compaction" in DESIGN.md.
 type round struct {
 	disk     *Disk
 	yields   bool // the round pauses while clients use the drive
@@ -34,12 +38,12 @@ type round struct {
 
 	share   float64                     // fraction of a segment that must be unused before it is compacted; see deadShare
 	left    []candidate                 // segments still to compact, starting with the current one
-	found   map[uint32][]layout.ChunkID // result of scanIndex, by segment number
+	found   map[uint32][]layout.ChunkID // by segment number, the chunks with data in that segment; nil until scanIndex runs
 	mover   *mover
 	resumed time.Time // when yield last checked for clients
-	written int64     // value of compactor.written at that check
+	written int64     // units that clients had written (compactor.written) at that check
 
-	progress   bool // a segment was deleted, or stopped growing so that the next round can compact it
+	progress   bool // a segment was deleted, or was closed for appends so that the next round can compact it
 	unfinished bool // work remains for a later round
 	scanTime   time.Duration
 }
@@ -90,11 +94,13 @@ func (r *round) compactAll() error {
 	return nil
 }
 
-// urgent reports whether the drive is short of the space that compaction would free.
+// urgent reports whether the drive is short of free space, and only compaction can free more. In that case r.share
+// is below its usual value.
 func (r *round) urgent() bool { return r.share < maxShare }
 
-// space returns the file system's free space, and updates r.share to match. If space is short on a copy-on-write
-// file system, it first makes the file system apply pending frees.
+// space returns the file system's free space, and sets r.share from it: the less space is free, the lower the
+// share. A copy-on-write file system frees deleted data only after a delay. If space is short on such a file
+// system, space makes it free that data now, and measures again.
 func (r *round) space() (vfs.Space, error) {
 	d := r.disk
 	space, err := d.fs.Space(d.cfg.Dir)
@@ -108,10 +114,12 @@ func (r *round) space() (vfs.Space, error) {
 	return d.fs.Space(d.cfg.Dir)
 }
 
-// fits reports whether there is enough free space to copy the given number of 4 KiB units. Compaction may use the
-// reserve (DiskConfig.ReserveBytes) only on file systems where compaction is needed to free space. It never uses
-// all of it: the metadata store and deletes need space too, and a sync that fails for lack of space stops all
-// writes to the drive permanently.
+// fits reports whether there is enough free space to copy the given number of 4 KiB units.
+//
+// The reserve (DiskConfig.ReserveBytes) is free space that new chunks may not use. Compaction may use it only on
+// file systems where punching holes does not free space. Even there, compaction leaves some space free: the
+// registry and deletes need space too, and a sync that fails for lack of space permanently stops all writes to the
+// drive.
 func (d *Disk) fits(units int64, space vfs.Space) bool {
 	keep := max(min(space.Free, d.reserve())/4, minSegmentBytes/4)
 	switch {
@@ -135,7 +143,7 @@ func (r *round) compact(c candidate) error {
 		return nil
 	}
 	ids, err := r.chunksIn(c.segment)
-	if err != nil || !r.worthwhile(c, before) { // check again, because chunksIn has updated the amount that must be copied
+	if err != nil || !r.worthwhile(c, before) { // check again, because chunksIn has updated the estimate of how much must be copied
 		return err
 	}
 	if r.mover == nil {
@@ -172,9 +180,9 @@ func (r *round) worthwhile(c candidate, space vfs.Space) bool {
 	return due
 }
 
-// checkGain pauses compaction if it has been consuming space instead of freeing it, as happens while file system
-// snapshots retain the deleted segments. Compaction would otherwise fill the drive with copies. The arguments are
-// the free space and compactor.written from before the last segment was compacted.
+// checkGain suspends compaction if compaction has been consuming space instead of freeing it. That happens while
+// file system snapshots retain the deleted segments, and continuing would fill the drive with copies. before and
+// written are the free space and the value of compactor.written from before the last segment was compacted.
 func (r *round) checkGain(before vfs.Space, written int64) error {
 	d, c := r.disk, &r.disk.compactor
 	for end := time.Now().Add(gainTime); ; {
@@ -201,9 +209,9 @@ func (r *round) checkGain(before vfs.Space, written int64) error {
 	return errNoGain
 }
 
-// yield pauses if clients have used the drive since the last check. The pauses limit compaction to 20% of the time
-// on a slow drive, and to 50% if the drive is fast or short of space. The caller must not have any chunk claimed
-// (locked in Disk.claimed), because a delete of that chunk would wait for the pause.
+// yield pauses if clients have used the drive since the last check. The pauses limit compaction to 50% of the time
+// on a drive that is fast or short of space, and to 20% on any other drive. The caller must not have any chunk
+// claimed (locked in Disk.claimed), because a delete of that chunk would wait for the pause.
 func (r *round) yield() error {
 	d, c := r.disk, &r.disk.compactor
 	worked := time.Since(r.resumed)

@@ -8,24 +8,29 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Compaction copies the live chunks out of a segment file so that the file can be deleted. A segment is compacted
-// once it is sparse, which means that a certain share (fraction) of it is dead: no longer used by any chunk.
-// Compaction then copies at most (1-share)/share bytes for each deleted byte. Lengths are in units of 4 KiB. See
-// "Compaction" in DESIGN.md.
+// This file selects the segments to compact. A segment is a file to which chunks are appended, and it is sealed
+// once it stops growing. Space in a segment is live if a chunk uses it, and dead otherwise. Compaction copies the
+// live chunks out of a sealed segment so that the file can be deleted. It works in passes called rounds.
+//
+// A segment is compacted once it is sparse, which means that at least a certain fraction of it is dead. That
+// threshold is called the share. Compaction therefore copies at most (1-share)/share bytes for each deleted byte.
+// Lengths are in units of 4 KiB. See "Compaction" in DESIGN.md.
 const (
-	// holesShare is the share on file systems where punching holes has already freed the dead space. There,
-	// compaction only reduces the number of segments and of tombstones (markers of deleted chunks).
+	// holesShare is the share on file systems where a delete has already freed the dead space, by punching a hole
+	// in the file. There, compaction only reduces the number of segments and of tombstones (markers of deleted
+	// chunks).
 	holesShare = 3.0 / 4
 	// On other file systems, the share is twice the fraction of the drive that is free, within these limits.
 	maxShare, minShare = 1.0 / 2, 1.0 / 16
 
-	// minDeadUnits is the least dead space that makes a segment sparse. Without it, a tiny segment could be sparse
-	// merely because of its header and interim footers.
+	// minDeadUnits is the least dead space that makes a segment sparse. A segment's own metadata counts as dead,
+	// so without this minimum a tiny segment could be sparse although nothing in it was deleted.
 	minDeadUnits = 16
-	// manyShort is the number of short segments at which they are merged. Short segments accumulate because each
-	// restart begins new segments.
+	// manyShort is how many short segments (see isShort) there must be before compaction merges them. Short
+	// segments accumulate because each restart begins new segments.
 	manyShort = 16
-	// maxRoundSegments is how many segments a round compacts. They share one scan of the index.
+	// maxRoundSegments limits how many segments a round compacts. A round scans the drive's in-memory index at
+	// most once to find the chunks of all its segments.
 	maxRoundSegments = 256
 )
 
@@ -41,18 +46,20 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 	return min(max(2*float64(free)/float64(space.Capacity), minShare), maxShare)
 }
 
-// copyUnits estimates how many units compacting s would copy: its live data, and the records (chunk headers and
-// last blocks) in other segments that reference that data and must be rewritten. The second term is capped at
-// twice the first. The caller holds d.mu.
+// copyUnits estimates how many units compacting s would copy. That is the live data of s plus
+// s.compaction.outside. A long chunk can span segments, and ends with a record that lists where its other blocks
+// are. Moving those blocks means rewriting the record, and outside is the size of such records in other segments.
+// The estimate caps outside at twice the live data. The caller holds Disk.mu.
 func (s *segment) copyUnits() int64 { return s.live + min(s.compaction.outside, 2*s.live) }
 
-// sparse reports whether a sealed (no longer growing) segment is worth compacting. The caller holds d.mu.
+// sparse reports whether a sealed segment has enough dead space to be compacted. The caller holds Disk.mu.
 func (s *segment) sparse(share float64) bool {
 	dead := int64(s.next) - s.copyUnits()
 	return dead >= minDeadUnits && float64(dead) >= share*float64(s.next)
 }
 
-// isShort reports whether a sealed segment is worth merging with others.
+// isShort reports whether a sealed segment has less than an eighth of the maximum length, and so is worth merging
+// with others.
 func (d *Disk) isShort(s *segment) bool { return s.next < d.segmentUnits/8 }
 
 // candidate is a segment to compact.
@@ -93,9 +100,10 @@ func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 	return found[:min(len(found), maxRoundSegments)], more || len(found) > maxRoundSegments
 }
 
-// retireIfSparse makes a lane, one of the store's append positions, stop appending to its current segment if much
-// of that segment is dead, and reports whether it did. The segment is then sealed, and can be compacted. On a
-// drive with few writes, the segment might otherwise never become full.
+// retireIfSparse makes the lane stop appending to its current segment if much of that segment is dead, and reports
+// whether it did. A lane is a stream of appends that fills one segment at a time. The retired segment is sealed,
+// and can then be compacted. On a drive with few writes, the segment could take indefinitely long to become full
+// and be sealed in the usual way.
 func (l *lane) retireIfSparse(share float64) (retired bool) {
 	d := l.disk
 	l.mu.Lock()
@@ -115,7 +123,8 @@ func (l *lane) retireIfSparse(share float64) (retired bool) {
 	return true
 }
 
-// noteDead adds extents that are no longer used to the dead counts of their segments, and schedules compaction.
+// noteDead adds extents (ranges within segments) that are no longer used to the dead counts of their segments, and
+// schedules compaction.
 func (d *Disk) noteDead(extents []extent) {
 	if len(extents) == 0 {
 		return

@@ -6,26 +6,29 @@ import (
 	"time"
 )
 
+// Chunks are appended to files called segments. Compaction copies the remaining chunks out of segments whose data
+// has mostly been deleted, so that those files can be deleted too. It works in rounds, each of which compacts a
+// limited number of segments. This file decides when a round runs. See "Compaction" in DESIGN.md.
+
 const (
 	// compactDelay is how long compaction waits after a delete, because more are likely to follow.
 	compactDelay = 5 * time.Second
-	// compactInterval replaces compactDelay on file systems where punching a hole already frees the space of a
-	// deleted chunk. It is also the delay after a round that left work unfinished. On file systems where holes do
-	// not free space, rounds repeat at this interval even without deletes, because less free space makes more
-	// segments worth compacting.
+	// compactInterval replaces compactDelay on file systems where a delete already frees the chunk's space, by
+	// punching a hole in the file. It is also the delay after a round that left work unfinished.
+	//
+	// On file systems where holes do not free space, rounds repeat at this interval even without deletes. The
+	// threshold for compacting a segment falls as the drive fills up, so new writes alone can create work.
 	compactInterval = time.Minute
-	// scanRest limits the cost of scanning the index: after a round, compaction rests for scanRest times as long
-	// as the round's scan took.
+	// scanRest limits the CPU cost of compaction. A round may scan the drive's in-memory index of chunks, and the
+	// next round then waits at least scanRest times as long as that scan took.
 	scanRest = 10
 )
 
-// compactor schedules compaction, which copies the live chunks out of mostly dead segment files so that those
-// files can be deleted. It runs one round at a time in the background; a round compacts a limited number of
-// segments. See "Compaction" in DESIGN.md.
+// compactor schedules compaction. It runs one round at a time in the background.
 type compactor struct {
 	running chan struct{} // semaphore that holds a value while a round runs
 
-	reading atomic.Bool  // a client has read since round.yield last checked
+	reading atomic.Bool  // a client has read from the drive since a round last checked whether to pause for clients
 	written atomic.Int64 // number of 4 KiB units that clients have appended
 	freed   atomic.Bool  // data was deleted that the file system may still count as used
 
@@ -37,15 +40,15 @@ type compactor struct {
 
 	// Guarded by running.
 	stale       []extent      // old locations of moved chunks, where no hole has been punched yet
-	loss        int64         // bytes of free space that compaction has cost; see round.checkGain
-	pause       time.Duration // length of the last pause that round.checkGain imposed
+	loss        int64         // bytes of free space that compaction has consumed and not regained; see round.checkGain
+	pause       time.Duration // how long compaction was last suspended because of such a loss; 0 once it frees space again
 	pausedUntil time.Time
 }
 
 // segmentCompaction is the compaction state of one segment. It is guarded by Disk.mu.
 type segmentCompaction struct {
-	dead    int64     // units that were deleted since the drive was opened
-	outside int64     // units in other segments that compacting this one must also rewrite; see copyUnits
+	dead    int64     // 4 KiB units that were deleted since the drive was opened
+	outside int64     // 4 KiB units in other segments that compacting this segment must also rewrite; see copyUnits
 	retry   time.Time // if a chunk could not be moved, the time of the next attempt; otherwise zero
 }
 
@@ -108,7 +111,7 @@ func (d *Disk) compactInBackground() {
 	c.timer = nil
 	resting := time.Now().Before(c.rested)
 	c.mu.Unlock()
-	if resting { // this round was scheduled before the previous round set c.rested
+	if resting { // this round was scheduled before the previous round set c.rested, so postpone it until then
 		d.compactIn(0)
 		return
 	}

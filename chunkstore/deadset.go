@@ -2,12 +2,15 @@ package chunkstore
 
 import "github.com/partstore/partstore/internal/vfs"
 
-// deadSet is the set of sequence numbers of deleted records. A record is a stored copy of a chunk, and it is
-// deleted by appending a tombstone with its sequence number to the tombstones file. The set is built from that
-// file when a drive is opened.
+// A record is one stored copy of a chunk. It is kept in a data file called a segment, and has a sequence number
+// that is unique within the drive. A record is deleted by appending a tombstone, an entry with that sequence
+// number, to the drive's tombstones file. The code below summarizes the tombstones file when a drive is opened.
+
+// deadSet is the set of sequence numbers of deleted records. The set is built from the tombstones file when a
+// drive is opened.
 //
-// It is a sparse bitmap in blocks of deadBlock bits. The records in one segment file have similar sequence
-// numbers, so few blocks are needed.
+// The set is a sparse bitmap in blocks of deadBlock bits. The tombstones file only needs entries for segments that
+// still exist, and the records in one segment have similar sequence numbers, so few blocks are needed.
 type deadSet map[uint64]*[deadBlock / 64]uint64
 
 const deadBlock = 1024
@@ -26,8 +29,9 @@ func (d deadSet) has(sequence uint64) bool {
 	return block != nil && block[sequence%deadBlock/64]>>(sequence%64)&1 == 1
 }
 
-// maxRewritten is the largest number of tombstones that opening a drive holds in memory in order to rewrite the
-// tombstones file. A longer file is kept as it is.
+// maxRewritten is the largest number of tombstones for which the tombstones file is rewritten, without its
+// obsolete entries, when a drive is opened. The rewrite holds all tombstones in memory, so a longer file is kept
+// as it is.
 const maxRewritten = 1 << 16
 
 // tombstoneSummary is the information from the tombstones file that is needed to open a drive.

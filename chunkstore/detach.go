@@ -6,22 +6,23 @@ var errDetached = fmt.Errorf("%w: it was closed", ErrUnavailable)
 
 // Detach is an alternative to Close for a store that may still be in use, or whose drive has failed. It returns
 // immediately and writes nothing, so the directory is left as it would be after a crash. Afterwards, Readers and
-// Writers fail with ErrUnavailable, and Fenced returns an error.
+// Writers fail with ErrUnavailable, and Fenced reports that the store accepts no writes.
 //
 // The returned channel is closed when all files are closed. If the drive hangs, that may never happen.
 func (d *Disk) Detach() <-chan struct{} {
-	// Refuse writes first, so that the errors caused by revoking file access are not reported as a drive failure.
+	// Refuse writes first. Revoke makes all further file operations fail, and those errors must not be reported as
+	// a drive failure.
 	d.fence.raise(errDetached)
 	d.stop()
 	return d.access.Revoke()
 }
 
-// Reading reports whether any Reader is open.
+// Reading reports whether any of the store's data files (segments) is being read, for example by an open Reader.
 func (d *Disk) Reading() bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, s := range d.segments {
-		if !s.mu.TryLock() { // the segment's file is probably being opened, which may hang
+		if !s.mu.TryLock() { // the lock's holder is probably opening the file for a read; do not wait, because that may hang
 			return true
 		}
 		readers := s.readers

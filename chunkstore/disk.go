@@ -19,6 +19,11 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// A store is the directory of one drive. Its chunks are appended to files called segments. Deleting a chunk
+// appends a marker, called a tombstone, to a separate file, and punches a hole in the segment. Compaction copies
+// the remaining chunks out of mostly empty segments, so that those files can be deleted. After a failed sync or a
+// similar I/O failure, a store fences itself: it permanently refuses writes, but still serves reads.
+
 // Names of the files in a store's directory. They are part of the on-disk format, which doc.go describes.
 const (
 	lockName       = "lock"
@@ -29,8 +34,8 @@ const (
 	probeName      = "probe" + tempSuffix
 )
 
-// Default and limits of DiskConfig.SegmentBytes. A segment is a file to which chunks are appended. minSegmentBytes
-// must be at least the longest single append (see maxRecordUnits).
+// Default and limits of DiskConfig.SegmentBytes. minSegmentBytes must be at least the length of the longest single
+// append (see maxRecordUnits).
 const (
 	defaultSegmentBytes = 256 << 20
 	minSegmentBytes     = 1 << 20
@@ -57,8 +62,9 @@ type DiskConfig struct {
 	Dir string
 
 	// ID is the ID of the store that is expected in Dir. OpenDisk returns ErrWrongStore if Dir holds another
-	// store, or if it holds none and Make is not set. If ID is zero, OpenDisk accepts any store, and creates one
-	// with a new ID if Dir is empty.
+	// store. It also returns ErrWrongStore if Dir holds no store, unless Make is set.
+	//
+	// If ID is zero, OpenDisk accepts any store, and creates a store with a new ID if Dir is empty.
 	ID layout.StoreID
 
 	// Make tells OpenDisk to create a store with the given ID if Dir is empty.
@@ -77,18 +83,20 @@ type DiskConfig struct {
 	// OpenSegments is how many segments are kept open for reading. Default 1024.
 	OpenSegments int
 
-	// Budget, if set, provides memory for two purposes. Concurrent writers to a slow drive each collect up to 8
-	// MiB before they write; without a Budget their chunks are interleaved on the drive and take more seeks to
-	// read. Writers whose data arrives slowly borrow their buffers from it; without a Budget that memory is
-	// unlimited.
+	// Budget, if set, lends memory to writers for two purposes:
+	//
+	//   - On a slow drive, each of several concurrent writers collects up to 8 MiB before it writes. Without a
+	//     Budget they do not collect, so their chunks are interleaved on the drive and take more seeks to read.
+	//   - A writer whose data arrives slowly must borrow the memory for its buffer, or else write the buffer out
+	//     early. Without a Budget every such writer keeps its buffer, so their total memory is unlimited.
 	Budget Budget
 
-	// Type says how to access the drive. Default: DriveAuto.
+	// Type says whether to treat the drive as fast (SSD) or slow (HDD). A slow drive gets longer writes, one at a
+	// time, and read-ahead, to avoid seeks. Default: DriveAuto, which decides by measuring how long syncs take.
 	Type DriveType
 
-	// OnFence, if set, is called once, with the reason, when the store fences itself, that is, permanently stops
-	// accepting writes after an I/O failure. It must not block. It is not called for a store that was already
-	// fenced when it was opened.
+	// OnFence, if set, is called once, with the reason, when the store fences itself after an I/O failure. It must
+	// not block. It is not called for a store that was already fenced when it was opened.
 	OnFence func(error)
 	// OnDamage, if set, is called with each chunk that compaction finds damaged. It must not block.
 	OnDamage func(layout.ChunkID)
@@ -138,9 +146,8 @@ func (c DiskConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Disk is a Store in a directory of a file system. It appends chunks to segment files, and keeps an index of the
-// chunks in memory. Deleting a chunk appends a tombstone to a separate file, and punches a hole in the segment.
-// Compaction copies the remaining chunks out of mostly empty segments. DESIGN.md explains the design.
+// Disk is a Store in a directory of a file system. It appends chunks to segments, and keeps an index of the chunks
+// in memory. DESIGN.md explains the design.
 type Disk struct {
 	cfg      DiskConfig
 	fs       vfs.FS
@@ -150,24 +157,24 @@ type Disk struct {
 	lock     io.Closer
 	can      capabilities
 	medium   medium
-	spills   chan struct{} // semaphore for slow writers that are writing out their buffers; see spill.go
-	borrowed atomic.Int64  // bytes that slow writers have borrowed from cfg.Budget
+	spills   chan struct{} // semaphore that limits how many writers write out a partly filled buffer at once; see spill.go
+	borrowed atomic.Int64  // bytes that writers whose data arrives slowly have borrowed from cfg.Budget
 
 	segmentUnits uint32        // maximum length of a segment's data, in 4 KiB units
-	sequence     atomic.Uint64 // the last sequence number that was assigned to a stored chunk
+	sequence     atomic.Uint64 // the last sequence number assigned; each stored copy of a chunk gets a new one
 	fence        fence
 	free         spaceCache
 
-	short, long      lane // append positions for chunks of up to 512 KiB, and for longer ones
+	short, long      lane // where chunks are appended: short for those of up to 512 KiB, long for the others
 	tombstoneFile    tombstoneFile
-	pruneChecked     atomic.Bool          // no segment has been removed since pruneTombstones last ran
-	tombstoneBatches batcher[[]tombstone] // batches deletes; its running lock guards tombstoneFile
+	pruneChecked     atomic.Bool          // pruneTombstones has checked for obsolete tombstones since the last segment was removed
+	tombstoneBatches batcher[[]tombstone] // lets concurrent deletes share one sync; tombstoneBatches.running guards tombstoneFile
 	files            openFiles
 	ahead            readAhead
 	taskQueue        taskQueue
-	moves            lane // append position for the chunks that compaction moves
+	moves            lane // where compaction appends the chunks that it moves
 	compactor        compactor
-	totalUnits       atomic.Int64 // total length of all segments, without their headers and footers
+	totalUnits       atomic.Int64 // total length of the data in all segments, including deleted chunks, in 4 KiB units
 	saver            indexSaver
 	closing          context.Context // cancelled when the store closes
 	stop             context.CancelFunc
@@ -176,18 +183,18 @@ type Disk struct {
 	index              index
 	segments           map[uint32]*segment
 	unusable           map[uint32]bool // segments that are too damaged to use; their files are left untouched
-	removing           map[uint32]bool // segments that were dropped, but whose files may still exist
+	removing           map[uint32]bool // segments that have left the segments map, but whose files may still exist
 	lastSegment        uint32
 	liveUnits          int64
-	claimed            map[layout.ChunkID]bool        // chunks that are being committed, moved or deleted
+	claimed            map[layout.ChunkID]bool        // chunks that a goroutine has locked in order to commit, move or delete them
 	unclaimed          *sync.Cond                     // broadcast when an ID is removed from claimed
-	deferredTombstones map[layout.ChunkID][]tombstone // not written yet; see deferTombstones
-	unpunched          []*segment                     // segments that await hole punching, oldest first
+	deferredTombstones map[layout.ChunkID][]tombstone // tombstones that could not be written and must be retried; see deferTombstones
+	unpunched          []*segment                     // segments in which holes have yet to be punched for deleted chunks, oldest first
 }
 
 // OpenDisk opens the store in cfg.Dir, or creates one if the directory is empty. Only one process at a time can
-// have a store open; others get vfs.ErrLocked. A store that is fenced (see Fenced) or on a read-only file system
-// opens, but serves only reads.
+// have a store open; others get vfs.ErrLocked. A store that is fenced or on a read-only file system opens, but
+// serves only reads.
 func OpenDisk(cfg DiskConfig) (_ *Disk, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -243,9 +250,12 @@ func (d *Disk) segmentsDir() string { return path.Join(d.cfg.Dir, segmentsName) 
 // every block, so it must be cheap.
 func (d *Disk) writable() error { return d.fence.Err() }
 
-// syncDir syncs a directory of the store, and fences the store (see Fenced) if the sync fails. If the store is
-// already fenced, syncDir fails without trying, because after a failed sync a later one can succeed although data
-// was lost. If the directory cannot even be opened, no sync was attempted, so the store is not fenced.
+// syncDir syncs a directory of the store, and fences the store if that fails. There are two exceptions: the
+// directory does not exist, or no file descriptor is available. No sync was attempted in those cases, so syncDir
+// only returns ErrUnavailable.
+//
+// If the store is already fenced, syncDir fails without trying, because after a failed sync a later one can
+// succeed although data was lost.
 func (d *Disk) syncDir(dir string) error {
 	if err := d.Fenced(); err != nil {
 		return err
@@ -271,7 +281,8 @@ func (d *Disk) Fenced() error { return d.fence.Err() }
 // files were removed.
 var ErrMissing = errors.New("is missing (is its drive mounted?)")
 
-// Missing returns ErrMissing if the store's identity file no longer exists, and otherwise nil.
+// Missing returns ErrMissing if the store's identity file, which holds its ID, no longer exists. Otherwise it
+// returns nil.
 func (d *Disk) Missing() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); errors.Is(err, fs.ErrNotExist) {
 		return ErrMissing
@@ -280,7 +291,7 @@ func (d *Disk) Missing() error {
 }
 
 // observe calls cfg.Observe for an operation that started at began and has just ended. It also tells compaction
-// about reads.
+// about reads, so that compaction can pause while clients use the drive.
 func (d *Disk) observe(do string, began time.Time) {
 	if do == "read" {
 		d.compactor.noteRead()
@@ -304,9 +315,9 @@ func (d *Disk) Usage() Usage {
 	return Usage{Chunks: d.index.count, LiveBytes: d.liveUnits * unitSize, Segments: len(d.segments)}
 }
 
-// Close writes the footers of the segments that were still growing, and releases the lock on the directory. It may
-// be called more than once. The caller must first close all Readers and stop using all Writers, except that
-// Writer.Abort may still be called.
+// Close ends each segment that was still being appended to with a footer, a list of its chunks that speeds up the
+// next OpenDisk. It then releases the lock on the directory. Close may be called more than once. The caller must
+// first close all Readers and stop using all Writers, except that Writer.Abort may still be called.
 func (d *Disk) Close() error {
 	d.stop()
 	if d.lock == nil {

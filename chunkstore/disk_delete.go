@@ -11,18 +11,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Delete implements Store. It syncs a tombstone, an entry in the tombstones file that marks the chunk's record
-// (its stored copy in a segment file) as deleted. It then removes the chunk from the index and frees its space.
-// See "Deleting" in DESIGN.md.
+// Chunks are stored in files called segments. Each chunk has one record, which holds its last blocks and its
+// header. Any earlier blocks are stored in groups of eight, called pieces. A chunk is deleted by appending a
+// tombstone, an entry that marks its record as deleted, to the drive's tombstones file. The chunk's space is then
+// freed by punching holes in its segments.
+
+// Delete implements Store. It writes and syncs a tombstone for the chunk's record. It then removes the chunk from
+// the in-memory index and frees its space. See "Deleting" in DESIGN.md.
 func (d *Disk) Delete(ctx context.Context, id layout.ChunkID) error {
 	return d.DeleteAll(ctx, []layout.ChunkID{id})[0]
 }
 
 // DeleteAll deletes several chunks, and returns for each of them the error that Delete would return. Up to 512
-// chunks share one sync. If there are many chunks, the space of the small ones is freed in the background, shortly
-// after the call returns.
+// chunks share one sync. If there are many chunks, some of their space is freed in the background, shortly after
+// the call returns.
 func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
-	// Chunks are claimed (see claimExisting) in the order of their IDs, so that two calls cannot deadlock.
+	// Chunks are locked (see claimExisting) in the order of their IDs, so that two calls cannot deadlock.
 	sorted := slices.Compact(slices.SortedFunc(slices.Values(ids), layout.ChunkID.Compare))
 	failed := map[layout.ChunkID]error{}
 	for batch := range slices.Chunk(sorted, maxDeletes) {
@@ -59,8 +63,8 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 		defer d.unclaim(id)
 		entries, dead = append(entries, e), append(dead, tombstone{id, e.at.segment, e.sequence})
 	}
-	// If the space reserved for tombstones is nearly used up, a smaller batch may still fit. Deleting that batch
-	// frees space for the rest.
+	// On a full drive, the space reserved for tombstones may be too small for the whole batch. Halve the batch
+	// until it fits. Deleting those chunks frees space for the tombstones of the rest.
 	for size := len(dead); len(dead) > 0; size = min(size, len(dead)) {
 		err := d.addTombstones(dead[:size]...)
 		switch {
@@ -104,8 +108,8 @@ func (d *Disk) exists(number uint32) bool {
 	return d.segments[number] != nil || d.unusable[number] || d.removing[number]
 }
 
-// claim claims the ID of a new chunk that is about to be committed. It returns ErrExists if the chunk exists or
-// its ID is already claimed.
+// claim claims (locks) the ID of a new chunk that is about to be committed. It returns ErrExists if the chunk
+// exists or its ID is already claimed.
 func (d *Disk) claim(id layout.ChunkID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -123,7 +127,7 @@ func (d *Disk) unclaim(id layout.ChunkID) {
 	d.unclaimed.Broadcast()
 }
 
-// removeDeleted removes chunks whose tombstones are durable from the index, and frees their space.
+// removeDeleted removes chunks from the in-memory index, and frees their space. Their tombstones must be durable.
 func (d *Disk) removeDeleted(entries ...entry) {
 	var pieces []place
 	var emptied []*segment
@@ -136,8 +140,9 @@ func (d *Disk) removeDeleted(entries ...entry) {
 	d.freeRecords(entries, pieces, emptied)
 }
 
-// freeRecords frees the space of records and of their pieces (the earlier blocks of long chunks), and deletes the
-// segments in emptied. The records must have durable tombstones and must no longer be in the index.
+// freeRecords frees the space of the records in entries and of their chunks' pieces. It also deletes the segments
+// in emptied, which hold no chunks any more. The records must have durable tombstones and must no longer be in the
+// index.
 func (d *Disk) freeRecords(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)
@@ -150,8 +155,8 @@ func (d *Disk) freeRecords(entries []entry, pieces []place, emptied []*segment) 
 	d.punchAll(pieces, pieceUnits)
 }
 
-// writeTombstones appends tombstones to the tombstones file and syncs it. It first prunes the file if necessary;
-// with an empty list, that is all it does.
+// writeTombstones appends tombstones to the tombstones file and syncs the file. It first calls pruneTombstones, so
+// passing an empty list only prunes the file.
 func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	if err := d.Fenced(); err != nil {
 		return err
@@ -168,8 +173,9 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 	return nil
 }
 
-// writeOrSyncError converts an error from writing or syncing tombstones or a footer to one of the
-// errors of the Store interface. It stops all writes to the store if data may have been lost.
+// writeOrSyncError takes an error from writing or syncing the tombstones file or a segment's footer (its list of
+// records), and converts it to one of the errors of the Store interface. It permanently stops all writes to the
+// store if data may have been lost.
 func (d *Disk) writeOrSyncError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.repeatableSyncError(err)
@@ -177,9 +183,9 @@ func (d *Disk) writeOrSyncError(err error) error {
 	return d.writeError(err)
 }
 
-// pruneTombstones rewrites the tombstones file without the tombstones of deleted segments, once those make up at
-// least half of the file. It first syncs the segment directory, so that a crash cannot bring back a segment whose
-// tombstones are gone.
+// pruneTombstones rewrites the tombstones file without the tombstones of deleted segments, once there are at least
+// minObsolete of those and they make up at least half of the file. It first syncs the segment directory, so that a
+// crash cannot bring back a segment whose tombstones are gone.
 func (d *Disk) pruneTombstones() error {
 	if d.pruneChecked.Swap(true) {
 		return nil
@@ -198,7 +204,7 @@ func (d *Disk) pruneTombstones() error {
 		return nil
 	}
 	if space, err := d.fs.Space(d.cfg.Dir); err == nil && space.Free < 2*int64(total-obsolete)*tombstoneSize {
-		return nil // there is no space for a second file now; a later call tries again
+		return nil // there is no space for the rewritten file; this is checked again after the next segment is deleted
 	}
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
@@ -213,16 +219,16 @@ func (d *Disk) pruneTombstones() error {
 	return err
 }
 
-// drop deletes a segment that has no live chunks. The directory is not synced, so a crash may bring the file back.
-// The segment's tombstones are therefore kept until pruneTombstones has synced the directory.
+// drop deletes a segment that holds no chunks any more. The directory is not synced, so a crash may bring the file
+// back. The segment's tombstones are therefore kept until pruneTombstones has synced the directory.
 func (d *Disk) drop(s *segment) {
 	d.mu.Lock()
 	delete(d.segments, s.number)
 	d.removing[s.number] = true
 	d.mu.Unlock()
 	if s.inUse() {
-		// Open the file before it is removed, for readers of chunks that compaction has moved. If this fails,
-		// their reads report the error.
+		// Compaction may have moved the chunks to another segment while readers are still using this one. Open the
+		// file before it is removed, so that they can finish. If opening fails, their reads report the error.
 		_, _ = s.file()
 	}
 	s.remove()
@@ -246,9 +252,9 @@ func (d *Disk) drop(s *segment) {
 	d.compactor.freed.Store(true)
 }
 
-// notFoundError returns the error for a chunk that is not in the index. That is ErrNotFound, unless the store's
-// identity file cannot be found either. The drive may then be disconnected, so the error is ErrUnavailable, which
-// makes no statement about the chunk.
+// notFoundError returns the error for a chunk that is not in the index. Normally that is ErrNotFound. But if the
+// file that holds the store's ID is inaccessible too, the drive may be disconnected. The error is then
+// ErrUnavailable, which does not say whether the chunk exists.
 func (d *Disk) notFoundError() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

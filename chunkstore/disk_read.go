@@ -12,20 +12,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// Chunks are stored in files called segments, and an in-memory index says where each chunk is. Each block is
+// stored as a frame: the payload followed by a checksum. A chunk consists of any number of pieces, of eight frames
+// each, and one record. The record holds the last frames, a table of the positions of the pieces, the chunk's
+// label (opaque metadata from the writer) and a header. doc.go describes the format.
+
 // chunk is a reader's handle on a committed chunk. Until release is called, the data stays readable at the
-// locations in the handle, even if compaction moves the chunk. Only deleting or replacing the chunk frees the data
-// earlier.
-//
-// A chunk is stored in segment files as pieces of eight blocks, followed by a record with the last blocks, a table
-// of the pieces, the label and a header. Each block is stored as a frame, which is the payload and a checksum.
-// doc.go has the format.
+// locations in the handle, even if compaction moves the chunk to other segments. Only deleting or replacing the
+// chunk frees the data earlier.
 type chunk struct {
 	entry
 	table    []place
-	segments []*segment // the acquired segments that hold the chunk; lost segments are omitted
+	segments []*segment // the segments that hold the chunk, except any whose file is missing or unusable
 }
 
-// acquire looks up a chunk and acquires its segments. The caller must release the chunk.
+// acquire looks up a chunk and registers a reader with each of its segments, which keeps those files readable. The
+// caller must release the chunk.
 func (d *Disk) acquire(id layout.ChunkID) (chunk, error) {
 	d.mu.RLock()
 	e, found := d.index.find(id)
@@ -76,9 +78,9 @@ func (c *chunk) release() {
 	c.segments = nil
 }
 
-// explainReadError returns the error to report for a failed read of e. If the chunk was deleted or replaced during
-// the read, err is misleading, and explainReadError returns an error that says what happened. Otherwise it returns
-// err.
+// explainReadError returns the error to report after a read of the chunk e has failed with err. If the chunk was
+// deleted or replaced during the read, err is misleading, so the result is an error that says what happened. In
+// all other cases the result is err.
 func (d *Disk) explainReadError(e entry, err error) error {
 	d.mu.RLock()
 	now, found := d.index.find(e.id)
@@ -118,8 +120,8 @@ func (d *Disk) stat(ctx context.Context, id layout.ChunkID) (Info, error) {
 }
 
 // label reads and verifies the table, label and header at the end of the record, and returns the label. The index
-// already has the table and the header, but their copies on the drive are verified too, because opening the drive
-// may depend on them.
+// already has the table and the header. Their copies on the drive are verified anyway, because the index may have
+// to be rebuilt from them when the drive is next opened.
 func (c *chunk) label() ([]byte, error) {
 	table, label, err := c.readTail()
 	if err == nil && !slices.Equal(table, c.table) {
@@ -151,7 +153,7 @@ func (c *chunk) readTail() (table []place, label []byte, err error) {
 	return c.parseTail(b)
 }
 
-// Open implements Store. It waits for no read from the drive, because the index has the locations of the blocks.
+// Open implements Store. It does not wait for the drive, because the index has the locations of the blocks.
 func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("open chunk %s: %w", id, err)
@@ -185,7 +187,7 @@ type diskReader struct {
 	seal      Seal
 	next, end int64
 	closed    bool
-	windowed  bool  // the reader requests data ahead of time; see readahead.go
+	windowed  bool  // the reader asks the kernel to read its blocks ahead of time; see readahead.go
 	requested int64 // the first block that has not been read ahead
 }
 
@@ -256,7 +258,7 @@ func (r *diskReader) NextFrame(buf []byte) (int, error) {
 	})
 }
 
-// read locates the next block, calls block to read and verify it, and advances the reader.
+// read locates the next block, calls the function block to read and verify it, and advances the reader.
 func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, error)) (int, error) {
 	if r.closed {
 		return 0, fmt.Errorf("read chunk %s: %w", r.chunk.id, fs.ErrClosed)

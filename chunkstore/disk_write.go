@@ -12,8 +12,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Create implements Store. It writes nothing to the drive. The Writer buffers blocks until it has a full piece
-// (eight blocks), until it is found to be slow (see spill.go), or until the chunk is committed.
+// Chunks are appended to files called segments. Each block is stored as a frame: the payload followed by a
+// checksum. A chunk consists of any number of pieces, of eight frames each, and one record. The record holds the
+// last frames, a table of the positions of the pieces, the chunk's label (opaque metadata from the caller) and a
+// header. The chunk exists once its pieces and its record are durable. doc.go describes the format.
+
+// Create implements Store. It writes nothing to the drive. The Writer buffers blocks until it has a full piece or
+// the chunk is committed. If the blocks arrive slowly, it may write them earlier to save memory (see spill.go).
 func (d *Disk) Create(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && d.has(id) {
@@ -33,7 +38,7 @@ func (d *Disk) newWriter(ctx context.Context, id layout.ChunkID, label []byte) *
 }
 
 // admit returns an error if a new chunk with this label could not be committed, for example because the drive is
-// full, or is fenced after a failed sync.
+// full or has stopped accepting writes after a failed sync.
 func (d *Disk) admit(ctx context.Context, label []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -60,9 +65,8 @@ func (d *Disk) has(id layout.ChunkID) bool {
 	return found
 }
 
-// diskWriter writes one chunk. It collects frames (blocks with their checksums) in a staging buffer, and passes
-// each full piece to a pieceWriter. Commit writes the remaining frames, the label and a header as the chunk's
-// record. The chunk exists once that record is durable.
+// diskWriter writes one chunk. It collects frames in a staging buffer, and passes each full piece to a
+// pieceWriter. Commit writes the remaining frames as part of the chunk's record.
 type diskWriter struct {
 	disk  *Disk
 	ctx   context.Context // limits the lifetime of the writer; see Store.Create
@@ -71,13 +75,13 @@ type diskWriter struct {
 	seal  Seal
 	seq   Sequence
 
-	mu      sync.Mutex // guards the fields below, which checkSlow accesses from a timer
+	mu      sync.Mutex // guards the fields below, which checkSlow in spill.go accesses from a timer
 	spill   spill
 	staging *staging // nil once the writer has ended
-	filled  int      // number of bytes in staging
+	filled  int      // number of bytes of staging that are in use
 	pieces  pieceWriter
-	moving  bool       // the chunk replaces an existing one, which replaceWriter.Commit claims
-	emptied []*segment // segments that the replacement left without live data
+	moving  bool       // the chunk replaces an existing one; replaceWriter.Commit, not this writer, then locks the chunk's ID
+	emptied []*segment // segments that hold no chunks any more after the replacement
 	err     error      // the first error, which all later calls return
 }
 
@@ -182,9 +186,12 @@ func (w *diskWriter) flush() (err error) {
 	return err
 }
 
-// QueueMoved returns when the drive last finished a write that this writer may have been queued behind. Such
-// queues exist for long chunks on a slow drive (lane.takeTurn), and for slow writers on any drive (spill.go).
-// Callers use the time to tell a busy drive from a hung one. It is safe for concurrent use.
+// QueueMoved returns when the drive last finished a write that this writer may have been queued behind, or the
+// zero time if there was none. Callers use the time to tell a busy drive from a hung one. QueueMoved is safe for
+// concurrent use.
+//
+// Writers queue in two cases. On a slow drive, the writers of chunks that have pieces take turns (see
+// lane.takeTurn). On any drive, only a few writers at a time may write out a partly filled buffer (see spill.go).
 func (w *diskWriter) QueueMoved() time.Time {
 	if at := w.disk.long.turned.Load(); at != nil {
 		return *at
@@ -224,8 +231,8 @@ func (w *diskWriter) Commit() error {
 	return nil
 }
 
-// record returns the chunk's record, which uses the staging buffer. Its table, label and header are encoded later,
-// once its position is known.
+// record returns the chunk's record, which uses the staging buffer. The record's table, label and header are
+// encoded later, once its position in a segment is known.
 func (w *diskWriter) record() *record {
 	h := header{id: w.id, labelSize: len(w.label), pieces: w.pieces.count, size: w.seq.Size}
 	size := int(h.units()) * unitSize

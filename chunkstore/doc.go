@@ -2,9 +2,9 @@
 // (Memory) or, through package node/peer, on another node.
 //
 // Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss, and uncommitted
-// chunks are gone when the store is reopened. A chunk that a read or a listing returns is durable too: a writable
-// store that finds unsynced chunks when it opens syncs them first. Every read verifies the checksum of each block,
-// so it returns the correct bytes or an error that wraps ErrCorrupt, never a premature EOF.
+// chunks are gone when the store is reopened. A chunk that a read or a listing returns is durable too: when a
+// writable store opens, it syncs any unsynced chunks before it serves them. Every read verifies the checksum of
+// each block, so it returns the correct bytes or an error that wraps ErrCorrupt, never a premature EOF.
 //
 // The first failed sync fences a Disk: it refuses writes permanently, even after a restart, and
 // continues to serve reads. fence.go explains why.
@@ -13,15 +13,19 @@
 // A store is what the manual calls a drive. The rest of this comment specifies the on-disk
 // format; DESIGN.md gives the reasons for it.
 //
+// Chunks are appended to files called segments. Each chunk has one record, which holds its last blocks and its
+// metadata. Any earlier blocks are stored in groups of eight, called pieces. A footer lists the records of a
+// segment, and a tombstone marks a record as deleted. An open store keeps an index of all its chunks in memory.
+//
 // # Directory of a store, format 2
 //
 //	lock                      held while a process has the store open
 //	store                     identity file
 //	fenced                    only in a fenced store: the reason, as text
-//	segments/NNNNNNNN.segment chunks; the number in hexadecimal
-//	tombstones                deleted records
+//	segments/NNNNNNNN.segment chunks; NNNNNNNN is the segment's number in hexadecimal
+//	tombstones                the list of deleted records
 //	spare                     only on Btrfs and ZFS: random bytes, deleted when space runs out
-//	index                     a cache of the footers; may be deleted
+//	index                     a saved copy of the index, to speed up opening; may be deleted
 //
 // # Identity file, format 2
 //
@@ -57,7 +61,7 @@
 //	         40      20    zero
 //	         60      4     CRC-32C of bytes 0-59
 //
-// The first unit begins and ends with a copy of the header.
+// The segment header is stored twice: at the start and at the end of the first unit.
 //
 // # Chunk
 //
@@ -93,13 +97,14 @@
 // Numbers are little-endian. A CRC in a piece or record is the CRC-32C of the attempt ID, the
 // chunk index, an 8-byte number and the protected bytes. The number is the block number, -1 for
 // the label and -2 for the table. A block from another chunk or position therefore fails its
-// checksum. So does a header from another position or from a deleted segment, because each
-// segment has a random salt.
+// checksum. A header from another position or from a deleted segment fails too, because its
+// checksum covers the record's position and the segment's random salt.
 //
 // # Footer
 //
-// A full segment is sealed with an index of its records. The index only speeds up opening: a
-// segment without a valid footer is scanned, and incomplete records are ignored.
+// A segment that has stopped growing is sealed with a footer, which has one item for each record.
+// The footer only speeds up opening: a segment without a valid footer is scanned, and incomplete
+// records are ignored.
 //
 //	+------+-   -+------+-------+------------+
 //	| item | ... | item | zeros | end (64 B) |
@@ -126,10 +131,11 @@
 //	         24      36    zero
 //	         60      4     CRC-32C of salt, unit, and bytes 0-59
 //
-// A growing segment gets an interim footer after about every 16 MiB. It indexes the records
-// since the previous one, all of which were durable before it was written, so only the end of the
-// segment is read after a crash. Its end has the magic "PSSI" and, at offset 24, the first unit
-// that it covers (4 bytes). Releases that do not know interim footers read the whole segment.
+// A growing segment gets an interim footer after about every 16 MiB. An interim footer lists the
+// records since the previous one. Those records were durable before the footer was written, so after
+// a crash only the data after the last interim footer has to be scanned. The "end" structure of an
+// interim footer has the magic "PSSI" and, at offset 24, the first unit that the footer covers
+// (4 bytes). Releases that do not know interim footers read the whole segment.
 //
 // # Tombstones
 //
@@ -147,9 +153,10 @@
 //
 // # Index file, format 1
 //
-// It consists of a header, the pages of the in-memory index in the order of their chunk IDs, an
+// The file consists of a header, the pages of the in-memory index in the order of their chunk IDs, an
 // empty page (98 zero bytes), the number of segments (4 bytes), the segments in ascending order,
-// and the CRC-32C of all the preceding bytes.
+// and the CRC-32C of all the preceding bytes. A page has one row for each of its chunks, and stores
+// each value as its difference from the base value of its column.
 //
 //	header   size  field
 //	         4     magic "PSIX"
@@ -168,7 +175,7 @@
 //	         8     salt
 //	         8     number of tombstones
 //	         24    size, modification time and allocated bytes of the file
-//	         8     live units
+//	         8     number of units that undeleted chunks occupy
 //
 // # Damage
 //
@@ -178,8 +185,8 @@
 //
 // # Write order
 //
-// A segment's header and directory entry are durable before anything else is written to it. A chunk
-// becomes visible after the segments with its pieces and its record are synced. It is deleted when
-// its tombstone is synced, and only then is its space freed. testdata/writeorder.golden records the
-// order of operations.
+// A segment's header and directory entry are durable before any chunk is written to the segment.
+// A chunk becomes visible after the segments that hold its pieces and its record are synced. A chunk
+// is deleted when its tombstone is synced, and only then is its space freed.
+// testdata/writeorder.golden records the order of operations.
 package chunkstore

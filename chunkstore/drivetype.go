@@ -8,14 +8,14 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// DriveType says how a drive is accessed.
+// DriveType says whether a drive is treated as fast or slow. It selects the pattern of I/O that suits the drive.
 type DriveType string
 
 // The drive types. An empty DriveType means DriveAuto.
 const (
-	DriveAuto DriveType = "auto" // chosen by measuring how long syncs take
-	DriveSSD  DriveType = "ssd"  // concurrent writes, and no waiting for a shared sync
-	DriveHDD  DriveType = "hdd"  // long writes and reads, one at a time
+	DriveAuto DriveType = "auto" // fast or slow, chosen by measuring how long syncs take
+	DriveSSD  DriveType = "ssd"  // fast: writes run concurrently, and a sync is not delayed so that more chunks can share it
+	DriveHDD  DriveType = "hdd"  // slow: writes and reads are long and take turns, to avoid seeks
 )
 
 // Valid reports whether t is a known type.
@@ -26,10 +26,10 @@ const (
 	// least reviewSyncs syncs have been measured.
 	reviewTime, reviewSyncs = 30 * time.Second, 16
 
-	// diskUnitTime is how long a fast spinning drive takes to write a 4 KiB unit, at 250 MB/s.
+	// diskUnitTime is how long a good spinning drive takes to write a unit (4 KiB), at 250 MB/s.
 	diskUnitTime = 16 * time.Microsecond
-	// If a write of at least rateUnits is measured to be faster than that, the measured rate is used as the
-	// estimate for rateLifetime.
+	// If a write of at least rateUnits takes less time per unit than the current estimate, the measured time
+	// replaces the estimate for rateLifetime. After that, the estimate returns to diskUnitTime.
 	rateLifetime = time.Minute
 	rateUnits    = 4 << 20 / unitSize
 )
@@ -40,7 +40,8 @@ type medium struct {
 	current atomic.Uint32 // a vfs.Medium
 
 	mu sync.Mutex
-	// the measurement when the drive was opened; Fast if the type is configured, which disables reclassification
+	// measured is the classification that was measured when the drive was opened. If it is Fast, the drive is
+	// never classified again. It is also Fast if the configured type is not DriveAuto.
 	measured    vfs.Medium
 	since       time.Time
 	syncs, fast int
@@ -64,8 +65,8 @@ func (m *medium) open(t DriveType, measured vfs.Medium) {
 }
 
 // noteSync records the duration of a sync, and reports whether the drive's classification has changed. A drive
-// becomes fast if most of its syncs are fast. It becomes slow again only if none are fast, because a busy SSD has
-// many slow syncs too.
+// becomes fast if most of its syncs since the last review were fast. It becomes slow again only if none of them
+// were fast, because a busy SSD has many slow syncs too.
 func (m *medium) noteSync(took time.Duration) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -85,8 +86,9 @@ func (m *medium) noteSync(took time.Duration) (changed bool) {
 	return m.current.Swap(uint32(next)) != uint32(next)
 }
 
-// noteDurable records that writing and syncing units took the given time. This is a lower bound on the drive's
-// speed, so it can only raise the estimated rate.
+// noteDurable records that writing and syncing the given number of units took the given time. The drive may have
+// been idle for some of that time, so its real speed may be higher. The measurement is therefore used only to
+// raise the estimated rate, never to lower it.
 func (m *medium) noteDurable(units int64, took time.Duration) {
 	if units < rateUnits || took <= 0 {
 		return

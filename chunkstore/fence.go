@@ -12,10 +12,13 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// maxReasonSize limits the text in the marker file of a fenced store, in bytes.
+// A store is fenced after an I/O failure that may have lost data. A fenced store permanently refuses writes, but
+// still serves reads. A marker file in its directory holds the reason, and keeps the store fenced across restarts.
+
+// maxReasonSize limits the text in the marker file, in bytes.
 const maxReasonSize = 1024
 
-// fence records that a store is fenced, which means that it permanently refuses writes, and the reason.
+// fence records whether a store is fenced, and why.
 type fence struct{ reason atomic.Pointer[error] }
 
 // Err returns the reason why the store is fenced, or nil if it is not.
@@ -31,8 +34,8 @@ func (f *fence) raise(reason error) (first bool) {
 	return f.reason.CompareAndSwap(nil, &reason)
 }
 
-// raiseFence permanently stops all writes, records that in a marker file, and calls OnFence. It returns the reason
-// why the store is fenced.
+// raiseFence fences the store, writes the marker file, and calls DiskConfig.OnFence. If the store is already
+// fenced, it does none of that. It returns the reason why the store is fenced.
 //
 // After a failed sync it is unknown which data reached the drive. The kernel may mark the lost pages clean, so a
 // repeated sync would report success without writing them. A single failure must therefore stop all writes.
@@ -52,10 +55,12 @@ func (d *Disk) raiseFence(cause error) error {
 	return reason
 }
 
-// repeatableSyncError handles a failed sync of data that nothing depends on yet, and that will be written again
-// before anything does. It fences the store, with one exception: network and copy-on-write file systems may first
-// report that they are full during a sync, which results in ErrFull. On other file systems, that error comes from
-// a thinly provisioned device that has lost writes.
+// repeatableSyncError handles a failed sync of data whose loss is harmless, because the data will be written and
+// synced again before anything depends on it. An example is the header of a new file.
+//
+// It fences the store, with one exception. Network and copy-on-write file systems may not notice that they are
+// full until a sync, so there a "no space" error only results in ErrFull. On other file systems, "no space" from a
+// sync means that a thinly provisioned device has lost writes, so the store is fenced.
 func (d *Disk) repeatableSyncError(err error) error {
 	if d.can.fullAtSync && vfs.IsFull(err) {
 		return d.writeError(err)

@@ -8,10 +8,14 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A footer is an index of the records (one for each chunk) in a segment file, so that opening a store does not
-// have to read the whole segment. A full segment ends with a final footer. A growing segment contains interim
-// footers, each of which lists the records since the previous one. A footer consists of a body, with one item for
-// each record, and a fixed-size end. Positions and lengths are in units of 4 KiB.
+// Chunks are appended to files called segments. Each chunk has one record, which holds its last blocks and its
+// header. Any earlier blocks are stored in groups of eight, called pieces, and the record has a table of their
+// positions.
+//
+// A footer lists the records in a segment, so that opening a store does not have to read the whole segment. A
+// segment that has stopped growing ends with a final footer. While a segment grows, it gets interim footers, each
+// of which lists the records since the previous one. A footer consists of a body, with one item for each record,
+// and a fixed-size trailer called its end. Positions and lengths are in units of 4 KiB.
 //
 // These constants are part of the on-disk format, which doc.go describes.
 const (
@@ -20,8 +24,8 @@ const (
 	footerItemSize = 44 // excluding the item's table of piece positions
 )
 
-// foundChunk is a chunk as a footer or a record header describes it: its index entry and the positions of its
-// pieces.
+// foundChunk is a chunk as a footer or a record describes it: the record's header and position (entry), and the
+// positions of the chunk's pieces (table).
 type foundChunk struct {
 	entry
 	table []place

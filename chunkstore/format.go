@@ -9,9 +9,11 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A chunk is stored in segment files as zero or more pieces of pieceBlocks frames each, followed by one record. A
-// frame is a block of payload and its checksum. The record holds the remaining frames and a tail, which consists
-// of a table of the pieces' positions, the chunk's label and a header. doc.go has diagrams.
+// Chunks are appended to files called segments, in which positions and lengths are counted in units of 4 KiB. Each
+// block of a chunk is stored as a frame: the payload followed by a checksum. A chunk is stored as zero or more
+// pieces of pieceBlocks frames each, followed by one record. The record holds the remaining frames and a tail. The
+// tail consists of a table of the pieces' positions, the chunk's label (opaque metadata from the caller) and a
+// header. doc.go has diagrams.
 //
 // These constants are part of the on-disk format and must not change. A new format needs a new version number.
 const (
@@ -69,9 +71,9 @@ func (h header) valid() bool {
 		h.rest() >= 0 && h.rest() <= pieceBlocks*layout.BlockSize && (h.rest() > 0 || h.pieces == 0)
 }
 
-// encode writes the header to b, for a record that starts at unit in a segment with the given random salt. The
-// checksum covers the unit and the salt. A copy of the header at another position, or stale data from a deleted
-// segment, therefore fails verification.
+// encode writes the header to b, for a record that starts at the given unit. salt is a random value that
+// identifies the record's segment. The checksum covers the unit and the salt. A copy of the header at another
+// position, or stale data from a deleted segment, therefore fails verification.
 func (h header) encode(b []byte, salt uint64, unit uint32) {
 	clear(b[:headerSize])
 	copy(b, headerMagic)

@@ -63,7 +63,7 @@ func (i identity) check(cfg DiskConfig) error {
 	return nil
 }
 
-// loadIdentity reads and checks the identity file. If there is none, it tries to create a new store.
+// loadIdentity reads and checks the identity file. If the file does not exist, it tries to create a new store.
 func loadIdentity(cfg DiskConfig) (identity, error) {
 	b, err := readSmall(cfg.FS, path.Join(cfg.Dir, identityName), identitySize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -90,9 +90,9 @@ func Identify(fsys vfs.FS, dir string) (layout.StoreID, layout.ClusterID, error)
 	return id.store, id.cluster, err
 }
 
-// Relabel changes the cluster ID of the store in dir, which must not be open. The old ID is from and the new ID is
-// to. The store keeps its own ID and its chunks. A store that already has the new cluster ID is left unchanged,
-// and a store of any other cluster causes ErrWrongStore.
+// Relabel moves the store in dir from the cluster from to the cluster to, by changing the cluster ID in its
+// identity file. The store must not be open. It keeps its own ID and its chunks. A store that already has the new
+// cluster ID is left unchanged, and a store of any other cluster causes ErrWrongStore.
 //
 // The change is durable when Relabel returns. After a crash during the call, the store has either the old or the
 // new cluster ID.

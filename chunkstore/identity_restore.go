@@ -10,9 +10,13 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// LostIdentity recovers the ID of the store in dir from the headers of its segment files, if the store's identity
-// file is missing or fails its checksum. It returns zero if the identity file is intact, if no segment header is
-// intact, or if the headers disagree.
+// This file repairs a store (the directory of one drive) that has lost its identity file or its segment directory.
+// The identity file holds the IDs of the store and its cluster. Segments are the files that hold the chunks, and
+// the header of each segment repeats the store's ID.
+
+// LostIdentity returns the ID of the store in dir if the store's identity file is missing or damaged. It reads the
+// ID from the segment headers. It returns zero if the identity file is intact, if no segment header is intact, or
+// if the headers disagree.
 func LostIdentity(fsys vfs.FS, dir string) (layout.StoreID, error) {
 	b, err := readSmall(fsys, path.Join(dir, identityName), identitySize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

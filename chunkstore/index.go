@@ -6,16 +6,19 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// entry is the index entry of a chunk. It holds the header and the position of the chunk's record, which is the
-// last part of the chunk on the drive (see doc.go).
+// On a drive, a chunk consists of any number of pieces, which are groups of eight blocks, and one record. The
+// record holds the chunk's last blocks and a header with the chunk's ID and size; it is unrelated to the part
+// records of the registry. doc.go describes the format.
+
+// entry is what the index stores about a chunk: the header of the chunk's record, and the record's position.
 type entry struct {
 	header
 	at place // where the record begins
 }
 
 // index is the in-memory index of a drive's committed chunks, sorted by ID. It is a list of compressed pages
-// (indexpage.go), in which each chunk is one row (indexrow.go). It is not safe for concurrent use; Disk.mu guards
-// it.
+// (indexpage.go). Each chunk is one row of a page, and the row's key is the chunk ID (indexrow.go). An index is
+// not safe for concurrent use; Disk.mu guards it.
 type index struct {
 	pages   []*page
 	count   int
@@ -49,8 +52,8 @@ func (x *index) find(id layout.ChunkID) (entry, bool) {
 	return r.entry(), true
 }
 
-// table returns the positions of the pieces of a chunk, which hold the blocks that are not in its record. It
-// returns nil if the chunk has no pieces, or if e is no longer the chunk's current entry.
+// table returns the positions of a chunk's pieces. It returns nil if the chunk has no pieces, or if the chunk has
+// been deleted, moved or replaced since e was looked up.
 func (x *index) table(e entry) []place {
 	if e.pieces == 0 {
 		return nil
@@ -64,7 +67,8 @@ func (x *index) table(e entry) []place {
 	return tableOf(e, x.pages[n].tables[from:to])
 }
 
-// put adds a chunk, replacing any entry with the same ID. e.header must be valid.
+// put adds a chunk, replacing any entry with the same ID. table has the positions of the chunk's pieces. e.header
+// must be valid.
 func (x *index) put(e entry, table []place) {
 	r := rowOf(e, table)
 	n, i, found := x.search(r.key())
@@ -86,8 +90,9 @@ func (x *index) put(e entry, table []place) {
 		x.pages[n] = newPage(rows)
 		return
 	}
-	// Split the page. Each node creates IDs in ascending order, so after an insert near the end of a page, further
-	// inserts are likely to follow there. In that case, leave the first page nearly full.
+	// The page is full, so split it. Each coordinator creates chunk IDs in ascending order, so an insert near the
+	// end of a page is likely to be followed by inserts of higher IDs. In that case, leave the first of the two
+	// pages nearly full, because it is unlikely to grow.
 	cut := pageRows / 2
 	if i >= pageRows-pageRows/8 {
 		cut = pageRows - pageRows/8
@@ -122,7 +127,8 @@ func (x *index) remove(id layout.ChunkID) {
 	x.reuse(rows)
 }
 
-// searchAfter returns the position of the first key after k. n is len(x.pages) if there is none.
+// searchAfter returns the page n and the row i of the first key after k. n is len(x.pages) if there is no such
+// key.
 func (x *index) searchAfter(k *key) (n, i int) {
 	n, i, found := x.search(k)
 	if found {
@@ -159,7 +165,7 @@ func (x *index) all(f func(e entry, table []place)) {
 }
 
 // copyAfter finds the first row whose key is greater than last, and copies that row and the rest of its page into
-// p. It reports whether there is such a row. If last is nil, it copies the first page.
+// p. It reports whether there is such a row. If last is nil, it copies the whole first page.
 func (x *index) copyAfter(last *key, p *page) bool {
 	n, i := 0, 0
 	if last != nil {

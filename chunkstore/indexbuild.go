@@ -6,12 +6,18 @@ import (
 	"slices"
 )
 
+// This file builds the in-memory index of chunks while a drive is being opened. The index is a sorted list of
+// compressed pages, in which each chunk is one row and the chunk ID is the row's key (see indexpage.go).
+//
+// The input is the records found on the drive. A record is one stored copy of a chunk. A crash while a chunk was
+// being moved or replaced can leave two records of the chunk, and the one with the higher sequence number is the
+// newer.
+
 // sortBatchRows is how many records an indexBuilder sorts at a time.
 const sortBatchRows = 16 << 10
 
-// indexBuilder builds the in-memory index of a drive that is being opened. The records (stored copies) of the
-// chunks are found in any order. The builder sorts them in batches, compresses each batch into pages (see
-// indexpage.go), and finally merges the batches. It therefore needs little more memory than the finished index.
+// indexBuilder builds the index from records that arrive in any order. It sorts them in batches, compresses each
+// batch into pages, and finally merges the batches. It therefore needs little more memory than the finished index.
 // Inserting each record separately would be slow if the records are not in ID order, as on a drive that was filled
 // by healing.
 type indexBuilder struct {
@@ -42,9 +48,8 @@ func (g *indexBuilder) sortBatch() {
 	g.batch, g.order = g.batch[:0], g.order[:0]
 }
 
-// finish returns the index, which has the newest record of each chunk. A crash while a chunk was being moved or
-// replaced leaves an older record of the chunk too. finish returns tombstones for such records, which the caller
-// must write to mark them as deleted.
+// finish returns the index, which has the newest record of each chunk. It also returns tombstones (deletion
+// markers) for the older records, which the caller must write to the drive.
 func (g *indexBuilder) finish() (x index, older []tombstone) {
 	g.sortBatch()
 	var inputs cursorHeap
@@ -89,8 +94,8 @@ func (h *cursorHeap) Pop() any {
 	return last
 }
 
-// precedesOthers reports whether all rows of p sort before the current row of every cursor except h[0]. It is
-// enough to check the two children of the heap's root.
+// precedesOthers reports whether all rows of p sort before the current row of every cursor except h[0]. The
+// smallest of those cursors is one of the two children of the heap's root, so it is enough to check the children.
 func (h cursorHeap) precedesOthers(p *page) bool {
 	last := p.key(p.len() - 1)
 	return !slices.ContainsFunc(h[1:min(3, len(h))], func(c *cursor) bool { return c.row.key().compare(&last) <= 0 })
@@ -106,7 +111,7 @@ type pageBuilder struct {
 	pages   []*page
 	pending []row
 	stride  int         // bytes per row in the last page, used as an estimate for the next page
-	older   []tombstone // tombstones for the rows that were not kept
+	older   []tombstone // deletion markers for the records whose rows were not kept
 }
 
 func (b *pageBuilder) add(r *row) {
@@ -115,7 +120,7 @@ func (b *pageBuilder) add(r *row) {
 		if r.values[colSequence] > last.values[colSequence] {
 			old, *last = *last, *r
 		}
-		if e := old.entry(); e.sequence != last.values[colSequence] { // a footer may list a record twice
+		if e := old.entry(); e.sequence != last.values[colSequence] { // equal numbers mean that the same record was found twice, and it must not be deleted
 			b.older = append(b.older, tombstone{e.id, e.at.segment, e.sequence})
 		}
 		return
@@ -135,9 +140,9 @@ func (b *pageBuilder) lastWith(k *key) *row {
 	return nil
 }
 
-// addPage adds p as it is, without re-encoding its rows, and reports whether it did. It refuses if that would
-// leave a page with fewer than minPageRows rows, or if p starts with the ID of the last pending row. Rows that are
-// added later must not have an ID that is in p.
+// addPage adds p as it is, without re-encoding its rows, and reports whether it did. It refuses if p, or the page
+// made from the pending rows, would have fewer than minPageRows rows. It also refuses if p starts with the ID of
+// the last pending row. Rows that are added later must not have an ID that is in p.
 func (b *pageBuilder) addPage(p *page) bool {
 	if n := len(b.pending); p.len() < minPageRows || n > 0 && n < minPageRows || b.lastWith(&p.first) != nil {
 		return false

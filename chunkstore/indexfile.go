@@ -12,17 +12,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The index file is a saved copy of the in-memory index, which lets a drive open without reading the footer of
-// every segment. This file encodes and decodes it; doc.go describes the format. Any change to the columns or to
-// the encoding of a page needs a new indexVersion.
+// A drive's chunks are stored in files called segments. Each finished segment ends with a footer that lists its
+// chunks. An in-memory index says where each chunk is. That index consists of pages, in which each chunk is a row
+// of bit-packed columns (see indexpage.go). Each row also has a table, which holds the positions of the chunk's
+// pieces (groups of eight blocks).
+//
+// The index file is a saved copy of the in-memory index, which lets a drive open without reading every footer. The
+// code below encodes and decodes the index file; doc.go describes the format. Any change to the columns or to the
+// encoding of a page needs a new indexVersion.
 const (
 	indexName    = "index"
 	indexMagic   = "PSIX"
 	indexVersion = 1
 
 	indexBuffer = 1 << 20
-	// maxTableBytes is the largest result of encodeTable, which uses at most three 32-bit varints for each piece
-	// (group of blocks) of a chunk.
+	// maxTableBytes is the size of the largest table. encodeTable uses at most three 32-bit varints for each
+	// piece.
 	maxTableBytes = maxPieces * 3 * binary.MaxVarintLen32
 )
 
@@ -45,7 +50,8 @@ type pageHeader struct {
 	Width            [columns]uint8
 }
 
-// savedSegment describes a sealed (no longer growing) segment whose live chunks are all in the index file.
+// savedSegment describes a finished segment. All chunks that the segment's footer lists are in the index file,
+// unless they have been deleted.
 type savedSegment struct {
 	Number     uint32
 	Footer     uint32 // offset of the segment's footer, in 4 KiB units
@@ -97,7 +103,8 @@ func (e *indexEncoder) finish(segments []savedSegment) error {
 	return e.out.Flush()
 }
 
-// indexDecoder reads an index file. Nothing in it may be used before the checksum has been verified.
+// indexDecoder reads an index file. Nothing that it decodes may be used before the checksum at the end of the file
+// has been verified.
 type indexDecoder struct {
 	in  io.Reader
 	sum hash.Hash32

@@ -9,12 +9,18 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// fileStamp describes the file of a sealed (no longer growing) segment at a time when its header and footer were
-// known to be intact. The index file, a saved copy of the in-memory index, has a stamp for each segment. Opening a
-// drive trusts the saved entries of a segment only if the stamp still matches. See "The index file" in DESIGN.md.
+// A drive's chunks are stored in files called segments. Each finished segment ends with a footer that lists its
+// chunks, and the tombstones file lists the chunks that have been deleted. The index file is a saved copy of the
+// in-memory index, which consists of pages with one row for each chunk. Loading the index file lets a drive open
+// without reading every footer. The code below decides for which segments the saved copy can still be trusted. See
+// "The index file" in DESIGN.md.
+
+// fileStamp describes the file of a finished segment at a time when its header and footer were known to be intact.
+// The index file has a stamp for each segment that it covers. Opening a drive trusts the saved entries of a
+// segment only if the stamp still matches the segment's file.
 type fileStamp struct {
 	Size, Modified, Allocated int64 // see vfs.Info
-	Live                      int64 // size of the segment's live chunks, in 4 KiB units
+	Live                      int64 // space that the segment's undeleted chunks occupy, in 4 KiB units
 }
 
 func stampOf(info vfs.Info, live int64) fileStamp {
@@ -22,7 +28,10 @@ func stampOf(info vfs.Info, live int64) fileStamp {
 }
 
 // matches reports whether the file described by now is unchanged, except for holes that were punched to free
-// deleted chunks. freed is the number of live units that have been deleted since the stamp was taken.
+// deleted chunks. freed is how many of the s.Live units have been deleted since the stamp was taken.
+//
+// Punching a hole changes the modification time. So a different time is accepted if there is a sign of punching,
+// and the file still has enough space allocated for its remaining chunks.
 func (s fileStamp) matches(now vfs.Info, freed int64) bool {
 	if s.Size == 0 || now.Size != s.Size {
 		return false
@@ -32,15 +41,18 @@ func (s fileStamp) matches(now vfs.Info, freed int64) bool {
 	return now.Modified == s.Modified || punched && now.Allocated >= needed
 }
 
-// loadIndexFile reads the index file, and returns the entries of live chunks in those segments for which the file
-// is still valid. It marks the scans of those segments as saved, so that their footers are not read. A problem
-// with the index file is not an error; it only means that more footers are read.
+// loadIndexFile reads the index file, and returns its pages. It leaves out deleted chunks, and the chunks of
+// segments for which the index file is no longer valid.
+//
+// scans has one element for each segment on the drive. loadIndexFile sets scan.saved for each segment that the
+// result covers, so that the caller does not read that segment's footer. A problem with the index file is not an
+// error; it only means that more footers are read.
 func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*page {
 	pages, segments, err := d.readIndexFile()
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			d.log.Warn("cannot use the index file of a drive; reading all segment footers instead", "dir", d.cfg.Dir, "err", err)
-			d.saver.changes.Add(minChanges) // have the file rewritten soon
+			d.saver.changes.Add(minChanges) // count enough changes that the index file is rewritten soon; see indexsave.go
 		}
 		return nil
 	}
@@ -57,9 +69,10 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 	for _, s := range scans {
 		byNumber[s.segment.number] = s
 	}
-	// A segment number is reused only after that segment and all segments with higher numbers have been deleted.
-	// So compare the random salts in the segment headers from the highest number downwards. Once one matches, no
-	// lower number can have been reused.
+	// A segment on the drive may be a newer file that has reused the number of a saved segment. The random salt in
+	// the segment's header tells the two apart, but reading every header would be slow. A number is reused only
+	// after that segment and all segments with higher numbers have been deleted. So compare the salts from the
+	// highest number downwards. Once a salt matches, no lower number can have been reused.
 	mayBeReused := true
 	for _, saved := range slices.Backward(segments) {
 		s := byNumber[saved.Number]
@@ -67,7 +80,8 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 		case s == nil:
 			d.saver.changes.Add(1)
 		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones:
-			// The index file is newer than the drive's list of deleted chunks, so it omits chunks that exist.
+			// The tombstones file has lost deletions that the index file reflects, so the two disagree about which
+			// chunks exist. Read the segment's footer instead.
 		case mayBeReused && !s.hasSalt(saved.Salt):
 		default:
 			mayBeReused = false
@@ -95,8 +109,8 @@ func (s *scan) hasSalt(salt uint64) bool {
 	return s.readHeader() == nil && s.segment.salt == salt
 }
 
-// restore marks the scan as saved and takes the segment's details from the index file, unless the segment's file
-// has changed.
+// restore sets s.saved and takes the segment's details from the index file. It does nothing if the segment's file
+// no longer matches the saved stamp.
 func (s *scan) restore(saved savedSegment, freed int64) {
 	info, err := s.segment.fs.Stat(s.segment.path)
 	if s.saved = err == nil && saved.Stamp.matches(info, freed); s.saved {
@@ -104,8 +118,8 @@ func (s *scan) restore(saved savedSegment, freed int64) {
 	}
 }
 
-// withoutRows returns pages without the rows for which drop returns true when given the row's value in column. It
-// calls dropped for each removed row.
+// withoutRows removes rows from pages, and returns the remaining pages. A row is removed if drop returns true for
+// the row's value in the given column. withoutRows calls dropped for each removed row.
 func withoutRows(pages []*page, column int, drop func(uint64) bool, dropped func(entry, []place)) []*page {
 	var rows []row
 	for n, p := range pages {

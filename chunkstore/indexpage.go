@@ -9,7 +9,7 @@ import (
 
 const (
 	// pageRows is the maximum number of rows in a page. A page with fewer than minPageRows rows is merged with a
-	// neighbor, because its fixed overhead is too large.
+	// neighbor, because the fixed overhead of a page is too large for so few rows.
 	pageRows    = 256
 	minPageRows = pageRows / 4
 	// rowPadding is the number of bytes that follow the rows of a page, so that any value can be read with one
@@ -17,13 +17,14 @@ const (
 	rowPadding = 8
 )
 
-// page is a sorted, non-empty part of the in-memory chunk index. It has one row for each chunk; indexrow.go
-// defines the columns. Each value is stored as its difference from the column's base value, in as many bits as the
-// largest difference needs. All rows have the same length, so a page can be searched and changed without unpacking
-// it.
+// page is a sorted, non-empty section of a drive's in-memory index of chunks. It has one row for each chunk;
+// indexrow.go defines the columns, of which the first few form the key (the chunk ID). A column's base is its
+// lowest value when the page was built. Each value is stored as its difference from the base, in as many bits as
+// the largest difference needs. All rows have the same length, so a page can be searched and changed without
+// unpacking it.
 //
-// A row also has a table of variable length, which encodes the positions of the chunk's pieces on the drive. The
-// tables are stored separately.
+// A long chunk is stored on the drive as several pieces of eight blocks. Each row has a table, a byte string that
+// encodes the positions of those pieces. Tables vary in length, so they are stored apart from the rows.
 type page struct {
 	packed []byte
 	tables []byte // the encoded tables of all rows, concatenated in row order
@@ -67,7 +68,8 @@ func newPages(rows []row) (pages []*page) {
 // newBytes returns a slice of n bytes whose capacity is rounded up to the size that the allocator uses anyway.
 func newBytes(n int) []byte { return slices.Grow([]byte(nil), n)[:n] }
 
-// splice replaces b[from:to] by insert. Unlike slices.Replace, it keeps little spare capacity.
+// splice replaces b[from:to] by insert. Unlike slices.Replace, it reallocates b when necessary to keep the unused
+// capacity small.
 func splice(b []byte, from, to int, insert []byte) []byte {
 	n := len(b) - (to - from) + len(insert)
 	if n <= cap(b) && n >= cap(b)-cap(b)/8-16 {
@@ -83,8 +85,8 @@ func (p *page) stride() int { return int(p.offset[columns]+7) / 8 }
 
 func (p *page) width(column int) uint { return uint(p.offset[column+1] - p.offset[column]) }
 
-// pack encodes r at the start of b. The values of r must fit the page's columns. pack may also clear up to
-// rowPadding bytes after the row.
+// pack encodes r at the start of b. Each value of r must be representable with its column's base and width. pack
+// may also clear up to rowPadding bytes after the row.
 func (p *page) pack(b []byte, r *row) {
 	var word uint64
 	var used uint

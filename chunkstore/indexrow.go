@@ -7,9 +7,15 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// A drive's chunks are stored in numbered files called segments, in which offsets are counted in units of 4 KiB. A
+// chunk consists of any number of pieces, which are groups of eight blocks, followed by one record with its last
+// blocks and its header. This file converts a chunk's ID, size and positions to a row of the in-memory index, and
+// back.
+
 // The columns of the in-memory index, which has one row for each chunk. The first four columns are the components
-// of the chunk ID. Neighboring IDs differ little in each component, which lets a page (see indexpage.go) store
-// them in few bits.
+// of the chunk ID. A page of the index (see indexpage.go) stores each value as its difference from the lowest
+// value in the column. Neighboring IDs differ little in each component, so splitting the ID keeps those
+// differences small.
 const (
 	colIncarnation = iota
 	colTime
@@ -77,23 +83,24 @@ func (r *row) entry() entry {
 	}
 }
 
-// piecesOf returns the number of pieces in a chunk of size payload bytes. header.valid accepts no other number, so
-// the index does not need to store it.
+// piecesOf returns the number of pieces in a chunk of size payload bytes. The on-disk format allows no other
+// number for that size (see header.valid), so the index does not need to store the number.
 func piecesOf(size int64) int { return int(max(size-1, 0) / (pieceBlocks * layout.BlockSize)) }
 
-// encodeTable encodes each gap as one to three varints. These flags are the low bits of the first varint. Its
-// other bits are normally the length of the gap, in units.
+// encodeTable encodes each gap as one to three varints. These flags are the low bits of the first varint. The
+// remaining bits of that varint are the length of the gap in units, unless gapJumps is set.
 const (
-	gapAfterRun = 1 << iota // a varint follows with the number of adjacent pieces before this gap in encoding order
-	// the other bits are the piece's offset instead, and a last varint holds the difference between the segment
-	// numbers
+	gapAfterRun = 1 << iota // a varint follows that counts the pieces without a gap that were skipped since the previous gap
+	// gapJumps means that the piece is in another segment than its successor, or at a higher offset. The remaining
+	// bits are then the piece's own offset, and a last varint holds the difference between the two segment
+	// numbers.
 	gapJumps
 	gapFlagBits = iota
 )
 
-// encodeTable compresses table, the positions of a chunk's pieces. A piece is a group of eight blocks, and the
-// chunk's record follows its last piece. Starting at the record and going backwards, encodeTable emits only the
-// gaps, that is, the pieces that do not lie directly before the next piece or the record. A chunk that is stored
+// encodeTable compresses table, the positions of a chunk's pieces. The successor of a piece is the chunk's next
+// piece or, for the last piece, the chunk's record. A piece has a gap if it does not lie directly before its
+// successor. encodeTable goes from the last piece to the first, and encodes only the gaps. A chunk that is stored
 // contiguously therefore needs no bytes.
 func encodeTable(table []place, record place) (b []byte) {
 	next, run := record, uint64(0)

@@ -13,19 +13,26 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The index file is a saved copy of the in-memory index, which lets a drive open without reading the footer of
-// every segment. See "The index file" in DESIGN.md.
+// A drive's chunks are appended to files called segments. Each stored copy of a chunk is a record, and a record is
+// deleted by writing a marker called a tombstone. A segment that has stopped growing is sealed: it ends with a
+// footer that lists its records. The index file is a saved copy of the in-memory index of chunks, which lets a
+// drive open without reading every footer. See "The index file" in DESIGN.md.
 //
-// The file is rewritten after minChanges segments have been added or deleted, plus one for every chunksPerChange
-// chunks and every segmentsPerChange segments on the drive. Rewriting then adds about 1% to the data written. A
-// drive with 60,000 segments and 100 million chunks reads about 650 footers at most when it opens.
+// Each segment that is added or deleted counts as one change. The index file is rewritten when the number of
+// changes reaches
+//
+//	minChanges + chunks/chunksPerChange + segments/segmentsPerChange
+//
+// where chunks and segments are the totals of the drive. At that rate, rewriting adds about 1% to the data
+// written. Opening a drive reads the footers of the segments added since the last rewrite, which is at most about
+// 650 for 60,000 segments and 100 million chunks.
 const (
 	minChanges        = 32
 	chunksPerChange   = 200_000
 	segmentsPerChange = 500
 
-	// indexSyncBytes is how much of the index file is written between syncs. It limits how much unsynced data a
-	// commit's sync may have to wait for.
+	// indexSyncBytes is how much of the index file is written between syncs. The sync that commits a chunk may
+	// have to wait for unsynced data of the index file, so this limits the delay.
 	indexSyncBytes = 8 << 20
 	// indexBytesPerChunk is a generous estimate of the file's size per chunk, used to check the free space.
 	indexBytesPerChunk = 32
@@ -100,8 +107,8 @@ func (d *Disk) removeUnfinishedIndex() error {
 }
 
 // writeIndex writes the index file while the index may be changing. The file lists only segments that were sealed
-// (had stopped growing) before the copy began. A sealed segment gets no new records, so the copy includes all its
-// live records. Entries that belong to other segments are ignored when the file is loaded.
+// before the copy began. A sealed segment gets no new records, so the copy includes all its undeleted records. The
+// copy may also have entries for segments that the file does not list; those are ignored when the file is loaded.
 func (d *Disk) writeIndex(w *syncingWriter) error {
 	d.mu.RLock()
 	sealed := slices.DeleteFunc(slices.Collect(maps.Values(d.segments)), func(s *segment) bool { return !s.sealed })
@@ -135,12 +142,13 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 	return w.sync()
 }
 
-// segmentsWithDeferredTombstones returns the segments that hold the old record (stored copy) of a moved or
-// replaced chunk, whose tombstone (deletion marker) could not be written yet. It first waits for the moves and
-// replacements in progress.
+// segmentsWithDeferredTombstones returns the segments that hold an obsolete record whose tombstone could not be
+// written yet. Such a record is left over from moving or replacing a chunk, so the function first waits for the
+// moves and replacements in progress.
 //
-// The index file must not list these segments. Opening the drive has to find the old record in the segment's
-// footer and write its tombstone. Otherwise the record could reappear after the chunk's newer record is deleted.
+// The index file must not list these segments, because the index does not have the obsolete record. When the drive
+// is next opened, it then reads the segment's footer, finds the record and writes the tombstone. Without a
+// tombstone, the obsolete record could bring the chunk back after its newer record is deleted.
 func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 	segments := map[uint32]bool{}
 	add := func(deferred []tombstone) {
@@ -162,9 +170,10 @@ func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 	return segments
 }
 
-// restamp updates the fileStamp of a sealed segment, and reports whether the segment's header and footer are
-// intact. It reads them only if the segment has no stamp yet, or if its file has changed other than by the store
-// punching holes.
+// restamp updates the stamp of a sealed segment, and reports whether the segment's header and footer are intact.
+// The stamp (see fileStamp) holds the size and modification time that the file had when they were last known to be
+// intact. restamp reads the header and footer only if there is no stamp yet, or the file no longer matches it.
+// Holes that were punched to free deleted chunks do not count as a mismatch.
 func (d *Disk) restamp(s *segment) bool {
 	info, err := d.fs.Stat(s.path)
 	if err != nil {

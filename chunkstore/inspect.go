@@ -11,7 +11,7 @@ import (
 )
 
 // InspectedStore is the summary of a store's directory that Inspect returns. A tombstone is the marker of a
-// deleted chunk.
+// deleted chunk. The chunks themselves are in files called segments.
 type InspectedStore struct {
 	ID                layout.StoreID
 	Cluster           layout.ClusterID
@@ -23,13 +23,14 @@ type InspectedStore struct {
 type InspectedSegment struct {
 	Name            string
 	Size, Allocated int64
-	Sealed          bool // the segment ends with an intact footer, which lists its chunks; otherwise it was scanned
-	Damaged         bool // the segment's header is unusable, so its chunks cannot be listed
-	Chunks          []InspectedChunk
+	// the segment ends with an intact footer that lists its chunks; if false, Inspect searched the file for them
+	Sealed  bool
+	Damaged bool // the segment's header is unusable, so its chunks cannot be listed
+	Chunks  []InspectedChunk
 }
 
-// InspectedChunk describes the record of a chunk in a segment. A record holds the chunk's header and its last
-// blocks. Any earlier blocks are stored separately, in pieces.
+// InspectedChunk describes the record of a chunk in a segment. A record holds the chunk's last blocks, its label
+// (opaque metadata) and its header. Any earlier blocks are stored separately, in groups of eight called pieces.
 type InspectedChunk struct {
 	Info
 	LabelSize int
@@ -111,8 +112,8 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	return found, nil
 }
 
-// inspectChunk verifies a whole chunk and returns its label. It first checks that the record's header agrees with
-// found, which may come from the footer, and then verifies the blocks.
+// inspectChunk verifies a whole chunk and returns its label. found may come from the segment's footer instead of
+// the record itself, so inspectChunk also checks that the record's header agrees with found.
 func (d *Disk) inspectChunk(found foundChunk) ([]byte, error) {
 	c := chunk{entry: found.entry}
 	defer c.release()

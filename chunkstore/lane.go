@@ -10,43 +10,50 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// lane appends to one growing segment file, and starts a new segment when that one is full. A store has three
-// lanes. Short and long chunks use separate lanes, so that the sync of a short chunk does not wait for the data of
-// long ones. Compaction uses the third.
-//
-// A lane appends pieces (groups of eight blocks) and records (the last blocks of a chunk and its header). Lengths
-// and offsets are in units of 4 KiB. See "Writing" in DESIGN.md.
+// Chunks are appended to files called segments, in which offsets and lengths are counted in units of 4 KiB. A
+// chunk consists of any number of pieces (groups of eight blocks) and one record (its last blocks and its header).
+// A chunk is short if it has no pieces, and long otherwise. Data is live while a committed, undeleted chunk uses
+// it. A segment that has stopped growing is sealed: it gets a final footer, which lists its records. See "Writing"
+// in DESIGN.md.
+
+// lane appends to one growing segment, and starts a new segment when that one is full. A store has three lanes.
+// Short and long chunks use separate lanes, so that the sync of a short chunk does not wait for the data of long
+// ones. Compaction, which moves chunks out of mostly empty segments, uses the third. Concurrent commits to a lane
+// form a batch that shares one sync (see commit.go).
 type lane struct {
 	disk     *Disk
 	commits  batcher[*record]
 	unsynced atomic.Int64              // units of pieces written since the last sync
 	writers  atomic.Int32              // number of open writers whose chunks have at least one piece
 	turn     sync.Mutex                // see takeTurn
-	turned   atomic.Pointer[time.Time] // when the last turn ended
+	turned   atomic.Pointer[time.Time] // when the last turn (see takeTurn) ended
 	shared   time.Time                 // when a commit last overlapped with another writer; guarded by commits.running
-	gathers  int                       // number of batches that commit.gather could have kept open; guarded by commits.running
+	gathers  int                       // number of batches that qualified for waiting in commit.gather; guarded by commits.running
 
 	mu      sync.Mutex // guards the fields below
 	segment *segment   // the growing segment; nil until reserve needs one
 	drained time.Time  // when the drive is expected to have stored all writes so far; see backlog
 
-	written      int64 // see takeWritten
+	written      int64 // units written since the last call of takeWritten
 	writtenSince time.Time
 }
 
 // record is the record of a chunk that is about to be committed.
 type record struct {
 	header
-	label   []byte
-	body    *pieceWriter // already stopped; the pieces that it still holds in memory are written with the record
-	buf     []byte       // the record's bytes in whole units; the table, label and header are filled in last
-	moving  bool         // the record supersedes an existing record of the same chunk
-	emptied []*segment   // set by publish: segments whose live count fell to zero when the old record was removed
+	label []byte
+	// the writer of the chunk's pieces, already stopped; any pieces still in its memory are written with the
+	// record
+	body *pieceWriter
+	// the record's bytes in whole units; everything after the blocks is filled in once the position is known
+	buf     []byte
+	moving  bool       // the record supersedes an existing record of the same chunk
+	emptied []*segment // set by publish: sealed segments that had no live data left once the superseded record was removed
 	at      place
 }
 
-// takeTurn waits for exclusive access to the lane on a slow drive, so that the drive receives data in the order of
-// its offsets. It returns a function that ends the turn. On a fast drive it does nothing.
+// takeTurn waits for exclusive access to the lane on a slow drive, so that writes reach the drive in the order of
+// their offsets and need no seeks. It returns a function that ends the turn. On a fast drive it does nothing.
 func (l *lane) takeTurn() (end func()) {
 	if l.disk.medium.get() == vfs.Fast {
 		return func() {}
@@ -97,10 +104,10 @@ func (l *lane) take(units uint32) error {
 	return nil
 }
 
-// Segments are preallocated in steps. A step is as large as the store's live data or the segment's current
-// allocation, whichever is larger, limited to the range from minAhead to maxAhead. An empty store therefore uses
-// little space, and a busy store needs few steps. A step is also at most 1/aheadShare of the drive's capacity, so
-// that on a small drive it does not consume the space that is kept free.
+// Segments are preallocated in steps. A step is the larger of the store's live data and the segment's current
+// allocation, but at least minAhead and at most maxAhead. An empty store therefore uses little space, and a busy
+// store needs few steps. A step is also at most 1/aheadShare of the drive's capacity, so that on a small drive it
+// does not consume the reserved free space (DiskConfig.ReserveBytes).
 const (
 	minAhead   = 1 << 20 / unitSize
 	maxAhead   = 16 << 20 / unitSize
@@ -127,8 +134,9 @@ func (d *Disk) allocate(s *segment, end uint32) error {
 	return nil
 }
 
-// interimUnits is the distance between interim footers. An interim footer lists the records since the previous
-// one. After a crash, only the data after the last interim footer has to be scanned.
+// interimUnits is the distance between interim footers. An interim footer is written into a growing segment, and
+// lists the records since the previous interim footer. After a crash, only the data after the last one has to be
+// scanned.
 const interimUnits = 16 << 20 / unitSize
 
 // interim reserves space for an interim footer in the lane's segment and returns the footer, or nil if none is
@@ -157,7 +165,8 @@ func (l *lane) interim() (*run, error) {
 	return &run{segment: s, unit: unit, end: s.next, buffers: [][]byte{footer}}, nil
 }
 
-// close drops the lane's reference to its segment, so that the segment is sealed once its writers have finished.
+// close drops the lane's reference to its segment. The segment is sealed once its writers have dropped their
+// references too.
 func (l *lane) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -170,14 +179,16 @@ func (l *lane) close() {
 // earlySyncUnits is how much can be written to a lane without a commit before syncEarly starts a sync.
 const earlySyncUnits = 16 << 20 / unitSize
 
-// loneSyncUnits replaces earlySyncUnits if there is only one writer. It is lower because the node has no other
-// upload to process while that writer waits for its commit.
+// loneSyncUnits replaces earlySyncUnits if the lane has only one writer. It is lower, to leave less data for the
+// commit to sync. With a single upload, the node has no other work to do while it waits for that sync.
 const loneSyncUnits = 2 << 20 / unitSize
 
 // syncEarly counts a piece that was written to s, and starts a background sync if enough unsynced data has
-// accumulated. A drive with a large write cache then empties it while the upload is being received and hashed,
-// instead of during the commit, when the CPU would be idle. The caller must keep its reference to s until it has
-// waited for syncs.
+// accumulated. The drive then flushes its write cache while the upload is still being received and hashed. Without
+// early syncs, the whole flush would happen during the commit, while the CPU is idle.
+//
+// The background sync is added to the WaitGroup syncs. The caller must keep its reference to s until it has waited
+// for that WaitGroup.
 func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	if l.disk.medium.get() != vfs.Fast {
 		return // a slow drive has a small cache, and each sync costs seeks
@@ -186,16 +197,16 @@ func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	if l.writers.Load() == 1 {
 		due = loneSyncUnits
 	}
-	// The kernel reports a write error to only one sync. A commit's sync must therefore not run concurrently with
-	// this one, or the commit could succeed before this sync has seen the error and stopped all writes to the
-	// drive.
+	// The kernel reports a write error to only one sync. If a commit's sync ran concurrently with the early sync,
+	// the early sync could get the error while the commit reports success for lost data. Holding l.commits.running
+	// prevents that: a commit runs only after a failed early sync has stopped all writes to the drive.
 	if l.unsynced.Add(pieceUnits) < due || !l.commits.running.TryLock() {
 		return
 	}
 	l.unsynced.Store(0)
 	syncs.Go(func() {
 		defer l.commits.running.Unlock()
-		_ = l.disk.syncAll([]*segment{s}) // a failed sync fences the drive, and any other error recurs at the commit
+		_ = l.disk.syncAll([]*segment{s}) // after a failed sync the drive refuses the commit, and any other error recurs at the commit
 	})
 }
 
@@ -231,8 +242,8 @@ func (d *Disk) checkNames(segments []*segment) error {
 	return nil
 }
 
-// publish adds the records of runs, which must be durable, to the index. This makes their chunks visible to
-// readers.
+// publish adds the records of runs (series of adjacent writes) to the in-memory index, which makes their chunks
+// visible to readers. The records must be durable.
 func (d *Disk) publish(runs []*run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -249,13 +260,14 @@ func (d *Disk) publish(runs []*run) {
 	}
 }
 
-// count adds the units of a chunk to the live counts of its segments, or subtracts them if sign is -1. It returns
-// the sealed segments that are left without live data. The caller holds d.mu.
+// count adds the units of a chunk to the live counts of its segments, or subtracts them if sign is -1. e describes
+// the chunk's record, and table has the positions of its pieces. count returns the sealed segments that are left
+// without live data. The caller holds d.mu.
 func (d *Disk) count(e entry, table []place, sign int64) (emptied []*segment) {
 	add := func(number uint32, units int64) {
 		s := d.segments[number]
 		if s == nil {
-			return // the segment is lost; reads from it report ErrCorrupt
+			return // the segment's file is missing or unusable; reads from it report ErrCorrupt
 		}
 		s.live += sign * units
 		d.liveUnits += sign * units

@@ -8,13 +8,14 @@ import (
 
 var errOtherSegment = errors.New("the file has the wrong name or drive")
 
-// readWithoutHeader reads the footer (the list of chunks at the end of the file) of a segment whose header is
-// damaged. Both copies of the header are in the same 4 KiB, so without this one bad sector could lose every chunk
-// in the segment.
+// readWithoutHeader reads the footer of a segment whose header is damaged. A segment is a file of chunks that
+// starts with two copies of a header, and ends with a footer that lists the chunks. Both copies of the header are
+// in the same 4 KiB, so without this function one bad sector could lose every chunk in the segment.
 //
-// The header holds the segment's salt, a random value that the checksums of the footer's last bytes and of all
-// record headers include. readWithoutHeader recovers the salt from the first of those checksums, which can then no
-// longer detect damage. The footer's items and the chunks that they point to still have their own checksums.
+// The header holds the segment's salt, a random value that is an input to two kinds of checksum: the checksum of
+// the footer's fixed-size trailer, and the checksum of each chunk's own header. readWithoutHeader computes the
+// salt from the trailer's checksum. That checksum then matches by construction, and can no longer detect damage.
+// The footer's list and the chunks are still protected by their own checksums.
 func (s *scan) readWithoutHeader() error {
 	units, err := s.units()
 	if err != nil {
@@ -31,13 +32,13 @@ func (s *scan) readWithoutHeader() error {
 	return s.readFooter()
 }
 
-// saltOf returns a salt for which placedSum(b, salt, unit) equals sum. The result may differ from the segment's
-// real salt, but it leaves the CRC in the same state, so it gives the same result in every checksum of that
-// segment.
+// saltOf returns a salt for which placedSum(b, salt, unit) equals sum. placedSum is the CRC of salt, unit and b,
+// in that order. The result may differ from the segment's real salt. However, the CRC is in the same state after
+// either salt, so both give the same result in every checksum of that segment.
 func saltOf(b []byte, unit, sum uint32) uint64 {
-	// A CRC is linear. Take the difference between sum and the checksum with a zero salt, and run the CRC
-	// backwards over the length of the input (salt, unit and b). The result is the low 32 bits of a salt whose
-	// high bits are zero.
+	// A CRC is linear, so the XOR of sum and the checksum with a zero salt depends only on the salt. Run the CRC
+	// backwards from that XOR, for as many bits as the input has (salt, unit and b). The result is the low 32 bits
+	// of a salt whose high bits are zero.
 	state := sum ^ placedSum(b, 0, unit)
 	for range 8 * (8 + 4 + len(b)) {
 		if state>>31 == 1 {

@@ -8,6 +8,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// A long chunk is written in pieces while its data arrives. A piece is a group of eight full blocks with their
+// checksums. Pieces are appended to files called segments, which many chunks share. The positions of a chunk's
+// pieces form its table, which is stored with the chunk's last blocks when the chunk is committed.
+
 // Budget lends optional memory. Writes are faster with it, but also work without it.
 type Budget interface {
 	// Borrow takes n bytes if they are available now, and reports whether it did.
@@ -20,7 +24,8 @@ type Budget interface {
 
 const (
 	// maxCollected is the largest number of a chunk's pieces that are written together. On a spinning drive, a
-	// seek takes about a sixth of the time needed to read that many pieces.
+	// seek takes only about a sixth of the time needed to read that many pieces, so collecting more would gain
+	// little.
 	maxCollected = 16
 	// holdCheck is how often a writer that holds borrowed memory checks whether it may keep it.
 	holdCheck = 100 * time.Millisecond
@@ -28,17 +33,17 @@ const (
 	maxHoldIdle = 5 * time.Second
 )
 
-// pieceWriter writes the pieces of one chunk. A piece is a group of eight full blocks with their checksums.
+// pieceWriter writes the pieces of one chunk.
 //
 // While other chunks are being written to a slow drive, a pieceWriter holds several pieces in memory and appends
-// them together. Otherwise the chunks would be interleaved on the drive, and every later read would seek after
-// each piece.
+// them together. If each piece were written at once, the chunks would be interleaved on the drive, and every later
+// read would seek after each piece.
 type pieceWriter struct {
 	disk  *Disk
 	count int            // number of pieces so far, written or held
-	syncs sync.WaitGroup // background syncs started by lane.syncEarly
+	syncs sync.WaitGroup // background syncs that flush the pieces ahead of the commit; see lane.syncEarly
 
-	mu       sync.Mutex // guards the fields below against the timer, until stop is called
+	mu       sync.Mutex // guards the fields below, which checkHeld accesses from a timer until stop is called
 	held     []*staging // pieces that are not written yet; their memory is borrowed from the Budget
 	added    time.Time  // when the last held piece was added
 	timer    *time.Timer
@@ -70,7 +75,8 @@ func (p *pieceWriter) add(piece *staging) (*staging, error) {
 	return newStaging(pieceBytes), nil
 }
 
-// addWritten adds a piece that the caller has already written to the drive (see spill.go).
+// addWritten adds a piece that the caller has already written to the drive. Writers whose data arrives slowly
+// write their pieces themselves, in several steps (see spill.go).
 func (p *pieceWriter) addWritten(s *segment, at place) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,7 +94,8 @@ func (p *pieceWriter) addWritten(s *segment, at place) error {
 	return nil
 }
 
-// checkHeld writes the held pieces if their memory is needed, or the client has stalled.
+// checkHeld runs on the timer. It writes the held pieces if the Budget needs their memory back, or if no piece has
+// been added for maxHoldIdle.
 func (p *pieceWriter) checkHeld() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,8 +117,8 @@ func (p *pieceWriter) buffers() (buffers [][]byte) {
 	return buffers
 }
 
-// write appends pieces to the drive's lane for long chunks, and then frees the held pieces. The argument must
-// include all held pieces.
+// write appends pieces to the drive's current segment for long chunks, and then frees the memory of the held
+// pieces. The argument must include all held pieces.
 func (p *pieceWriter) write(pieces [][]byte) error {
 	defer p.freeHeld()
 	l := &p.disk.long
@@ -173,7 +180,7 @@ func (p *pieceWriter) stop() error {
 }
 
 // close releases the writer's memory and segments, and frees the space of the pieces in p.table. After a
-// successful commit, the caller must first set p.table to nil.
+// successful commit the pieces must be kept, so the caller must first set p.table to nil.
 func (p *pieceWriter) close() {
 	_ = p.stop() // an error does not matter, because the pieces are committed or discarded
 	p.freeHeld()

@@ -8,13 +8,17 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// Chunks are appended to files called segments. The space of a deleted chunk is freed by punching a hole in its
+// segment, or by compaction, which copies the remaining chunks elsewhere and deletes the segment. This file finds
+// out which ways of writing and freeing space work on a drive.
+
 // capabilities describes the optional features and the behavior of the file system that holds a store.
 type capabilities struct {
 	direct   bool // writes can bypass the page cache
 	allocate bool // space should be preallocated, which helps only with direct writes
 	punch    bool // holes can be punched in files
 
-	holesFree   bool // punching a hole reliably frees space; otherwise only compaction does
+	holesFree   bool // punching a hole reliably frees space; if false, only compaction frees the space of deleted chunks
 	fullAtSync  bool // a sync can fail merely because the file system is full
 	copyOnWrite bool // overwriting data needs free space; see spare.go
 }
@@ -48,12 +52,14 @@ func (d *Disk) probe() error {
 // adapt sets d.can from the results of the probe and from what is known about this type of file system.
 func (d *Disk) adapt(can capabilities, kind vfs.FileSystem) {
 	can.holesFree, can.fullAtSync, can.copyOnWrite = can.punch && kind.HolesFreeSpace(), !kind.HolesFreeSpace(), kind.CopyOnWrite()
-	// Btrfs allocates preallocated space as one extent, and frees none of it until all chunks in it are deleted.
+	// On a copy-on-write file system such as Btrfs, preallocated space becomes one extent, and none of it is freed
+	// until all chunks in it are deleted. So do not preallocate there.
 	can.allocate = can.allocate && !kind.CopyOnWrite()
 	d.can = can
 	if !can.holesFree && d.reserve() > 0 {
-		// Limit the segment size, so that compaction on a full drive can copy the live chunks of a segment into
-		// the reserved free space.
+		// Compaction needs free space for its copies, and a full drive has only the reserve
+		// (DiskConfig.ReserveBytes). Limit the segment size, so that the remaining chunks of one segment fit into
+		// the reserve.
 		d.segmentUnits = min(d.segmentUnits, uint32(min(max(d.reserve()/3*2, minSegmentBytes), maxSegmentBytes)/unitSize))
 	}
 }
@@ -78,7 +84,7 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can capabilities, err error
 	var measured vfs.Medium
 	if err == nil && !full {
 		if measured, err = vfs.MediumOf(f); vfs.IsFull(err) {
-			err = nil // the failed sync lost only the probe file, so there is no need to stop writes
+			err = nil // the failed sync lost only the probe file, so the drive may keep accepting writes
 		} else if err != nil {
 			err = d.raiseFence(err)
 		}

@@ -10,13 +10,14 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The space of a deleted chunk is freed by punching holes in its segment files, at its record (the last blocks and
-// the header) and at its pieces (any earlier blocks). Punching a hole costs more than writing a small chunk, so
-// the records of a large batch of deletes are punched in the background.
+// Chunks are stored in files called segments. A chunk consists of a record (its last blocks and its header) and
+// any number of pieces (its earlier blocks, in groups of eight). The space of a deleted chunk is freed by punching
+// holes at its record and its pieces. Punching a hole costs more than writing a small chunk, so the records of a
+// large batch of deletes are punched in the background.
 //
-// The backlog limits itself: the more records are waiting, the more of them are adjacent and share one hole, or
-// disappear when their whole segment is deleted. Holes that are still pending at Close or at a crash are punched
-// when the store is next opened (see reclaim.go).
+// The backlog of records needs no limit, because a longer backlog is cheaper per record: more records are adjacent
+// and share one hole, and more need no hole because their whole segment is deleted first. Holes that are still
+// pending at Close or at a crash are punched when the store is next opened (see reclaim.go).
 
 const (
 	// maxPunchedNow is the largest number of records that a delete punches before it returns.
@@ -75,7 +76,7 @@ func (d *Disk) punchQueued() {
 	d.unpunched = d.unpunched[n:]
 }
 
-// punchAll punches a hole with a length of units at each of the places.
+// punchAll punches a hole at each of the places. Each hole is the given number of 4 KiB units long.
 func (d *Disk) punchAll(places []place, units uint32) {
 	extents := make([]extent, len(places))
 	for i, p := range places {
@@ -118,7 +119,8 @@ func (d *Disk) punch(start place, end uint32) {
 	if err == nil {
 		err = f.Punch(start.offset(), int64(end)*unitSize)
 	}
-	leftToCompaction := !d.can.holesFree && vfs.IsFull(err) // a full copy-on-write file system cannot punch holes, which is not worth a warning
+	// a full copy-on-write file system cannot punch holes; compaction frees the space there, so do not warn
+	leftToCompaction := !d.can.holesFree && vfs.IsFull(err)
 	if err != nil && !errors.Is(err, fs.ErrClosed) && !leftToCompaction {
 		d.log.Warn("cannot reclaim the space of a deleted chunk", "segment", segmentName(s.number), "err", err)
 	}

@@ -8,13 +8,18 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The kernel reads ahead in small steps, and per file rather than per chunk. Concurrent readers of a slow drive
-// would therefore alternate, with a seek for each step. To avoid that, each reader asks the kernel to read a long
-// window of its own range into the page cache.
+// The kernel reads ahead in small steps, and per file. Many chunks share one file, so the kernel does not know
+// where a chunk continues. Concurrent readers of a slow drive would therefore alternate, with a seek for each
+// step. To avoid that, each reader asks the kernel to read a window, a long stretch of the blocks that the reader
+// needs next, into the page cache.
+//
+// A chunk is stored in pieces of eight (pieceBlocks) blocks. The blocks of one piece are contiguous on the drive,
+// but consecutive pieces need not be.
 const (
 	maxWindowBlocks = maxCollected * pieceBlocks
-	// driveWindowBlocks is the total size of the windows of all readers of a drive. It limits their use of the
-	// page cache, and how long other I/O waits behind their requests.
+	// driveWindowBlocks is divided among the readers of a drive to get the size of each window, although a window
+	// is never smaller than a piece. It limits the readers' use of the page cache, and how long other I/O waits
+	// behind their requests.
 	driveWindowBlocks = 96 << 20 / layout.BlockSize
 	// maxTurnWait limits the wait for readAhead.turn, whose holder may be blocked because the drive's request
 	// queue is full.
@@ -35,9 +40,9 @@ func (r *diskReader) beginReadAhead() {
 		r.disk.ahead.readers.Add(1)
 		r.readAhead()
 	case r.next < r.end:
-		// A download that is short of memory opens a new reader for every one or two blocks. To avoid a seek for
-		// each of them, the reader whose range includes the start of a piece (eight contiguous blocks) requests
-		// the whole piece.
+		// This reader has only one or two blocks to read. When the node is short of memory, a download opens many
+		// such readers in a row. To avoid a seek for each of them, the reader whose range includes the start of a
+		// piece requests the whole piece.
 		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.adjacentFrames(piece) > 1 {
 			r.chunk.request(piece, r.chunk.adjacentFrames(piece))
 		}
@@ -74,7 +79,7 @@ func (c *chunk) request(first, blocks int64) {
 	at, start := c.locate(first)
 	end := start + blocks*MaxFrameSize
 	if first+blocks == blockCount(c.size) {
-		end = int64(c.units()) * unitSize // include the label and header after the last block, which Stat reads
+		end = int64(c.units()) * unitSize // include the chunk's metadata, which follows the last block and which Disk.Stat reads
 	}
 	if s, err := c.segment(at.segment); err == nil {
 		if f, err := s.file(); err == nil {

@@ -11,10 +11,13 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// OpenReadOnly opens the store in cfg.Dir for reading only, ignoring cfg.ID and cfg.Cluster. The store behaves as
-// if it were fenced: all writes fail with ErrFenced. OpenReadOnly locks the directory, but works without write
-// access and needs no intact files other than the segments, which hold the chunks. If the tombstones file, which
-// records deletions, is unreadable, deleted chunks reappear.
+// A store's directory has segment files, which hold the chunks, a tombstones file, which lists the deleted chunks,
+// and an identity file, which holds the store's ID. This file opens a store without changing any of them.
+
+// OpenReadOnly opens the store in cfg.Dir for reading only, ignoring cfg.ID and cfg.Cluster. It is meant for
+// reading a backup of a drive, or a damaged drive. All writes fail with ErrFenced. OpenReadOnly locks the
+// directory, but works without write access. The only files that must be intact are the segments. If the
+// tombstones file is missing or damaged, deleted chunks reappear.
 func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 	cfg = cfg.withDefaults()
 	cfg.FS = salvaging{readOnly{cfg.FS}}
@@ -35,7 +38,9 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 		return nil, err
 	}
 	if d.id, _, err = Identify(d.fs, cfg.Dir); errors.Is(err, ErrBadStore) || errors.Is(err, fs.ErrNotExist) {
-		d.id, err = storeOfSegments(d.fs, d.segmentsDir()) // skipping the identity file's version check is safe, because each segment has its own version
+		// the identity file may have been refused for its format version, but each segment's own version is still
+		// checked
+		d.id, err = storeOfSegments(d.fs, d.segmentsDir())
 	}
 	if err != nil {
 		return nil, err
@@ -43,9 +48,13 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 	return d, d.recover()
 }
 
-// salvaging wraps a file system so that a partly destroyed store can still be opened. It reports an unreadable
-// identity or tombstones file as missing, and a missing directory as empty. It always reports the index file (a
-// cache of the segment footers) as missing, so that verifying a backup reads every footer.
+// salvaging wraps a file system so that a partly destroyed store can still be opened. If reading the identity file
+// or the tombstones file fails with an I/O error (EIO), it reports that file as missing. It reports a missing
+// directory as empty.
+//
+// It always reports the index file as missing. That file is a cache of the lists of chunks at the ends of the
+// segments. Without the cache, opening the store reads the lists themselves, so a caller that verifies a backup of
+// the drive also checks them.
 type salvaging struct{ vfs.FS }
 
 func (s salvaging) Open(name string) (vfs.File, error) {

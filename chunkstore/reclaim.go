@@ -5,19 +5,24 @@ import (
 	"slices"
 )
 
+// Chunks are stored in files called segments, in which offsets and lengths are counted in units of 4 KiB. A chunk
+// is live if it is committed and not deleted. Besides chunks, a segment contains a header and footers, which are
+// lists of its chunks: an interim footer after about every interimUnits, and a final footer at the end.
+
 const (
-	// maxWaste is how many 4 KiB units a segment may occupy beyond its live data before reclaim punches holes in
-	// it. It allows for the file system's own overhead.
+	// maxWaste is how many units a segment may occupy beyond what it needs before reclaim punches holes in it. It
+	// allows for the file system's own overhead.
 	maxWaste = 16
 	// reclaimedAtOpen is how many segments reclaim processes while the store is opening. The others are processed
-	// in the background, in groups of reclaimedAtOnce that share one pass over the index.
+	// in the background, in groups of reclaimedAtOnce. Each group needs one pass over the in-memory index of
+	// chunks, to find the units that are in use.
 	reclaimedAtOpen = 16
 	reclaimedAtOnce = 1024
 )
 
-// reclaim frees space that a crash left allocated, by punching holes in segment files. That space belongs to
-// chunks that were never committed, or that were deleted before their holes could be punched. reclaim runs when
-// the store opens.
+// reclaim frees space that a crash left allocated, by punching holes in segments. That space belongs to chunks
+// that were never committed, or to deleted chunks whose holes had not been punched yet. reclaim runs when the
+// store opens.
 func (d *Disk) reclaim() {
 	if !d.can.punch {
 		return
@@ -33,7 +38,8 @@ func (d *Disk) reclaim() {
 			}
 			size, allocated = info.Size, info.Allocated
 		}
-		// A segment needs space for its live chunks, its header, its interim footers and its final footer.
+		// A segment needs space for its live chunks, one unit for its header, about one unit for each interim
+		// footer, and the space from s.next to the end of the file for its final footer.
 		needed := s.live + 1 + int64(s.next/interimUnits) + max(0, size/unitSize-int64(s.next))
 		if allocated > (needed+maxWaste)*unitSize {
 			wasteful, waste[s] = append(wasteful, s), allocated-needed*unitSize
@@ -51,8 +57,9 @@ func (d *Disk) reclaim() {
 	d.reclaimLater(nil, wasteful[now:])
 }
 
-// reclaimLater punches holes in the background, first in the segments of ready, whose used units are known, and
-// then in rest. Each segment is a separate task, so that other tasks in the queue are not held up.
+// reclaimLater punches holes in the background. It starts with the segments in ready, whose used units are already
+// known, and continues with the segments in rest. Each segment is a separate task, so that other tasks in the
+// queue are not held up.
 func (d *Disk) reclaimLater(ready []unitMap, rest []*segment) {
 	if len(ready)+len(rest) == 0 || d.closing.Err() != nil || d.Fenced() != nil {
 		return

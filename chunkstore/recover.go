@@ -13,14 +13,26 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// recover rebuilds the in-memory index when a store is opened, and prepares the store for writes. Each chunk has a
-// record in a segment file. recover finds the records of a segment in the first of these that is valid: the index
-// file (a saved copy of the index), the segment's footer (a list of its records), or a scan of the segment. It
-// omits records that have a tombstone, which marks them as deleted. See "Opening a drive" in DESIGN.md, and doc.go
-// for the formats.
+// This file finds the chunks of a store when it is opened. See "Opening a drive" in DESIGN.md, and doc.go for the
+// formats.
 //
-// Unless the store is fenced (refuses all writes), recover syncs every chunk that it accepts, because a chunk that
-// has been visible to readers must not vanish in a later power loss.
+// Chunks are appended to files called segments, in which offsets and lengths are counted in units of 4 KiB. Each
+// chunk has one record, which holds its last blocks and its header. Any earlier blocks are stored in groups of
+// eight, called pieces. A record is deleted by adding a marker, called a tombstone, to the tombstones file. Data
+// is live if it belongs to an undeleted chunk.
+//
+// A footer is a list of records. A growing segment gets an interim footer from time to time, which lists the
+// records since the previous one. A segment that has stopped growing is sealed with a final footer, which lists
+// all its records. A crash leaves the growing segments unsealed.
+//
+// A store is fenced if it permanently refuses writes, usually because a sync has failed.
+
+// recover rebuilds the in-memory index of chunks when a store is opened, and prepares the store for writes. It
+// takes the records of each segment from the first of these sources that is valid: the index file (a saved copy of
+// the index), the segment's final footer, or a search through the segment. It omits records that have a tombstone.
+//
+// Unless the store is fenced, recover syncs the unsealed segments, because they may hold chunks that were written
+// but never synced. A chunk that has been visible to readers must not vanish in a later power loss.
 func (d *Disk) recover() error {
 	tombstones, err := summarizeTombstones(d.fs, d.cfg.Dir)
 	if err != nil {
@@ -59,14 +71,14 @@ func (d *Disk) recover() error {
 	return d.prepareForWrites(scans, &tombstones, superseded)
 }
 
-// countAll computes from the index the highest sequence number, the live units of each segment, and the end of the
-// live data in each unsealed segment. An unsealed segment is one without a final footer; its footer will be
+// countAll computes three things from the index: the highest sequence number of any record, the live units of each
+// segment, and the end of the live data in each unsealed segment. The final footer of an unsealed segment will be
 // written at that end.
 func (d *Disk) countAll(scans []*scan) {
 	for _, s := range scans {
 		if s.unsealed {
-			// the footer must not overwrite interim footers, which are needed if the store crashes again before it
-			// is complete
+			// The final footer must not overwrite any interim footer. The interim footers are needed again if the
+			// store crashes before the final footer is complete.
 			s.segment.next = max(1, s.listed)
 		}
 	}
@@ -74,7 +86,7 @@ func (d *Disk) countAll(scans []*scan) {
 	add := func(p place, units uint32) {
 		if last == nil || last.number != p.segment {
 			if last = d.segments[p.segment]; last == nil {
-				return // the segment is lost; reads from it report ErrCorrupt
+				return // the segment's file is missing or unusable; reads from it report ErrCorrupt
 			}
 		}
 		last.live += int64(units)
@@ -99,8 +111,8 @@ func (d *Disk) countAll(scans []*scan) {
 	}
 }
 
-// intactChunks reads the given chunks in full, and returns those that pass verification. The others were never
-// acknowledged or have been damaged since, and are treated as missing.
+// intactChunks reads the given chunks in full, and returns those that pass verification. A chunk that fails was
+// either interrupted by the crash, and so never acknowledged, or has been damaged since. It is treated as missing.
 func (d *Disk) intactChunks(unverified []foundChunk) ([]foundChunk, error) {
 	whole := make([]bool, len(unverified))
 	err := forEachParallel(len(unverified), func(_, i int) error {
@@ -156,8 +168,9 @@ func (d *Disk) prepareForWrites(scans []*scan, tombstones *tombstoneSummary, sup
 	return nil
 }
 
-// openTombstones opens the tombstones file for writing, appends the tombstones in more, and syncs the file. A
-// short file is rewritten without its obsolete and damaged entries.
+// openTombstones opens the tombstones file for writing, appends the tombstones in more, and syncs the file. If the
+// file has at most maxRewritten tombstones, it is rewritten without damaged entries and without the tombstones of
+// segments that no longer exist.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
 		if err := d.syncDir(d.cfg.Dir); err != nil { // the previous process may have renamed the file without syncing the directory
@@ -168,15 +181,15 @@ func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) er
 	needed := slices.DeleteFunc(append(tombstones.list, more...), func(t tombstone) bool { return !d.exists(t.segment) })
 	err := d.tombstoneFile.rewrite(needed)
 	if vfs.IsFull(err) {
-		if kept := d.tombstoneFile.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // a new store has no existing file to fall back on
+		if kept := d.tombstoneFile.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // the drive is too full for a rewrite, so keep the existing file, unless there is none
 			err = kept
 		}
 	}
 	return err
 }
 
-// openError returns err, or nil if the store has fenced itself (stopped accepting writes) while opening. A fenced
-// store still opens, so that it can serve reads.
+// openError returns err, or nil if the store is fenced by now. A fenced store still opens, so that it can serve
+// reads.
 func (d *Disk) openError(err error) error {
 	if d.Fenced() != nil {
 		return nil
@@ -221,8 +234,8 @@ func (s *scan) known(yield func(foundChunk) bool) {
 	}
 }
 
-// gather adds the chunks that the footers list to found, and frees the memory of the footers. It skips deleted
-// chunks, and also removes them from s.unverified.
+// gather adds the chunks that the footers list to found, and frees the memory of the footers. It skips the records
+// in dead, which have been deleted, and also removes such records from s.unverified.
 func (s *scan) gather(dead deadSet, found *indexBuilder) {
 	for c := range s.known {
 		if dead.has(c.sequence) {
@@ -240,9 +253,9 @@ func (s *scan) gather(dead deadSet, found *indexBuilder) {
 	}
 }
 
-// scanSegments fills d.segments from the segment directory. It loads the index file, and reads the segments that
-// the file does not cover, several in parallel. It adds the chunks from the index file and from the footers to
-// found.
+// scanSegments fills d.segments from the segment directory. It loads the index file, and then reads the segments
+// that the index file does not cover, several in parallel. found receives the chunks that the index file and the
+// footers list.
 func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *indexBuilder) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
@@ -300,8 +313,9 @@ func (s *scan) read() error {
 	case errors.Is(err, ErrCorrupt) && !errors.Is(err, errOtherSegment) && s.readWithoutHeader() == nil:
 		s.headerLost, err = true, nil
 	case errors.Is(err, ErrCorrupt):
-		// A segment's header is synced before anything else is written. So a file with only zeros is left over
-		// from an interrupted creation, and any other file is damaged.
+		// A segment's header is synced before anything else is written. So a file without a valid header is left
+		// over from an interrupted creation if it contains only zeros, and is damaged if it contains anything
+		// else.
 		s.unsealed = true
 		s.unusable, err = s.hasContent()
 	case err == nil:
@@ -350,7 +364,7 @@ func (s *scan) units() (uint32, error) {
 }
 
 // maxFooterGuess limits the speculative read in readFooter to about what a spinning drive reads in half a
-// rotation.
+// rotation. A longer read would cost more time than it can save.
 const maxFooterGuess = 512 << 10
 
 func (s *scan) readFooter() error {
@@ -392,9 +406,13 @@ func (s *scan) readFooterBody(end footerEnd, body []byte) error {
 // scanWindow is how much of a segment is read at a time.
 const scanWindow = 256 * unitSize
 
-// readRecords finds the records of a segment that has no final footer. It goes backwards from the end of the file,
-// checks the end of every unit for a record header, and skips the ranges that interim footers list. Client data
-// cannot imitate a header, because the header's checksum includes the segment's random salt.
+// readRecords finds the records of a segment that has no final footer. A record ends with its header, at the end
+// of a unit. So readRecords goes backwards from the end of the file, and checks the end of every unit for a
+// header. When it finds an interim footer, it takes the records from that footer and skips the range that the
+// footer covers.
+//
+// Client data cannot imitate a header, because the header's checksum includes the segment's salt, a random value
+// that clients never see.
 func (s *scan) readRecords() error {
 	end, err := s.units()
 	for err == nil && end > 1 {
@@ -404,8 +422,8 @@ func (s *scan) readRecords() error {
 	return err
 }
 
-// readWindow scans up to scanWindow bytes that precede the unit end. It returns the unit before which the scan
-// continues.
+// readWindow scans up to scanWindow bytes backwards from the offset end. It returns the offset that the next call
+// must use as end.
 func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	start = max(1, end-min(end, scanWindow/unitSize))
 	type unitEnd struct {
@@ -485,8 +503,9 @@ func (s *scan) eachUnit(start, end uint32, f func(unit uint32, b []byte) error) 
 	return nil
 }
 
-// verify reads and verifies a whole chunk, of which only the header is known, and sets found.table to the
-// positions of its pieces. Only an error that wraps ErrCorrupt means that the chunk is damaged.
+// verify reads and verifies a whole chunk. It needs only the header and position of the record (found.entry), and
+// sets found.table to the positions of the chunk's pieces. An error that wraps ErrCorrupt means that the chunk is
+// damaged; other errors say nothing about the chunk.
 func (d *Disk) verify(found *foundChunk) error {
 	c := chunk{entry: found.entry}
 	defer c.release()
@@ -545,8 +564,8 @@ func verifyFrames(seal Seal, n int64, frames []byte) error {
 // 3 MB for a segment of small chunks.
 const maxAtOnce = 8
 
-// forEachParallel calls f for each i from 0 to n-1 on up to maxAtOnce goroutines, and joins the errors. worker is
-// the number of the calling goroutine.
+// forEachParallel calls f for each i from 0 to n-1 on up to maxAtOnce goroutines, and joins the errors. The
+// argument worker tells f which of those goroutines it runs on, counting from 0.
 func forEachParallel(n int, f func(worker, i int) error) error {
 	errs := make([]error, n)
 	var next atomic.Int64

@@ -7,9 +7,11 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Replace implements Replacer. Each stored copy of a chunk is called a record, and has a sequence number. Replace
-// writes a second record with the same chunk ID and a higher sequence number, and then deletes the old record. If
-// a crash leaves both records, the one with the higher sequence number is used.
+// Each stored copy of a chunk is called a record. A record has a sequence number, and later records have higher
+// numbers. A record is deleted by durably writing a tombstone, a marker with the record's sequence number.
+
+// Replace implements Replacer. It writes a second record with the same chunk ID and a higher sequence number, and
+// then deletes the old record. If a crash leaves both records, the one with the higher sequence number is used.
 func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error) {
 	err := d.admit(ctx, label)
 	if err == nil && !d.has(id) {
@@ -26,8 +28,8 @@ func (d *Disk) Replace(ctx context.Context, id layout.ChunkID, label []byte) (Wr
 // replaceWriter writes a chunk that replaces an existing chunk with the same ID.
 type replaceWriter struct{ *diskWriter }
 
-// Commit implements Writer. It claims the old chunk, so that no other goroutine can delete or move it during the
-// commit. If the old chunk has already been deleted, Commit fails and the chunk stays deleted.
+// Commit implements Writer. It claims (locks) the old chunk, so that no other goroutine can delete or move it
+// during the commit. If the old chunk has already been deleted, Commit fails and the chunk stays deleted.
 func (w *replaceWriter) Commit() error {
 	d := w.disk
 	old, err := d.claimExisting(w.id)
@@ -47,8 +49,9 @@ func (w *replaceWriter) Commit() error {
 	return nil
 }
 
-// freeReplaced deletes an old record whose replacement is durable, and frees its space. If the tombstone (the
-// durable marker of the deletion) cannot be written, the space stays allocated until the store is next opened.
+// freeReplaced deletes an old record whose replacement is durable, and frees its space. table has the positions of
+// the old copy's blocks that are stored outside the record, and emptied lists the data files (segments) that now
+// hold no chunks. If the tombstone cannot be written, the space stays allocated until the store is next opened.
 func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 	t := tombstone{old.id, old.at.segment, old.sequence}
 	if err := d.addTombstones(t); err != nil {
@@ -59,8 +62,9 @@ func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 	d.freeRecords([]entry{old}, table, emptied)
 }
 
-// addTombstones durably writes the given tombstones. It first writes any deferred tombstones of older records of
-// the same chunks. In the opposite order, a crash in between would bring an older record back. The caller must
+// addTombstones durably writes the given tombstones. The same chunks may have older records whose tombstones were
+// deferred (see deferTombstones), and addTombstones writes those first. If it wrote them last, a crash in between
+// would leave an older record as the chunk's only undeleted record, and the chunk would come back. The caller must
 // have claimed the chunks.
 func (d *Disk) addTombstones(dead ...tombstone) error {
 	var deferred []tombstone

@@ -14,18 +14,21 @@ import (
 
 var errOtherFiles = errors.New("has other files than when it was opened")
 
-// StatIdentity returns the FileInfo of the identity file of the store in dir. As long as os.SameFile reports that
-// this file is unchanged, callers can assume that the store's other files have not been exchanged either.
+// StatIdentity returns the FileInfo of the identity file, which holds the ID of the store in dir. Callers compare
+// two results with os.SameFile. As long as the identity file is the same file, they can assume that the store's
+// other files have not been swapped either.
 func StatIdentity(dir string) (fs.FileInfo, error) { return os.Stat(path.Join(dir, identityName)) }
 
 // SameFiles returns nil if the store's directory still contains the files that the store opened. Call it when a
-// drive may have been exchanged. If the directory is now a copy, or the drive was mounted again, the in-memory
-// index and the open files no longer match it. SameFiles costs one stat call for each segment file.
+// drive may have been swapped. If the directory is now a copy, or the drive was mounted again, the store's
+// in-memory index and open files no longer match the directory. SameFiles costs one stat call for each segment
+// (file of chunks).
 func (d *Disk) SameFiles() error {
 	if id, _, err := Identify(d.fs, d.cfg.Dir); err != nil || id != d.id {
 		return errors.Join(errOtherFiles, err)
 	}
-	// This store holds a lock on its lock file. If locking succeeds now, the name refers to a different file.
+	// This store holds a lock on its lock file, so a second attempt to lock that file must fail. If the attempt
+	// succeeds, the name now refers to a different file.
 	switch lock, err := d.fs.Lock(path.Join(d.cfg.Dir, lockName)); {
 	case err == nil:
 		return errors.Join(errOtherFiles, lock.Close())

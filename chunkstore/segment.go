@@ -16,17 +16,27 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
+// A segment is a file to which chunks are appended. Offsets and lengths in it are counted in units of 4 KiB. Each
+// chunk ends with a record, which holds its last blocks and its header. doc.go describes the format.
+//
+// A segment grows while a lane, one of the store's streams of appends, writes to it. During that time it gets
+// interim footers, each of which lists the records since the previous one. Then the segment is sealed with a final
+// footer that lists all its records. A sealed segment no longer changes, except that holes are punched where
+// deleted chunks were.
+
 // Constants of the on-disk format.
 const (
 	segmentMagic  = "PSSG"
 	segmentSuffix = ".segment"
 )
 
-// segmentHeader is stored at the start of a segment. A second copy is at the end of the first 4 KiB unit.
+// segmentHeader is stored at the start of a segment. A second copy is at the end of the segment's first unit.
 type segmentHeader struct {
 	number uint32
-	salt   uint64 // random value that the checksums of record headers and footers include
-	store  layout.StoreID
+	// random; an input to the checksums of record headers and footers, so that those of another segment never
+	// verify
+	salt  uint64
+	store layout.StoreID
 }
 
 func (h segmentHeader) encode() []byte {
@@ -68,9 +78,7 @@ func parseSegmentName(name string) (uint32, bool) {
 	return uint32(n), err == nil && segmentName(uint32(n)) == name
 }
 
-// segment is a file to which chunks are appended (see doc.go for the format). It grows while a lane, the store's
-// append position, writes to it. Then it is sealed: it gets a footer that lists its chunks, and no longer changes,
-// except that holes are punched where deleted chunks were.
+// segment is the in-memory state of one segment file.
 type segment struct {
 	segmentHeader
 	files *openFiles
@@ -83,14 +91,18 @@ type segment struct {
 
 	// These fields are guarded by the lane's lock while the segment grows, and are constant once it is sealed.
 	next           uint32 // the first free unit; in a sealed segment, the start of the footer
-	interimEnd     uint32 // the unit after the last interim footer, which lists records of a growing segment
-	interimRecords int    // number of elements of records that interim footers cover
+	interimEnd     uint32 // the unit after the last interim footer
+	interimRecords int    // how many elements of the records field are covered by interim footers
 	allocated      uint32 // number of units that have been preallocated
-	zeroed         uint32 // the unit up to which zeros have been written; see appender.zeroAhead
+	// the unit up to which zeros have been written ahead of the data, to make syncs cheaper; see
+	// appender.zeroAhead
+	zeroed uint32
 
 	writer vfs.File // nil once sealed
 
-	stamp fileStamp // zero if unknown; once the store is open, only Disk.saver accesses it
+	// the file's size and modification time when it was last known to be intact, or zero; after opening, only
+	// Disk.saver uses it
+	stamp fileStamp
 
 	// Guarded by Disk.mu.
 	live       int64            // units that committed chunks occupy
@@ -99,10 +111,12 @@ type segment struct {
 	compaction segmentCompaction
 	unpunched  []extent // deleted records whose holes have not been punched yet
 
-	mu      sync.Mutex
-	reader  vfs.File // opened for buffered reads on first use; nil while closed
-	readers int      // number of acquire calls without a release; keeps reader open even if the file is deleted
-	gone    bool     // remove has been called
+	mu     sync.Mutex
+	reader vfs.File // opened for buffered reads on first use; nil while closed
+	// number of acquire calls without a release; while it is positive, reader stays open even if the file is
+	// deleted
+	readers int
+	gone    bool // remove has been called
 }
 
 // newSegment creates a segment file, writes its header, and syncs the file and its directory.
@@ -145,8 +159,8 @@ func (d *Disk) segment(number uint32) *segment {
 	}
 }
 
-// acquire registers a reader of the segment. Until the matching release, the segment's open file stays readable
-// even if the segment is deleted.
+// acquire registers a reader of the segment. Once the segment's file has been opened, it stays open until the
+// matching release, and so stays readable even if the segment is deleted.
 func (s *segment) acquire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,7 +205,7 @@ func (s *segment) closeReader() (err error) {
 }
 
 // file returns the segment's file for reading, and opens it if necessary. If possible, the file is opened for
-// writing too, so that holes can be punched.
+// writing too, so that holes can be punched in it.
 func (s *segment) file() (vfs.File, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,21 +6,24 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// release drops a reference to a growing segment, a file to which chunks are still being appended. Each writer
-// with uncommitted data in the segment holds a reference, and so does the store while the segment has space (see
-// segment.users). When the last reference is dropped, the segment is sealed in the background.
+// A segment is a file to which chunks are appended. When it stops growing, it is sealed: it gets a footer that
+// lists its chunks, so that opening the store does not have to read the whole file.
+
+// release drops a reference to a growing segment. Each writer with uncommitted data in the segment holds a
+// reference. The store holds another for as long as it directs new appends to the segment. When the last reference
+// is dropped, the segment is sealed in the background.
 func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
 		d.taskQueue.add(func() {
 			d.seal(s)
-			d.compactSoon() // chunks may have been deleted while the segment was growing
+			d.compactSoon() // compaction reclaims only sealed segments, and this one may already have deleted chunks
 		})
 	}
 }
 
-// seal finishes a segment that has stopped growing. It writes the footer, which lists the segment's chunks, or
-// deletes the segment if it has no live data. A failure to write the footer loses nothing, because a segment
-// without a footer is scanned when the store opens.
+// seal finishes a segment that has stopped growing. It writes the footer, or deletes the segment if no chunk has
+// data in it any more. A failure to write the footer loses nothing, because a segment without a footer is searched
+// for chunks when the store opens.
 func (d *Disk) seal(s *segment) {
 	if d.Fenced() != nil {
 		return
@@ -68,8 +71,7 @@ func (d *Disk) writeFooter(s *segment) error {
 	return errors.Join(err, f.Close())
 }
 
-// chunksOf returns those of the given chunks that still exist and are currently stored in s. The caller holds
-// d.mu.
+// chunksOf returns the chunks in records that still exist and have not been moved out of s. The caller holds d.mu.
 func (d *Disk) chunksOf(s *segment, records []layout.ChunkID) (chunks []foundChunk) {
 	for _, id := range records {
 		if e, found := d.index.find(id); found && e.at.segment == s.number {

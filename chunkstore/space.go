@@ -23,8 +23,9 @@ func (d *Disk) Space() (Space, error) {
 	return Space{CapacityBytes: s.Capacity, FreeBytes: max(0, s.Free-d.reserve())}, nil
 }
 
-// UncompactedBytes returns an upper bound on the space that deleted and uncommitted chunks occupy until compaction
-// frees it. It returns zero on a file system where that space is freed without compaction, by punching holes.
+// UncompactedBytes returns an upper bound on the space that deleted and uncommitted chunks still occupy.
+// Compaction frees that space later, by rewriting the files that hold them. The result is zero on a file system
+// where the space is freed right away, by punching holes in the files.
 func (d *Disk) UncompactedBytes() int64 {
 	if d.can.holesFree {
 		return 0
@@ -45,8 +46,8 @@ type spaceCache struct {
 	checked  atomic.Int64 // time of the last query, in Unix nanoseconds
 	bytes    atomic.Int64
 	capacity atomic.Int64
-	kept     atomic.Int64          // see KeepFree
-	reserve  atomic.Pointer[int64] // nil until SetReserve
+	kept     atomic.Int64          // bytes kept free for healing; see KeepFree
+	reserve  atomic.Pointer[int64] // overrides DiskConfig.ReserveBytes; nil until SetReserve is called
 }
 
 // KeepFree reserves free space for healing, which rebuilds lost chunks. Once the free space is at most bytes,
@@ -64,8 +65,8 @@ func ForHealing(ctx context.Context) context.Context {
 	return context.WithValue(ctx, healingKey{}, true)
 }
 
-// spaceCacheAge is how long the cached free space is used. Far less can be written in that time than
-// DiskConfig.ReserveBytes normally keeps free.
+// spaceCacheAge is how long the cached free space is used. A stale value is harmless, because
+// DiskConfig.ReserveBytes is normally far more than can be written in that time.
 const spaceCacheAge = 100 * time.Millisecond
 
 // checkSpace returns ErrFull if the drive has no free space that a write with this context may use.

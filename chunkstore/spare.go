@@ -9,10 +9,11 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Deleting a chunk requires a write to the tombstones file, which records deletions. That file ends with zeros, so
-// that it can be written on a full drive. A copy-on-write file system, however, needs free space even to overwrite
-// those zeros. On such a file system the store keeps a spare file, and deletes it to make space if another process
-// has filled the drive completely.
+// Deleting a chunk requires a write to the tombstones file, which records deletions. That file is padded with
+// zeros in advance, so that on a full drive new entries can overwrite the zeros. A copy-on-write file system,
+// however, needs free space even to overwrite data. On such a file system the store keeps a spare file, which only
+// occupies space. If another process fills the drive completely, the store deletes the spare file so that it can
+// delete chunks again.
 const (
 	spareName     = "spare"
 	maxSpareBytes = 16 << 20

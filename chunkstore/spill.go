@@ -7,17 +7,22 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// This file limits the memory of writers whose data arrives slowly. A writer buffers one piece (eight blocks,
-// about 512 KiB) at a time. If the piece fills within spillAfter, the buffer is not charged to DiskConfig.Budget,
-// because the drive's speed limits the number of such buffers. A slower writer must borrow its buffer from the
-// budget. If it cannot, it spills: it reserves the space for the whole piece on the drive, writes the whole 4 KiB
-// units that it has, and keeps only the remainder in memory.
+// This file limits the memory of writers whose data arrives slowly. A chunk is written to the drive in pieces of
+// eight blocks (about 512 KiB), which are appended to files called segments. A writer collects one piece at a time
+// in its staging buffer.
+//
+// If the piece fills within spillAfter, the buffer is not charged to the memory budget (DiskConfig.Budget). Such a
+// buffer is in use only briefly, and the drive's speed limits how many of them can fill in that time. A writer
+// that takes longer is slow, and must borrow the memory of its buffer from the budget. If it cannot borrow, it
+// spills: it reserves space on the drive for the whole piece, writes as many whole units (4 KiB) as it has, and
+// keeps only the remainder in memory.
 const (
 	spillAfter     = 100 * time.Millisecond
-	slowSpillAfter = 400 * time.Millisecond // replaces spillAfter on a slow drive, where a spill costs a seek
+	slowSpillAfter = 400 * time.Millisecond // replaces spillAfter on a slow (spinning) drive, where a spill costs a seek
 	// maxSpills is how many writers of a drive may spill at the same time. Each blocks an operating system thread.
 	maxSpills = 4
-	// maxBorrowed limits what the slow writers of a fast drive borrow, because a spill costs little there.
+	// maxBorrowed limits the total bytes that slow writers borrow on a fast drive. Spilling is cheap on such a
+	// drive, so the memory is better used elsewhere.
 	maxBorrowed = 24 << 20
 )
 
@@ -115,8 +120,8 @@ func (w *diskWriter) checkSlow() {
 	w.staging = rest
 }
 
-// writeSpill appends b, which must consist of whole units, to the spilled part of the current piece. The first
-// call for a piece reserves its space.
+// writeSpill appends b, which must consist of whole units, to what has been spilled of the current piece. The
+// first call for a piece reserves the space for the whole piece.
 func (w *diskWriter) writeSpill(b []byte) (err error) {
 	if len(b) == 0 {
 		return nil
@@ -162,8 +167,9 @@ func (w *diskWriter) finishSpill() error {
 	return nil
 }
 
-// unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the format
-// requires the last blocks of a chunk to be in the chunk's record, next to its header, and not in a piece.
+// unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the format does
+// not store the last blocks of a chunk as a piece. They must be written together with the chunk's header, in what
+// doc.go calls the record.
 func (w *diskWriter) unspill() error {
 	s := &w.spill
 	if s.written == 0 {

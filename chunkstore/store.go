@@ -19,8 +19,8 @@ var (
 	ErrCorrupt = errors.New("chunk corrupt")
 	// ErrFull reports that the store has no free space for the chunk.
 	ErrFull = errors.New("drive is full")
-	// ErrFenced reports that the store has permanently stopped accepting writes, because a sync failed. Data
-	// written since its last successful sync may be lost.
+	// ErrFenced reports that the store has permanently stopped accepting writes, usually because a sync failed.
+	// Data written since its last successful sync may be lost.
 	ErrFenced = errors.New("drive is fenced")
 	// ErrUnavailable reports that the store could not be reached or could not perform the operation. The chunk may
 	// or may not exist.
@@ -45,8 +45,8 @@ type Store interface {
 	// lifetime of the Reader.
 	Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error)
 
-	// Stat describes a committed chunk. It verifies the chunk's header and label, but not its blocks. To verify a
-	// whole chunk, call Stat and also read the chunk to the end.
+	// Stat describes a committed chunk. It verifies the chunk's label and its header (the stored ID and size), but
+	// not its blocks. To verify a whole chunk, call Stat and also read the chunk to the end.
 	Stat(ctx context.Context, id layout.ChunkID) (Info, error)
 
 	// Delete removes a chunk. If it returns nil, the deletion is durable. It returns ErrNotFound if the chunk does

@@ -2,7 +2,8 @@ package chunkstore
 
 import "sync"
 
-// taskQueue runs background tasks, such as writing segment footers and punching holes, in order and one at a time.
+// taskQueue runs a store's background tasks in order, one at a time. The tasks maintain the store's data files
+// (segments), for example by finishing a full segment or freeing the space of deleted chunks.
 type taskQueue struct {
 	mu     sync.Mutex
 	queue  []func()
@@ -11,7 +12,8 @@ type taskQueue struct {
 }
 
 // add queues a task. The queue has no explicit limit, because callers queue only a few tasks for each segment at a
-// time. After close, add discards the task; the work is then done when the store is next opened.
+// time. After close, add discards the task. That is safe, because opening the store detects and completes
+// unfinished maintenance.
 func (k *taskQueue) add(task func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -19,9 +19,10 @@ const (
 	tombstoneSize  = 40
 )
 
-// tombstone marks a record as deleted. A record is one stored copy of a chunk in a segment file; it gets a
-// tombstone when the chunk is deleted, replaced or moved. The tombstone identifies the record by its sequence
-// number, so it does not affect a later record with the same chunk ID.
+// tombstone marks a record as deleted. A record is one stored copy of a chunk, and is kept in a data file called a
+// segment. A record gets a tombstone when the chunk is deleted, replaced or moved. The tombstone identifies the
+// record by its sequence number, which is unique within the store, so it does not affect a later record with the
+// same chunk ID.
 type tombstone struct {
 	id       layout.ChunkID
 	segment  uint32 // number of the segment that holds the record
@@ -53,8 +54,9 @@ func parseTombstone(b []byte) (tombstone, error) {
 	return t, nil
 }
 
-// tombstoneFile is the file to which a store appends its tombstones. A tombstone is needed for as long as its
-// segment could still exist after a crash. The file is rewritten when most of its tombstones are no longer needed.
+// tombstoneFile is the file to which a store appends its tombstones. A tombstone is needed until the segment that
+// holds its record has been durably deleted. After that it is obsolete. The file is rewritten when most of its
+// tombstones are obsolete.
 type tombstoneFile struct {
 	fs       vfs.FS
 	dir      string
@@ -143,7 +145,7 @@ func (g *tombstoneFile) dropSegments(gone map[uint32]bool) error {
 	})
 }
 
-// replace atomically replaces the file with a new one, which fill must write and sync.
+// replace atomically replaces the file with a new one. The function fill must write and sync the new file.
 func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 	temp, name := path.Join(g.dir, tombstonesName+tempSuffix), path.Join(g.dir, tombstonesName)
 	if err := g.fs.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -162,8 +164,8 @@ func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 	}
 	if err := g.fs.SyncDir(g.dir); err != nil {
 		// It is now unknown which of the two files a crash would leave under the name, so the caller must fence
-		// the store (permanently stop its writes). Do not wrap err, so that the caller cannot treat it as a
-		// harmless "drive is full".
+		// the store (permanently stop its writes). Keep only the text of err. If err were wrapped, the caller
+		// could recognize a "no space" error in it and treat that as harmless.
 		return errors.Join(&syncError{errors.New(err.Error())}, f.Close())
 	}
 	old := g.file
@@ -187,18 +189,18 @@ func (g *tombstoneFile) keep(bySegment map[uint32]int, more []tombstone) (err er
 	return g.add(more)
 }
 
-// syncError marks an error as coming from a sync rather than a write. Callers pass such errors to
-// Disk.repeatableSyncError.
+// syncError marks an error as coming from a sync rather than a write. A failed sync may have lost data, so callers
+// pass such errors to Disk.repeatableSyncError, which decides whether the store must stop accepting writes.
 type syncError struct{ error }
 
 func (e *syncError) Unwrap() error { return e.error }
 
-// add is like write, but if the drive is full, it deletes the spare file (see spare.go) to make space and tries
-// again.
+// add is like write, but tries to make space if the drive is full. On some file systems the store keeps a spare
+// file for this purpose (see spare.go). add deletes that file and writes again.
 func (g *tombstoneFile) add(tombstones []tombstone) error {
 	err := g.write(tombstones)
 	if vfs.IsFull(err) && releaseSpare(g.fs, g.dir) {
-		if _, atSync := errors.AsType[*syncError](err); !atSync { // a failed sync is not retried, because the caller may have to fence the store
+		if _, atSync := errors.AsType[*syncError](err); !atSync { // a failed sync is not retried, because the retry could succeed although data was lost
 			err = g.write(tombstones)
 		}
 	}

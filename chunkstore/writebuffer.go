@@ -7,11 +7,12 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// pieceBytes is the size on the drive of a piece, the group of eight blocks in which long chunks are written.
+// pieceBytes is the size of a piece on the drive, including checksums and padding. A piece is a group of eight
+// blocks; long chunks are written one piece at a time.
 const pieceBytes = pieceUnits * unitSize
 
 // stagingSizes are the size classes of write buffers. They fit a tiny chunk, one block, two blocks, four blocks, a
-// piece, and the longest record (the last blocks of a chunk with its metadata).
+// piece, and the longest record. A record is the final write of a chunk: its last blocks and its metadata.
 var stagingSizes = [...]int{2 * unitSize, layout.BlockSize + 2*unitSize, 2*layout.BlockSize + 2*unitSize, 4*layout.BlockSize + 2*unitSize, pieceBytes, maxRecordUnits * unitSize}
 
 // stagingPools holds the free buffers of each size in stagingSizes.
