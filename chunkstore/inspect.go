@@ -23,7 +23,8 @@ type InspectedStore struct {
 type InspectedSegment struct {
 	Name            string
 	Size, Allocated int64
-	// the segment ends with an intact footer that lists its chunks; if false, Inspect searched the file for them
+	// Sealed is true if the segment ends with an intact footer, which lists its chunks. If it is false, Inspect
+	// searched the file for the chunks.
 	Sealed  bool
 	Damaged bool // the segment's header is unusable, so its chunks cannot be listed
 	Chunks  []InspectedChunk

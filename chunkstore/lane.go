@@ -42,10 +42,11 @@ type lane struct {
 type record struct {
 	header
 	label []byte
-	// the writer of the chunk's pieces, already stopped; any pieces still in its memory are written with the
-	// record
+	// body wrote the chunk's pieces, and has been stopped. Any pieces that are still in its memory are written
+	// together with the record.
 	body *pieceWriter
-	// the record's bytes in whole units; everything after the blocks is filled in once the position is known
+	// buf holds the record's bytes, in whole units. The metadata after the blocks is filled in once the record's
+	// position is known.
 	buf     []byte
 	moving  bool       // the record supersedes an existing record of the same chunk
 	emptied []*segment // set by publish: sealed segments that had no live data left once the superseded record was removed

@@ -119,7 +119,8 @@ func (d *Disk) punch(start place, end uint32) {
 	if err == nil {
 		err = f.Punch(start.offset(), int64(end)*unitSize)
 	}
-	// a full copy-on-write file system cannot punch holes; compaction frees the space there, so do not warn
+	// A full copy-on-write file system cannot punch holes. Compaction frees the space there, by copying the other
+	// chunks and deleting the segment, so do not warn.
 	leftToCompaction := !d.can.holesFree && vfs.IsFull(err)
 	if err != nil && !errors.Is(err, fs.ErrClosed) && !leftToCompaction {
 		d.log.Warn("cannot reclaim the space of a deleted chunk", "segment", segmentName(s.number), "err", err)

@@ -38,8 +38,8 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 		return nil, err
 	}
 	if d.id, _, err = Identify(d.fs, cfg.Dir); errors.Is(err, ErrBadStore) || errors.Is(err, fs.ErrNotExist) {
-		// the identity file may have been refused for its format version, but each segment's own version is still
-		// checked
+		// Take the ID from the segment headers. This is safe even if the identity file was refused for its format
+		// version, because each segment has its own version, which is still checked.
 		d.id, err = storeOfSegments(d.fs, d.segmentsDir())
 	}
 	if err != nil {

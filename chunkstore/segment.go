@@ -33,8 +33,8 @@ const (
 // segmentHeader is stored at the start of a segment. A second copy is at the end of the segment's first unit.
 type segmentHeader struct {
 	number uint32
-	// random; an input to the checksums of record headers and footers, so that those of another segment never
-	// verify
+	// salt is a random value. It is an input to the checksums of record headers and footers, so that data from
+	// another segment fails verification.
 	salt  uint64
 	store layout.StoreID
 }
@@ -94,14 +94,14 @@ type segment struct {
 	interimEnd     uint32 // the unit after the last interim footer
 	interimRecords int    // how many elements of the records field are covered by interim footers
 	allocated      uint32 // number of units that have been preallocated
-	// the unit up to which zeros have been written ahead of the data, to make syncs cheaper; see
-	// appender.zeroAhead
+	// zeroed is the unit up to which zeros have been written ahead of the data, which makes syncs cheaper. See
+	// appender.zeroAhead.
 	zeroed uint32
 
 	writer vfs.File // nil once sealed
 
-	// the file's size and modification time when it was last known to be intact, or zero; after opening, only
-	// Disk.saver uses it
+	// stamp holds the file's size and modification time from when its header and footer were last known to be
+	// intact. It is zero if they are unknown. Once the store is open, only the goroutine of Disk.saver uses it.
 	stamp fileStamp
 
 	// Guarded by Disk.mu.
@@ -113,8 +113,8 @@ type segment struct {
 
 	mu     sync.Mutex
 	reader vfs.File // opened for buffered reads on first use; nil while closed
-	// number of acquire calls without a release; while it is positive, reader stays open even if the file is
-	// deleted
+	// readers is the number of acquire calls without a release. While it is positive, the reader field stays open
+	// even if the file is deleted.
 	readers int
 	gone    bool // remove has been called
 }
