@@ -6,8 +6,9 @@ import (
 )
 
 // This file handles the case that no placement group accepts uploads, because each has too many drives that are
-// down or full. Plan.Rescue then moves slots (positions) of one group to writable drives. A "taker" is a drive in
-// Fleet.Takers, which may be given slots.
+// down or full. Plan.Rescue then moves slots of one group to writable drives, which "opens" the group for uploads.
+// A "taker" is a drive in Fleet.Takers, which may be given slots. A group that is Old has been replaced by other
+// groups, and never accepts uploads.
 
 // FewestStores returns how many drives of a group with scheme s must be writable for the group to accept a part.
 func (s Scheme) FewestStores() int { return min(max(int(s.Data), 2), s.Total()) }
@@ -29,7 +30,8 @@ func Blocked(groups []Group, use func(StoreID) StoreUse) bool {
 	})
 }
 
-// writableSlots counts the slots of g that are on a writable drive. Like Place, it also counts empty slots.
+// writableSlots counts the slots of g that are on a writable drive or have no drive yet. Place, which chooses the
+// group for an upload, counts slots in the same way.
 func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 	for _, s := range g.Slots {
 		if s.IsZero() || use(s) == UseWritable {
@@ -40,12 +42,12 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 }
 
 // Rescue returns the next slot move towards making one group accept new parts again. Call it when Blocked is true.
-// It chooses the group with the most writable slots, and among equal groups the slot with the least data. A slot
-// leaves a full drive only if the group keeps its fault tolerance. That condition does not apply to a drive that
-// is down.
+// It chooses the group with the most writable slots. Among groups that tie, it chooses the move that transfers the
+// least data. A slot may leave a drive that is down in any case, but may leave a full drive only if the group
+// keeps its fault tolerance.
 //
-// ok is false if no group can be made writable, or if the chosen group must first finish another move. Fleet.Bytes
-// must be set.
+// ok is false if no group can be made writable. It is also false if the chosen move would lower the group's fault
+// tolerance while an earlier move in that group is unfinished. Fleet.Bytes, the size of each slot, must be set.
 func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 	open := map[int32]int{} // by node: the number of takers that accept chunks
 	for i, c := range p.takers {
@@ -68,8 +70,10 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 }
 
 // mayOpen is a cheap test of whether g could get enough writable drives. It rules out most groups of a full
-// cluster. It assumes that a node may hold only as many slots as the group has parity shards, unless a drive of
-// the group is down or a node already holds more.
+// cluster. open has, for each node, the number of takers that accept chunks.
+//
+// To keep the group's fault tolerance, a node may normally hold only as many slots as the group has parity shards.
+// mayOpen drops that limit if a drive of the group is down, or if some node already exceeds the limit.
 func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) bool {
 	perNode, slots := int(g.Scheme.Parity), 0
 	for slot, s := range g.Slots {
@@ -83,9 +87,9 @@ func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) 
 	return slots+writableSlots(g, use) >= g.Scheme.FewestStores()
 }
 
-// rescue looks for the given number of changes that each move a slot of g to a writable drive, and returns the
-// first. ok is true only if all of them are possible, because moves that leave the group blocked would only delay
-// other moves that free space.
+// rescue looks for a series of moves that each take a slot of g to a writable drive, and returns the first move.
+// changes is the number of moves that g needs. ok is true only if all of them are possible. A partial series would
+// leave the group blocked, and would only delay other moves that free space.
 func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
 	holders := p.slots[g.ID]
 	p.slots[g.ID] = slices.Clone(holders)
@@ -118,10 +122,10 @@ func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first C
 	return first, false
 }
 
-// Rewriter returns the drive whose node is responsible for re-encoding the part with layout l in group g. This is
-// the first writable drive in chunk order, so that an offline or full drive does not delay the part. If no drive
-// is writable, it is the first drive. If two nodes have different views and both re-encode the part, the registry
-// accepts only one result.
+// Rewriter returns the drive whose node is responsible for re-encoding the part with layout l in group g. It goes
+// through the drives of the part's chunks in order, and returns the first one that is writable, so that an offline
+// or full drive does not delay the work. If none is writable, it returns the drive of the first chunk. If two
+// nodes have different views and both re-encode the part, the registry accepts only one result.
 func (v *View) Rewriter(g Group, l Layout) StoreID {
 	var first StoreID
 	for _, slot := range l.Slots {

@@ -1,9 +1,10 @@
 package layout
 
-// In a placement group that has BySize set, a smaller part gets fewer data chunks and the same parity, so that
-// reading it costs fewer seeks. There are two size steps: a part of up to 256 KiB gets at most 4 data chunks, and
-// a part of up to 512 KiB gets at most 8. Such a part uses a subset of the group's slots, so it survives every
-// failure that the group survives. The registry's state machine depends on the steps, so they must never change.
+// In a placement group that has Purpose.BySize set, a smaller part gets fewer data chunks than the group's scheme
+// has, so that reading the part costs fewer seeks. The number of parity chunks stays the same. There are two size
+// steps: a part of up to 256 KiB gets at most 4 data chunks, and a part of up to 512 KiB gets at most 8. Such a
+// part uses a subset of the group's slots and has as much parity, so it survives every failure that the group
+// survives. The registry's state machine depends on the steps, so they must never change.
 
 const (
 	// BySizeAbove is the number of data chunks in the first step. BySize only affects schemes that have more data
@@ -13,9 +14,10 @@ const (
 	BySizeLimit = 2 * BySizeAbove * BlockSize
 )
 
-// coded returns the scheme of an erasure-coded part of size bytes (-1 if unknown) when all drives are writable.
-// With BySize, it uses the first step at which the part fits in a single stripe. There are only two steps, because
-// the registry keeps a counter for each combination of scheme and slots.
+// coded returns the scheme of an erasure-coded part of size bytes (-1 if unknown) in a group with the properties
+// p, when all drives are writable. With BySize, it uses the first step at which the part fits in a single stripe.
+// There are only two steps because the registry counts parts separately for each combination of scheme and slots,
+// and each further step would add many counters.
 func (p Purpose) coded(size int64) Scheme {
 	s := p.Scheme
 	switch {
@@ -31,14 +33,18 @@ func (p Purpose) coded(size int64) Scheme {
 // The following methods remain because they are part of the released API. Their results are correct only for
 // groups without BySize.
 
-// ForPart is Purpose.ForPart for a group without BySize.
+// ForPart returns the scheme of a part of size bytes in a group that has scheme s and no BySize. See
+// Purpose.ForPart.
 func (s Scheme) ForPart(size int64) Scheme { return Purpose{Scheme: s}.ForPart(size) }
 
-// IsFull is Purpose.IsFull for a group without BySize.
+// IsFull reports whether the scheme part gives full redundancy to a part of size bytes, in a group that has scheme
+// s and no BySize. See Purpose.IsFull.
 func (s Scheme) IsFull(part Scheme, size int64) bool { return Purpose{Scheme: s}.IsFull(part, size) }
 
-// Narrow is NarrowIn for a group without BySize.
+// Narrow reports whether the part has fewer shards than it should have in a group that has scheme s and no BySize.
+// See NarrowIn.
 func (l Layout) Narrow(s Scheme) bool { return l.NarrowIn(Purpose{Scheme: s}) }
 
-// SchemeOf is SchemeIn for a group without BySize.
+// SchemeOf returns the scheme that a new part of size bytes gets in a group that has scheme s and no BySize. See
+// SchemeIn.
 func (v *View) SchemeOf(s Scheme, size int64) Scheme { return v.SchemeIn(Purpose{Scheme: s}, size) }

@@ -5,8 +5,11 @@ import (
 	"slices"
 )
 
-// This file estimates how much object data fits in a cluster. A "taker" is a drive in Fleet.Takers, that is, a
-// drive that may be given slots. A slot is one drive's position in a placement group.
+// This file estimates how much object data fits in a cluster. A Forecast describes the cluster after all planned
+// slot moves have finished. A "taker" is a drive in Fleet.Takers, that is, a drive that may be given slots.
+//
+// When some drives of a placement group are full, uploads continue on the others with a narrower scheme, one with
+// fewer shards than the group's full scheme. When too few drives are left even for that, the group is blocked.
 
 // Usable describes how much of the space on a set of drives uploads can use. The estimate assumes large objects.
 // Small objects take more space, because they are stored as full copies.
@@ -17,7 +20,8 @@ type Usable struct {
 	// Raw is the drive space, in bytes, that Payload takes including parity. FullSchemeRaw is the part of Raw that
 	// is written with the full scheme instead of a narrower one.
 	Raw, FullSchemeRaw int64
-	// Stranded is how many bytes are still free when no part can get the full scheme any more.
+	// Stranded is how many bytes are still free at the point when every group has a full drive, so that no part
+	// can get the full scheme any more.
 	Stranded int64
 	// Smallest is the drive that fills up first. It is zero if nothing fits.
 	Smallest StoreID
@@ -53,13 +57,14 @@ func (v Forecast) Remaining() Usable {
 	return v.usable(space, v.fleet.Bytes)
 }
 
-// maxRescues limits how often usable simulates the unblocking of a group by Plan.Rescue. Each round adds less
-// capacity than the previous one.
+// maxRescues limits how many rounds of unblocking a group Forecast.usable simulates. Each round adds less capacity
+// than the previous one, so further rounds matter little.
 const maxRescues = 64
 
-// usable estimates how much data fits, given the free bytes of each drive in space and the bytes that each slot
-// already holds in stored. When full drives block every group, the controller moves slots off them so that one
-// group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those moves add.
+// usable estimates how much data fits. The argument space has the free bytes of each drive, and stored has the
+// bytes that each slot already holds. When full drives block every group, the controller moves slots off the full
+// drives so that one group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those
+// moves add.
 func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}
@@ -117,9 +122,9 @@ func (v Forecast) healReserve(c Candidate) int64 {
 	return HealReserve(c.CapacityBytes)
 }
 
-// RebuildLimits returns how many bytes of objects the cluster can store and still have the free space to rebuild a
-// lost drive, and a lost node. It assumes the loss of the drive, or the node, that holds the most slots. The
-// argument is the Payload that Capacity returns.
+// RebuildLimits returns how many bytes of objects the cluster can store and still have the free space to rebuild
+// after a loss. The first result is for the loss of the drive that holds the most slots, and the second is for the
+// loss of the node that holds the most slots. The argument capacity is the Payload that Capacity returns.
 func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
 	byDrive, byNode := map[StoreID]int{}, map[NodeID]int{}
 	for _, g := range v.Groups {

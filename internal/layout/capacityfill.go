@@ -8,14 +8,18 @@ import (
 	"slices"
 )
 
-// filling simulates how uploads placed by Place fill the drives, in order to estimate capacity. The simulation
-// runs in phases. In each phase, the placement groups with the most writable slots receive all uploads, and the
-// phase ends when one of their drives is full.
+// filling simulates how uploads fill the drives, in order to estimate capacity. It models Place, the function that
+// chooses the placement group and the scheme for each upload. Place prefers the groups with the most writable
+// slots. If some drives of the group are full, the upload gets a scheme with fewer shards than the group's full
+// scheme.
+//
+// The simulation runs in phases. In each phase, the groups with the most writable slots receive all uploads, and
+// the phase ends when one of their drives is full. The results accumulate in the embedded Usable.
 type filling struct {
 	Usable
 	bytes SlotBytes // bytes that the simulation has added to each slot
 	index map[StoreID]int32
-	left  []float64 // free bytes of each drive; index maps a drive to its position
+	left  []float64 // free bytes of each drive, at the position that the index field gives
 
 	stores []StoreID
 	groups []fillingGroup // the groups that accept new parts
@@ -23,7 +27,7 @@ type filling struct {
 
 type fillingGroup struct {
 	*Group
-	drives []int32 // for each slot, an index into filling.left, or emptySlot
+	drives []int32 // for each slot, an index into filling.left, or emptySlot if the slot has no drive
 	share  float64 // the group's fraction of the uploads in the current phase
 }
 
@@ -35,7 +39,7 @@ const fillPrecision = 500
 const unlimited = math.MaxFloat64
 
 // fillGroups simulates uploading up to limit bytes of objects to the groups. space holds the free bytes of each
-// drive. Drives that share a file system, according to shared, draw on the same free space.
+// drive. shared says which drives are on the same file system; those drives draw on the same free space.
 func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, limit float64) *filling {
 	f := newFilling(groups, space, shared)
 	for payload := 0.0; payload < limit; {
@@ -103,8 +107,9 @@ func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *f
 // share starts a phase by setting each group's share of the uploads. It returns the scheme that the uploads get,
 // and whether that is the groups' full scheme. ok is false if no group accepts uploads.
 //
-// Place starts at a random group and takes the next one that has the most writable slots. Such a group therefore
-// also receives the share of the less writable groups directly before it.
+// Place starts at a random position in the list of groups, and goes forward to the first group that has the most
+// writable slots. Such a group therefore receives the uploads that start at its own position, and also those that
+// start at the less writable groups directly before it.
 func (f *filling) share() (scheme Scheme, full, ok bool) {
 	counts, most, last := make([]int, len(f.groups)), 0, 0
 	for i, g := range f.groups {

@@ -7,17 +7,21 @@ const StandardClass = "STANDARD"
 
 // Class is a storage class. It selects the placement groups for new parts: they go to the groups that have the
 // class's scheme.
+//
+// When the scheme changes, the cluster creates groups with the new scheme, and re-encodes the existing parts into
+// them in the background. For a limited time after the change, the registry still accepts parts for the old
+// groups, so that uploads in progress can finish.
 type Class struct {
 	Name   string
 	Scheme Scheme
-	// Auto allows the cluster to switch to a wider scheme as drives are added. It is set only if the operator has
-	// not chosen a scheme.
+	// Auto allows the cluster to switch to a scheme with more shards as drives are added. It is set only if the
+	// operator has not chosen a scheme.
 	Auto bool
-	// Paused suspends the re-encoding of parts that are still in groups of another scheme.
+	// Paused suspends the re-encoding of parts that are still in the old groups.
 	Paused  bool
 	Version uint64 // incremented by every change; 0 if the class was never set
-	// Since is the time at which the class got its current scheme. It is reset to 0 once the registry stops
-	// accepting parts for groups of other schemes.
+	// Since is the time of the last scheme change. A registry command resets it to 0 in order to close the old
+	// groups: from then on, the registry accepts no more parts for them.
 	Since RegistryTime
 }
 
@@ -25,14 +29,17 @@ type Class struct {
 type Purpose struct {
 	Class  string
 	Scheme Scheme
-	// Survives is the recorded fault tolerance: the largest failure domain whose loss the group survives.
+	// Survives is the group's fault tolerance as recorded in the registry: the largest failure domain whose loss
+	// the group survives. Planning tries to keep the group at this level when it moves slots.
 	Survives Level
-	// Filled is the time at which the group's last empty slot was assigned to a drive. It is 0 if the group was
-	// created with a drive in every slot.
+	// Filled applies to a group that was created with empty slots, because the cluster had only one drive. It is
+	// the time at which the last of those slots was assigned to a drive. It is 0 until then, and for all other
+	// groups.
 	Filled RegistryTime
 	// Ended is true if the group holds no parts and accepts no new ones.
 	Ended bool
-	// BySize gives smaller parts fewer data chunks. Like Scheme, it never changes. It needs cluster version 9.
+	// BySize gives parts of up to BySizeLimit bytes fewer data chunks than Scheme has, so that reading them costs
+	// fewer seeks. Like Scheme, it never changes. It may be set only at cluster version 9 or later.
 	BySize bool
 }
 

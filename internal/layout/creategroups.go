@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// This file creates placement groups: it chooses the initial drive for each slot (position) of a group.
+// This file creates placement groups: it chooses the initial drive for each slot (position) of a group. A drive's
+// weight is proportional to its capacity, and the weight of a node, rack or zone is the sum over its drives.
 
 // Candidate describes a drive that may hold slots of placement groups.
 type Candidate struct {
@@ -17,17 +18,19 @@ type Candidate struct {
 	Node          NodeID
 	Zone          string
 	CapacityBytes int64 // determines the drive's share of the slots
-	FreeBytes     int64 // used only if Fleet.Bytes is set
-	Refuses       bool  // the drive accepts no chunks now, so a Plan gives it no more slots
+	FreeBytes     int64 // used only when planning slot moves, and only if the sizes of the slots (Fleet.Bytes) are known
+	Refuses       bool  // the drive accepts no chunks now, so no slots are moved to it
 
-	// Space is equal for drives that draw on the same free space, such as directories on one file system. Each of
-	// them reports the whole amount in FreeBytes. Space is "" if the drive shares with no other.
+	// Space names the pool of free space that the drive shares with other drives, for example because they are
+	// directories on one file system. Each of those drives reports the whole amount in FreeBytes. Space is "" if
+	// the drive does not share its free space.
 	Space string
 }
 
 // GroupCount returns how many groups a new cluster of n drives gets if each group has width slots. It aims for 32
-// slots per drive. That is few enough that a simultaneous failure of several drives rarely hits many slots of one
-// group, and enough that each drive shares groups with many others, which spreads the work of a rebuild.
+// slots per drive, which is a compromise. With more groups, a simultaneous failure of several drives would be more
+// likely to hit many slots of some group. With fewer groups, each drive would share groups with fewer other
+// drives, and so fewer drives would share the work of a rebuild.
 func GroupCount(n, width int) int { return min(max(32*n/width, 32), MaxGroups) }
 
 // NewGroups creates count groups of scheme.Total() slots each, and chooses their drives by weighted rendezvous
@@ -35,7 +38,7 @@ func GroupCount(n, width int) int { return min(max(32*n/width, 32), MaxGroups) }
 // and within that rule the slots are spread evenly over zones and then racks.
 //
 // It returns an error if there are fewer candidates than slots. The exception is a single drive with a 1+m scheme
-// (plain copies), for which the remaining slots stay empty.
+// (plain copies). That drive gets the first slot of each group, and the other slots stay empty.
 func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error) {
 	if len(candidates) < scheme.Total() && (len(candidates) != 1 || scheme.Data != 1) {
 		return nil, fmt.Errorf("scheme %s needs %d drives, but there are %d", scheme, scheme.Total(), len(candidates))
@@ -55,9 +58,13 @@ func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error
 	return groups, nil
 }
 
-// picker is the tree of zones, racks, nodes and drives from which slots are drawn. It draws a zone, then a rack in
-// that zone, a node in that rack and a drive of that node, each by weighted rendezvous hashing. This picks a drive
-// with the same probability as a single draw among all drives, but computes far fewer hashes.
+// picker is the tree of zones, racks, nodes and drives from which the drives of a group are drawn. It draws a
+// zone, then a rack in that zone, a node in that rack and a drive of that node, each by weighted rendezvous
+// hashing. This picks a drive with the same probability as a single draw among all drives, but computes far fewer
+// hashes.
+//
+// Candidate.Zone may be a path, such as eu1/r12. The first element names the zone, and the whole path names the
+// rack.
 type picker struct{ zones []zoneStores }
 
 type zoneStores struct {
@@ -111,15 +118,18 @@ func newPicker(candidates []Candidate) *picker {
 
 // drawn is the state of one zone or rack while picker.slots fills a group.
 type drawn struct {
-	slots  int
-	weight float64 // total weight of the nodes that may still be drawn in this round; exactly 0 if none
+	slots int
+	// weight is the total weight of the nodes that may still be drawn in the current round (see picker.slots). It
+	// is exactly 0 if there are none.
+	weight float64
 	racks  []drawn // for a zone, the state of its racks
 	nodes  []int32 // for a rack, the nodes drawn so far, with one entry per draw
 }
 
-// slots draws the drives for the slots of a group. It works in rounds, and each node gets at most one slot per
-// round. Each draw picks, among the zones that still have an eligible node, a zone with the fewest slots so far,
-// and then a rack of that zone by the same rule. If the drives run out, the remaining slots stay empty.
+// slots draws the drives for the slots of a group. It works in rounds. A node is eligible if it has an unused
+// drive and has not been drawn in the current round, and a new round begins when no node is eligible. Each draw
+// considers the zones that have an eligible node, and picks one that has the fewest slots so far. It then picks a
+// rack of that zone by the same rule. If the drives run out, the remaining slots stay empty.
 func (p *picker) slots(group GroupID, width int) []StoreID {
 	slots, zones, left := make([]StoreID, 0, width), make([]drawn, len(p.zones)), 0.0
 	for round := 0; len(slots) < width; {
@@ -212,14 +222,14 @@ func drawLeastUsed(of []drawn, hash func(int) uint64) int {
 	})
 }
 
-// drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. An item's score is the
-// exponential variate of its hash divided by its weight, and the lowest score wins. An item of weight 0 never
-// wins. The result is -1 if all weights are 0.
+// drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. Calling of(i) gives the
+// hash and weight of item i. The item's score is exponential(hash)/weight, and the lowest score wins. An item of
+// weight 0 never wins. The result is -1 if all weights are 0.
 func drawWeighted(n int, of func(int) (hash uint64, weight float64)) int {
 	first, least := -1, math.Inf(1)
 	for i := range n {
 		hash, weight := of(i)
-		if (1-uniform(hash))/weight >= least { // skip the slow logarithm if its lower bound 1-u already loses
+		if (1-uniform(hash))/weight >= least { // 1-uniform(hash) never exceeds exponential(hash), so this item cannot win; skip the slow logarithm
 			continue
 		}
 		if at := exponential(hash) / weight; at < least {

@@ -2,15 +2,16 @@ package layout
 
 import "strings"
 
-// This file computes fault tolerance as a Level: the largest kind of failure domain (drive, node, rack or zone) of
-// which any one can be lost without losing data. A placement group has one drive in each of its slots, and can
-// lose as many slots as its scheme has parity shards.
+// This file computes fault tolerance as a Level. The kinds of failure domain are, in ascending order, drive, node,
+// rack and zone. Data has a given level if it survives the loss of any one domain of that kind. A placement group
+// has one drive in each of its slots, and can lose as many slots as its scheme has parity shards.
 
-// place is the location of a drive, as numbers that a places value has assigned. A node's zone setting may be a
-// path, such as eu1/r12. Its first element is the zone, and the whole path is the rack.
+// place is the location of a drive: the numbers of its node, rack and zone, as assigned by the type places. A
+// node's zone setting may be a path, such as eu1/r12. The first element of the path names the zone, and the whole
+// path names the rack.
 type place struct{ node, rack, zone int32 }
 
-// emptySlot is the drive index that stands for a slot without a drive.
+// emptySlot stands for a slot without a drive, in code that identifies drives by an int32 index (see Plan).
 const emptySlot int32 = 1<<31 - 1
 
 // places assigns consecutive numbers to nodes, racks and zones.
@@ -32,10 +33,11 @@ func zoneOf(path string) string {
 	return zone
 }
 
-// domainCounts counts slots of a group that are in the same node, the same rack and the same zone.
+// domainCounts holds a number of slots for each kind of failure domain. It is used to count how many slots of a
+// group share a node, a rack or a zone.
 type domainCounts struct{ node, rack, zone int }
 
-// add counts a slot at the place other in each domain that it shares with the place at.
+// add increments the count for each domain (zone, rack, node) that the places at and other have in common.
 func (c *domainCounts) add(at, other place) {
 	if at.zone != other.zone {
 		return
@@ -67,7 +69,8 @@ func level(slots []place, mayLose int) Level {
 	return most.level(mayLose)
 }
 
-// level returns the highest level at which c does not exceed mayLose.
+// level returns the highest level at which the loss of one domain costs at most mayLose slots. c must hold the
+// largest number of slots in any one node, rack and zone.
 func (c domainCounts) level(mayLose int) Level {
 	switch {
 	case c.node > mayLose:
@@ -80,9 +83,9 @@ func (c domainCounts) level(mayLose int) Level {
 	return LevelZone
 }
 
-// Level returns the highest level at which the group survives the loss of one failure domain. This is the highest
-// value that g.Survives may have. It is LevelNone if a slot is empty or still moving. The function where returns
-// the node and zone of a drive.
+// Level returns the highest level at which the group survives the loss of one failure domain. The level that the
+// registry records for the group (g.Survives) may not be set higher than this. The result is LevelNone if a slot
+// is empty or its data is still moving to a new drive. The function where returns the node and zone of a drive.
 //
 // The registry's state machine calls Level, so its results must never change.
 func (g Group) Level(where func(StoreID) Candidate) Level {
@@ -108,8 +111,8 @@ func (v *View) Spread(g Group) Level {
 }
 
 // Survives returns the highest level at which every group would survive the loss of one more failure domain now.
-// Drives that are down count as already lost. A moving slot is lost if its new drive or any of its former drives
-// is lost.
+// Drives that are down count as already lost. While a slot is moving, its chunks are divided between its new drive
+// and its former drives, so the slot counts as lost if any of those drives is lost.
 func (v *View) Survives() Level {
 	least, any := LevelZone, false
 	for _, g := range v.Groups {
@@ -124,8 +127,9 @@ func (v *View) Survives() Level {
 }
 
 // MajoritySurvives returns the highest level at which the loss of one failure domain leaves a majority of the Raft
-// voters, and so a copy of every acknowledged record. Offline voters are counted like the others, because what is
-// acknowledged without them is still stored on a majority.
+// voters. Such a majority includes a copy of every acknowledged metadata change. Offline voters are counted like
+// the others, because a change that is acknowledged while they are offline is still stored on a majority of all
+// voters.
 func (v *View) MajoritySurvives(voters []NodeID) Level {
 	all, places := newPlaces(), make([]place, 0, len(voters))
 	for _, id := range voters {

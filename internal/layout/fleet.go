@@ -14,15 +14,15 @@ type Fleet struct {
 	Offline map[StoreID]bool
 	// Departures lists the drives whose slots must all move to other drives.
 	Departures map[StoreID]Departure
-	// Pending is how many bytes of its slots each drive has yet to receive. If Pending is nil, a drive is assumed
-	// to lack all the data of each slot that is still moving to it.
+	// Pending is how many bytes each drive has yet to receive for the slots that are assigned to it. If Pending is
+	// nil, a drive is assumed to lack all the data of each slot that is still moving to it.
 	Pending map[StoreID]int64
 }
 
 // Departure says why all slots must leave a drive. The zero value means that the drive is being drained.
 type Departure struct {
-	Lost      bool // marked out or dead; its slots all move at once, even if that lowers fault tolerance
-	MayReturn bool // marked out, but not dead
+	Lost      bool // the drive is marked out or dead; its slots move without delay, even if that lowers fault tolerance
+	MayReturn bool // the drive is marked out but not dead, so it may be marked in again
 	Since     RegistryTime
 }
 
@@ -33,9 +33,10 @@ type Change struct {
 	To    StoreID
 }
 
-// weight returns a drive's capacity in GiB. It rounds down to whole GiB, so that drives of nearly the same size
-// get the same weight. Drives below 16 GiB are rounded to whole MiB instead, because coarser rounding would
-// distort their shares. Either way, sums of weights have no floating-point error.
+// weight returns a drive's capacity in GiB, which determines its share of the slots. It rounds down to whole GiB,
+// so that drives of nearly the same size get the same weight. Drives below 16 GiB are rounded to whole MiB
+// instead, because coarser rounding would distort their shares. In both cases the weight is a multiple of 1/1024,
+// so sums of weights have no floating-point error.
 func weight(c Candidate) float64 {
 	const small, mebibyte = 16 << 30, 1 << 20
 	switch {
@@ -47,14 +48,15 @@ func weight(c Candidate) float64 {
 	return float64(c.CapacityBytes >> 30)
 }
 
-// AnyUnsettled reports whether any slot of the group is still moving, so that its drive may lack chunks.
+// AnyUnsettled reports whether any slot of the group is unsettled: it has been assigned to a new drive, which may
+// still lack some of its chunks.
 func (g Group) AnyUnsettled() bool {
 	return slices.ContainsFunc(g.Moves, func(m Move) bool { return !m.Former.IsZero() })
 }
 
 // Balanced returns the groups with their slots reassigned in proportion to the capacities of the candidates, and
-// with Survives set to the resulting fault tolerance. It records no moves, so use it only for groups that hold no
-// data yet.
+// with Survives set to the resulting fault tolerance. It does not record which drives held the slots before, so
+// readers would not find existing chunks. Use it only for groups that hold no data yet.
 func Balanced(groups []Group, candidates []Candidate) []Group {
 	f := Fleet{Takers: candidates, Places: map[StoreID]Candidate{}}
 	for _, c := range candidates {

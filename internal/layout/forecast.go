@@ -5,19 +5,23 @@ import (
 	"slices"
 )
 
-// Forecast predicts the state of a Fleet after all necessary slot moves have finished, and lists the moves that
-// lead there. A slot is one drive's position in a placement group. Status, the previews of partctl and the
-// simulator take their estimates of capacity and time from it.
+// Forecast predicts the state of a cluster's drives (a Fleet) after all necessary slot moves have finished, and
+// lists the moves that lead there. The cluster status, the previews of partctl and internal/fleetsim take their
+// estimates of capacity and time from a Forecast.
+//
+// The moves are planned in rounds. A move frees space on the drive that the slot leaves, and only later rounds may
+// use that space.
 type Forecast struct {
 	Groups []Group           // the groups after all moves have finished
-	Free   map[StoreID]int64 // free bytes of each drive in Fleet.Takers after the moves
+	Free   map[StoreID]int64 // free bytes after the moves, for each drive that may be given slots (Fleet.Takers)
 	Steps  []Step            // the moves that have not started yet
-	// Waiting lists the slots that must leave a lost or draining drive, but that no other drive can take.
+	// Waiting lists the slots that must leave a drive that is out, dead or draining, but that no other drive can
+	// take.
 	Waiting []Step
 
 	fleet  *Fleet
 	before []Group
-	rounds [][]Step // Steps by planning round; a round uses the space that earlier rounds free
+	rounds [][]Step // the elements of Steps, grouped by the round that planned them
 	heals  bool
 	shared sharedSpaces // which of Fleet.Takers share a file system
 }
@@ -25,8 +29,8 @@ type Forecast struct {
 // forecastRounds limits how often Fleet.Forecast plans again with the space that earlier moves have freed.
 const forecastRounds = 8
 
-// Forecast plans the moves as the controller (package node/control) would. The rebalance argument is passed to
-// Plan.Schedule. f.Bytes and f.Pending must be set.
+// Forecast plans the moves as the controller (package node/control) would. If rebalance is true, it includes moves
+// that only even out the load of the drives. f.Bytes and f.Pending must be set.
 func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	v := Forecast{Groups: slices.Clone(groups), Free: map[StoreID]int64{}, fleet: f, before: groups, heals: Heals(groups, len(f.Places))}
 	v.shared = spacesOf(f.Takers)
@@ -45,8 +49,8 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	}
 	next := *f
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
-	// The order of the drives breaks ties between equally loaded ones. Sort them by ID, as the controller does, to
-	// get the same plan.
+	// The order of the drives breaks ties between equally loaded drives. Sort them by ID, as the controller does,
+	// to get the same plan as the controller.
 	slices.SortFunc(next.Takers, func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
 	for range forecastRounds {
 		for i, c := range next.Takers {
@@ -81,8 +85,8 @@ func settledMoves(g Group) []Move {
 	return moves
 }
 
-// addFree adds bytes to the free space of drive s, up to the free space that the drive has when empty. It ignores
-// drives that are not in Fleet.Takers.
+// addFree adds bytes to the free space of drive s. The result is capped at the free space that the drive has when
+// empty. addFree ignores drives that are not in Fleet.Takers.
 func (v *Forecast) addFree(s StoreID, bytes int64) {
 	if free, takes := v.Free[s]; takes {
 		capacity := v.fleet.Places[s].CapacityBytes

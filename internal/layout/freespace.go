@@ -24,7 +24,8 @@ func NewSlotBytes(groups []Group) SlotBytes {
 	return b
 }
 
-// Add adds the chunks of the parts that t counts. The groups must be those that b was created for.
+// Add adds the chunk sizes of a set of parts to their slots. The Tally t describes the parts. The groups must be
+// those that b was created for.
 func (b SlotBytes) Add(groups []Group, t Tally) {
 	t.Current(groups, func(g Group, share Tally) {
 		for _, slot := range t.Layout.Slots {
@@ -44,11 +45,11 @@ func (b SlotBytes) addAll(more SlotBytes) {
 // chunkOverhead is the approximate space that a chunk takes up on a drive in addition to its payload.
 const chunkOverhead = 4096
 
-// Footprint returns the space that the tallied parts take up in each of their slots, including the overhead per
-// chunk. For small parts, that is several times their size.
+// Footprint returns the space that the parts counted by t take up in one of their slots, including the overhead
+// per chunk. For small parts, the footprint is several times their size.
 func (t Tally) Footprint() int64 { return t.ChunkBytes + t.Parts*chunkOverhead }
 
-// Footprints returns the Footprint of each slot.
+// Footprints returns, for each slot of the groups, the total Footprint of the tallies that use the slot.
 func Footprints(groups []Group, tallies []Tally) SlotBytes {
 	b := NewSlotBytes(groups)
 	for _, t := range tallies {
@@ -63,7 +64,8 @@ func Footprints(groups []Group, tallies []Tally) SlotBytes {
 func FixedReserve(capacityBytes int64) int64 { return min(384<<20, capacityBytes/10) }
 
 // HealReserve returns the free space that uploads leave for healing: 1% of a large drive, and up to 2.5% of a
-// small one. Without it, the chunks that uploads skipped while a drive was filling up could never be added.
+// small one. When a drive stops accepting uploads, the uploads in progress may complete without their chunk on
+// that drive. Healing uses the reserve to add those chunks.
 func HealReserve(capacityBytes int64) int64 {
 	return max(capacityBytes/100, min(capacityBytes/40, 1<<30))
 }
@@ -76,9 +78,11 @@ func Heals(groups []Group, drives int) bool { return drives > 1 && !IsSingleCopy
 // lost drive could fill the other drives and stop all writes to them.
 func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
 
-// countAvailable computes p.available, the space that each taker has for further slots. That is its free space
-// minus the ClientShare and minus the data that is still moving to it. If Fleet.Pending is nil, the whole size of
-// each unsettled slot is subtracted, so chunks that have already arrived count twice until the slot is settled.
+// countAvailable computes p.available, the space that each taker has for further slots. That is the taker's free
+// space, minus its ClientShare, minus the data that it has yet to receive (Fleet.Pending).
+//
+// If Fleet.Pending is nil, the whole size of each unsettled slot is subtracted instead. That underestimates the
+// available space, because the chunks that have already arrived have also reduced the free space.
 func (p *Plan) countAvailable() {
 	p.available, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
 	for i, c := range p.takers {
@@ -113,10 +117,12 @@ func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
 	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))
 }
 
-// fitsReplacement reports whether a taker is a replacement for the lost holder of a slot, and has enough space for
-// the slot. A taker counts as a replacement if it got all its slots after the holder was marked out or dead. It
-// may use its ClientShare, except for half the HealReserve, because the lost drive may have been full and the
-// replacement must hold just as much.
+// fitsReplacement reports whether a taker is a replacement for a slot's holder, and has enough space for the slot.
+// The holder must be marked out or dead. A taker counts as its replacement if the taker held no slots that it got
+// before the holder was marked, which suggests that it was newly installed.
+//
+// Unlike in fits, the slot may use the taker's ClientShare; only half the HealReserve must stay free. The lost
+// drive may have been full, and its replacement must be able to hold just as much.
 func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	c, lost := p.takers[taker], p.fleet.Departures[p.Groups[group].Slots[slot]]
 	if !lost.Lost || c.Refuses || p.bytes == nil {
@@ -128,8 +134,8 @@ func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.available[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
 }
 
-// findFirstSlots computes p.firstSlot: the time at which each taker got the oldest of the slots that it held
-// before this plan.
+// findFirstSlots computes p.firstSlot: for each taker, the earliest time at which it was assigned one of its
+// slots. Slots that this plan has assigned do not count. A taker without slots gets the maximum time.
 func (p *Plan) findFirstSlots() {
 	p.firstSlot = slices.Repeat([]RegistryTime{math.MaxUint64}, len(p.takers))
 	for _, g := range p.before {
@@ -142,7 +148,8 @@ func (p *Plan) findFirstSlots() {
 }
 
 // MayReturn reports whether an unsettled slot can move back to its origin. The origin must be a taker that holds
-// no slot of the group, and must have enough free space for the data that was written to the slot since it moved.
+// no slot of the group. It must also have enough free space for the data that was written to the slot since the
+// slot moved, which is estimated with missed.
 func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	origin := p.Groups[group].Origin(slot)
 	at := p.index[origin]
@@ -165,9 +172,11 @@ func (p *Plan) Lacks(s StoreID) bool {
 	return missed > 0
 }
 
-// missed estimates from a taker's used space how many bytes it lacks of the slots whose holder or origin it is.
-// moving is the total size of those slots that are unsettled, and arriving is the part of moving for which the
-// taker is the holder.
+// missed estimates how many bytes a taker lacks. It considers the slots of which the taker is the holder or the
+// origin, and subtracts the taker's used space from their total size.
+//
+// It also returns two totals. moving is the size of the considered slots that are unsettled. arriving is the size
+// of the unsettled slots of which the taker is the holder.
 func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	c, all := p.takers[taker], int64(0)
 	for _, g := range p.Groups {

@@ -13,13 +13,13 @@ type Group struct {
 	Epoch uint32    // increases whenever a slot is reassigned or the group is split
 	Slots []StoreID // holder of each slot
 	Moves []Move    // the last reassignment of each slot; nil if there has been none
-	Past  []Past    // earlier holders of slots that were reassigned again while unsettled
+	Past  []Past    // earlier holders of slots that were reassigned again before they were settled, oldest first
 	Purpose
-	// Old is true if the cluster has changed to another scheme, or the group was split. Parts in an old group stay
-	// readable, but new parts go to other groups.
+	// Old is true if the group has been replaced, because the cluster changed to another scheme or the group was
+	// split. New parts go to other groups, but existing parts stay readable.
 	Old bool
-	// Halves is the ID of the first of the two groups that replaced this one in a split, and the
-	// second has the next ID. It is 0 if the group was not split.
+	// Halves is set when the group is split into two new groups. Those groups have the IDs Halves and Halves+1.
+	// Halves is 0 if the group was not split.
 	Halves GroupID
 }
 
@@ -28,8 +28,9 @@ type Group struct {
 func (g Group) HasEmpty() bool { return slices.Contains(g.Slots, StoreID{}) }
 
 // WriteQuorum returns how many chunks of an attempt with scheme s must be durable before a part record may
-// reference them. Normally that is the scheme's write quorum. If the group has an empty slot, or had one when the
-// attempt began, it is only the number of chunks needed to read the part.
+// reference them. Normally that is the scheme's write quorum. However, no chunk can be written to an empty slot.
+// So if the group has an empty slot, or had one when the attempt began, the quorum is only the number of chunks
+// needed to read the part.
 func (g Group) WriteQuorum(s Scheme, attempt AttemptID) int {
 	if g.HasEmpty() || g.Filled > 0 && attempt.Began() <= g.Filled {
 		return int(s.Data)
@@ -38,8 +39,12 @@ func (g Group) WriteQuorum(s Scheme, attempt AttemptID) int {
 }
 
 // Check returns an error that wraps ErrBadLayout if l must not be recorded for a part in this group. That is the
-// case if l is inconsistent, uses SingleCopy in a group of another scheme, uses a slot that the group lacks, or
-// has fewer durable chunks than the write quorum.
+// case if l:
+//
+//   - is inconsistent in itself;
+//   - has the scheme SingleCopy (1+0, no redundancy) although the group has another scheme;
+//   - uses a slot that the group lacks; or
+//   - has fewer durable chunks than the write quorum.
 func (g Group) Check(l Layout) error {
 	if err := l.Validate(); err != nil {
 		return err
@@ -68,8 +73,9 @@ type Past struct {
 // Move describes the last reassignment of a slot.
 type Move struct {
 	// Former is the drive that held the slot before, and may still have the only copy of some chunks. It is zero
-	// once the slot is settled. After a restore, it may be any drive that was found to have chunks of the slot. If
-	// the slot was empty before, Former is the new holder itself.
+	// once the slot is settled. There are two special cases. If the slot was empty before, Former is the new
+	// holder itself. And a registry that was restored from a backup does not know about later moves, so Former may
+	// then be any drive on which a scan found chunks of the slot.
 	Former StoreID
 	Epoch  uint32       // the group's epoch after the move; 0 if the slot was never reassigned
 	At     RegistryTime // when the slot was reassigned
@@ -94,8 +100,8 @@ func (g Group) Filling(slot uint8) bool {
 	return g.Unsettled(slot) && g.Moves[slot].Former == g.Slots[slot]
 }
 
-// Formers returns the drives that may have chunks of a slot that its holder lacks: those that have held it since
-// it was last settled. It returns nil for a settled slot.
+// Formers returns the former holders of a slot: the drives that have held it since it was last settled. They may
+// have chunks that the current holder lacks. Formers returns nil if the slot is settled or was empty before.
 func (g Group) Formers(slot uint8) []StoreID {
 	if !g.Unsettled(slot) || g.Filling(slot) {
 		return nil
@@ -109,8 +115,9 @@ func (g Group) Formers(slot uint8) []StoreID {
 	return formers
 }
 
-// Origin returns the drive that held a slot when it was last settled. If that drive is intact, it has all the
-// chunks from before the move. The origin is the current holder if the slot is settled or has been moved back.
+// Origin returns the drive that held a slot when the slot was last settled. If that drive is intact, it has all
+// the chunks from before the move. The origin is the current holder if the slot is settled, was empty before, or
+// has been moved back.
 func (g Group) Origin(slot uint8) StoreID {
 	if !g.Unsettled(slot) {
 		return g.Slots[slot]

@@ -2,11 +2,12 @@ package layout
 
 import "cmp"
 
-// Speed holds the limits on each node's healing speed, from which Forecast.Seconds estimates how long moves take.
-// All rates are in bytes per second.
+// Speed holds the limits on each node's healing speed, from which Forecast.Seconds estimates how long slot moves
+// take. All rates are in bytes per second.
 type Speed struct {
-	// Rebuild and Copy limit the sum of a node's reads and writes when it rebuilds chunks, and when it copies them
-	// from another drive. +Inf means no limit. They differ because copying also yields to client requests.
+	// Rebuild limits the sum of a node's reads and writes when it rebuilds chunks from the other chunks of their
+	// parts. Copy is the same limit for copying intact chunks from another drive. +Inf means no limit. Copy can be
+	// lower than Rebuild, because copying is less urgent and slows down for client requests.
 	Rebuild, Copy float64
 	// Link is the speed of a node's network link in each direction. Zero means 10 Gbit/s.
 	Link float64
@@ -14,8 +15,8 @@ type Speed struct {
 	Measured map[NodeID]float64
 }
 
-// Until a node's speed has been measured, healing is assumed to get 70% of the speed of its network link and of a
-// spinning drive (180 MB/s).
+// Until a node's speed has been measured, healing is assumed to get 70% (usedShare) of the speed of the hardware.
+// A drive is assumed to be a spinning drive of 180 MB/s, and a network link to have 10 Gbit/s.
 const usedShare, driveSpeed, linkSpeed = 0.7, 180e6, 10e9 / 8
 
 // NodeRate returns how many bytes per second the hardware of an average node can read and write, in a cluster with
@@ -30,8 +31,8 @@ func (s Speed) NodeRate(drives, nodes int) float64 {
 
 func (s Speed) linkRate() float64 { return usedShare * cmp.Or(s.Link, linkSpeed) }
 
-// resource is something that concurrent transfers share: a drive, one direction of a node's link, or a node's
-// bandwidth limit.
+// resource is something that concurrent transfers share: a drive, one direction of a node's network link, or a
+// node's limit on healing bandwidth (Speed.Rebuild and Speed.Copy).
 type resource struct {
 	kind  resourceKind
 	drive StoreID // set if kind is driveTransfer
@@ -66,8 +67,9 @@ func (c cost) longestOf(other cost) (seconds float64) {
 	return seconds
 }
 
-// addTransfer adds to c the cost of bringing the given number of bytes of a slot to the drive to. The bytes are
-// copied from the drive from if it is online. Otherwise they are rebuilt from the other slots of the group.
+// addTransfer adds to c the cost of transferring some bytes of a slot of g. The argument to is the receiving
+// drive, and from is the drive that had the data. If from is online, the bytes are copied from there. If it is
+// offline or zero, they are rebuilt from the other slots of the group.
 func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
 	node := w.fleet.Places[to].Node
 	read := func(source StoreID, bytes float64) {

@@ -107,17 +107,16 @@ func (d *NodeID) UnmarshalText(b []byte) (err error) { *d, err = ParseNodeID(str
 func (d *StoreID) UnmarshalText(b []byte) (err error) { *d, err = ParseStoreID(string(b)); return err }
 
 // UploadID identifies a multipart upload, and later the object that the upload becomes. Its first two bytes are
-// reserved for the number of a registry shard. The registry (the metadata store) is not sharded, so they are
-// always zero.
+// reserved for a partition number, in case the registry is ever partitioned (sharded). They are always zero.
 type UploadID id
 
-// NewUploadID returns a fresh UploadID of registry shard 0.
+// NewUploadID returns a fresh UploadID.
 func NewUploadID() UploadID { return NewUploadIDAt(time.Now()) }
 
-// NewUploadIDAt returns a fresh UploadID: 2 bytes of registry shard, 4 bytes of t in Unix seconds and 10 random
-// bytes. The time only keeps new registry rows close together, which makes them cheaper to write. No code may read
-// it or rely on the order, because clocks can be wrong and IDs from earlier releases have random bytes in its
-// place.
+// NewUploadIDAt returns a fresh UploadID: 2 zero bytes, 4 bytes of t in Unix seconds and 10 random bytes. The only
+// purpose of the time is to give recent uploads neighboring keys in the registry's database, which makes writes
+// cheaper. No code may read the time or rely on the order of IDs, because clocks can be wrong and IDs from earlier
+// releases have random bytes instead of the time.
 func NewUploadIDAt(t time.Time) UploadID {
 	var d UploadID
 	binary.BigEndian.PutUint32(d[2:], uint32(t.Unix()))
@@ -170,13 +169,12 @@ type Incarnation uint32
 // AttemptID identifies one try to upload a part. It consists of the uploading node's incarnation (4 bytes), the
 // registry time at which the attempt began (6 bytes) and a sequence number (6 bytes), all big-endian.
 //
-// An incarnation belongs to a single process, so a counter is enough to make the ID unique within a cluster. The
-// counter starts at a random value, because clusters that are restored from the same backup can assign the same
-// incarnation.
+// An incarnation belongs to a single process, so that process can make its IDs unique within the cluster by taking
+// the sequence numbers from a counter. The counter starts at a random value, because two clusters that are
+// restored from the same backup can assign the same incarnation, and their IDs should still differ.
 type AttemptID id
 
-// NewAttemptID builds the ID of the sequence-th attempt of an incarnation.
-// Only the low 48 bits of began and sequence are kept.
+// NewAttemptID builds an AttemptID from its three components. Only the low 48 bits of began and sequence are kept.
 func NewAttemptID(inc Incarnation, began RegistryTime, sequence uint64) AttemptID {
 	var d AttemptID
 	binary.BigEndian.PutUint64(d[0:8], uint64(inc)<<32|uint64(began)>>16&0xffffffff)

@@ -6,14 +6,17 @@ import (
 )
 
 // This file checks whether moving a slot (one drive's position in a placement group) to another drive would lower
-// the group's fault tolerance. As elsewhere in Plan, an int32 identifies a drive by its index in Plan.places. A
-// slot is "unsettled" until its new drive has all its chunks, and "settled" afterwards.
+// the group's fault tolerance. A group's "level" is the largest failure domain (drive, node, rack or zone) whose
+// loss the group survives. A slot is "unsettled" until its new drive has all its chunks, and "settled" afterwards.
+// An int32 identifies a drive by its index in Plan.places, which holds each drive's node, rack and zone.
 
-// Keeps reports whether a group keeps its fault tolerance if a slot moves to the drive to. The level to keep is
-// the group's recorded level (Survives) or its actual level, whichever is lower.
+// Keeps reports whether a group keeps its level if the slot moves to the given drive. The level to keep is the
+// lower of two: the level that the registry has recorded for the group (Group.Survives), and the level that the
+// group actually has before the move.
 //
-// If the group already has unsettled slots, the level must also hold while the moves are in progress. Until a slot
-// is settled, the failure of any drive that has held it can lose some of its chunks.
+// If the group already has unsettled slots, the level must also hold while the moves are in progress. That is a
+// stricter condition, because until a slot is settled, the failure of any drive that has held it can lose some of
+// its chunks.
 func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
 	return p.keeps(group, slot, p.index[to])
 }
@@ -50,8 +53,8 @@ func (t tolerance) covers(other tolerance) bool {
 	return t.level >= other.level && t.nodes >= other.nodes
 }
 
-// tolerance returns the tolerance that a group would have with slot on the drive holder, once all its slots are
-// settled.
+// tolerance returns the tolerance that a group would have if the given slot were on the drive holder and all slots
+// were settled.
 func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 	places, byNode := p.placesWith(make([]place, 0, 16), group, slot, holder), make([]int, 0, 16)
 	slices.SortFunc(places, func(a, b place) int { return int(a.node - b.node) })
@@ -65,8 +68,8 @@ func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 	return tolerance{level(places, mayLose), FailuresTolerated(byNode, mayLose)}
 }
 
-// keepsTolerance reports whether moving a slot to the drive to lowers neither the group's level nor the number of
-// node failures that it survives.
+// keepsTolerance reports whether moving a slot to the given drive lowers neither the group's level nor the number
+// of node failures that the group survives.
 func (p *Plan) keepsTolerance(group GroupID, slot uint8, to int32) bool {
 	return p.tolerance(group, slot, to).covers(p.tolerance(group, slot, p.slots[group][slot]))
 }
@@ -100,8 +103,9 @@ type slotAt struct {
 	at   place
 }
 
-// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. A moving slot has
-// several entries in all, and the loss of any of those places affects it.
+// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. The argument all has
+// one entry for each drive that has chunks of a slot, so a moving slot has several entries. A slot is affected if
+// the place of any of its entries is lost.
 func levelInTransit(all []slotAt, mayLose int) Level {
 	var most domainCounts
 	for _, one := range all {

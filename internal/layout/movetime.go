@@ -5,14 +5,17 @@ import (
 	"slices"
 )
 
-// This file estimates how long the slot moves of a Forecast take. Each move keeps drives and network links
-// busy for some time (see the cost type), and the busiest of them determines the result.
+// This file estimates how long the slot moves of a Forecast take. A Forecast plans the moves, called steps, in
+// rounds; each round uses the space that earlier rounds free. Each step keeps some resources busy: drives, network
+// links, and each node's limit on healing bandwidth. A cost holds the busy seconds of each resource, and the
+// busiest resource determines the result.
 //
 // A slot is one drive's position in a placement group. It is "unsettled" from the time it is assigned to a new
 // drive until that drive has all its chunks. A slot is "lost" if its drive is marked out or dead, so that its
 // chunks must be rebuilt.
 
-// LeastMoves is the value that nodes pass to MaxMoves as least.
+// LeastMoves is how many slots may be moving at the same time in a small cluster. It is the usual value of the
+// argument least of MaxMoves.
 const LeastMoves = 16
 
 // MaxMoves returns how many slots may be moving off working drives at the same time: one for every four drives,
@@ -39,13 +42,17 @@ type workload struct {
 	speed   Speed
 	busy    cost
 	begun   map[StoreID]cost   // remaining cost of the transfers in progress, by receiving drive
-	factors map[NodeID]float64 // actual time divided by modelled time, for nodes with a measured speed
+	factors map[NodeID]float64 // for each node with a measured speed, the factor that corrects modelled times to actual times
 }
 
-// addRound adds the steps of one planning round, and returns the time at which all work added so far ends. All
-// times are seconds from now. No step starts before the time after, or before ready[group], which addRound
-// advances. Steps that only spread or balance also wait until the time rebuilt. If first is true, addRound skips
-// the steps for lost slots, which addRebuilds has already added.
+// addRound adds the steps of one round, and returns the time at which all work added so far ends. All times are
+// seconds from now. A step starts at the latest of these times:
+//
+//   - after, the end of the previous round;
+//   - ready[group], the end of the previous move in the step's group, which addRound keeps up to date;
+//   - rebuilt (see addRebuilds), if the step only spreads a group or balances the drives.
+//
+// If first is true, addRound skips the steps for lost slots, because addRebuilds has already added them.
 func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
 	type job struct {
 		start float64
@@ -104,9 +111,10 @@ func (w *workload) addPending() {
 	}
 }
 
-// findPending computes w.begun. It divides the bytes that each drive still lacks among the drive's unsettled
-// slots, in proportion to their sizes. If the drive has no unsettled slot, it lacks chunks that must be rebuilt,
-// and findPending divides the bytes among all its slots.
+// findPending computes w.begun. It knows only how many bytes each drive still lacks in total (Fleet.Pending), so
+// it divides those bytes among the drive's unsettled slots, in proportion to their sizes. A drive can also lack
+// bytes without having an unsettled slot, for example after damage. Those bytes must be rebuilt, and findPending
+// divides them among all slots of the drive.
 func (w *workload) findPending() {
 	arriving, held := map[StoreID][]Step{}, map[StoreID][]Step{}
 	for _, g := range w.before {
@@ -143,16 +151,18 @@ func (w *workload) findPending() {
 	}
 }
 
-// rebuiltBy returns the drive that was rebuilding a lost slot until the slot moved again, to a replacement drive.
-// It returns false if there is no such drive online.
+// rebuiltBy handles a lost slot that has moved twice: first to a temporary drive, which began to rebuild it, and
+// then to its current drive, typically a replacement for the lost one. The current drive can copy whatever the
+// temporary drive has rebuilt. rebuiltBy returns the temporary drive. It returns false if the slot has no such
+// drive, or that drive is offline.
 func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
 	former := g.Move(slot).Former
 	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
 }
 
-// rebuildProgress estimates, for each drive that rebuiltBy returns, what fraction of those slots the drive had
-// rebuilt before they moved on. The estimate is the drive's used space minus the data of the slots that it still
-// holds.
+// rebuildProgress estimates, for each temporary drive (see rebuiltBy), what fraction of the slots that it has
+// handed over it had already rebuilt. The rebuilt bytes are estimated as the drive's used space minus the data
+// that it has for the slots that it still holds.
 func (w *workload) rebuildProgress() map[StoreID]float64 {
 	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
 	for _, g := range w.before {
@@ -172,9 +182,10 @@ func (w *workload) rebuildProgress() map[StoreID]float64 {
 	return progress
 }
 
-// addRebuilds adds the first round's steps for lost slots, which all start immediately. ready is the time at which
-// each group has no unsettled slot left. rebuilt is the time at which the slots of all drives that are marked out,
-// and so may still return, have been rebuilt.
+// addRebuilds adds the first round's steps for lost slots, which all start immediately. ready has, for each group,
+// the time at which its last unsettled slot is settled. rebuilt is the time at which the slots of all drives that
+// are marked out, but not dead, have been rebuilt. Such a drive may still return, so moves that only spread or
+// balance wait until then.
 func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	var begun []Step
 	for _, s := range w.rounds[0] {

@@ -34,7 +34,8 @@ func (l Layout) IsDurable(i int) bool { return l.Durable&(1<<i) != 0 }
 func (l Layout) DurableCount() int { return bits.OnesCount32(l.Durable) }
 
 // Validate returns an error that wraps ErrBadLayout if the layout is inconsistent, for example if slots are
-// missing or repeated. Group.Check also checks the layout against its group and the write quorum.
+// missing or repeated. It does not check that the layout fits its group or meets the write quorum; Group.Check
+// does that.
 func (l Layout) Validate() error {
 	if l.Size == 0 && l.Scheme == (Scheme{}) && len(l.Slots) == 0 && l.Durable == 0 {
 		return nil // an empty part has no chunks

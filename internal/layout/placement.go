@@ -14,8 +14,9 @@ var ErrTooFewDrives = errors.New("too few writable drives")
 var ErrDrivesFull = fmt.Errorf("%w: drives are full", ErrTooFewDrives)
 
 // SmallPartSize is the size, in bytes, of the largest part that may be stored as full copies (scheme 1+m) instead
-// of being erasure-coded. Such a part is a single block, so it costs one write on each of m+1 drives. The
-// registry's state machine depends on this value. View.CopyLimit can lower the limit for new parts.
+// of being erasure-coded. Such a part is a single block, so storing it as copies costs one write on each of m+1
+// drives, instead of k+m writes. The registry's state machine depends on this value, so it must not change.
+// View.CopyLimit can lower the limit for new parts.
 const SmallPartSize = BlockSize
 
 // Placement says where the chunks of a new upload attempt are to be written: in which placement group, with which
@@ -35,10 +36,11 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 // Place chooses the group, scheme and slots for an attempt to upload size bytes (-1 if unknown). The result
 // depends only on the arguments.
 //
-// Among the groups that accept new parts, Place prefers those whose slots are all writable. If there is no such
-// group, it takes the group with the most writable slots and narrows the scheme to fit, dropping data shards
-// before parity shards. It never uses a group that has fewer writable slots than its scheme has data shards. In a
-// group with BySize, a smaller part gets fewer data shards.
+// Among the groups that accept new parts, Place prefers those in which every slot has a writable drive. If there
+// is no such group, it takes the group with the most usable slots. It then narrows the scheme to that number of
+// shards, dropping data shards before parity shards. It never uses a group that has fewer usable slots than the
+// group's scheme has data shards. In a group that has Purpose.BySize set, a part of up to BySizeLimit bytes gets
+// fewer data shards even if all slots are usable.
 //
 // The error wraps ErrTooFewDrives. It also wraps ErrDrivesFull if a lack of free space is the only obstacle.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
@@ -56,8 +58,10 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	}
 	start := int(mix(seed) % uint64(len(slots))) // hash again, because the seed has already chosen the group
 	if coded := group.coded(size); coded.Data < scheme.Data {
-		// Take consecutive slots. Spreading them over zones would overload the slots in small zones, and any
-		// subset of the slots has at least the group's fault tolerance.
+		// BySize gives this part fewer data shards, so it needs only some of the slots. Take consecutive slots,
+		// which loads all slots equally. Choosing them evenly from all zones, as spread does, would pick the slots
+		// of small zones too often. It is also unnecessary: any subset of the slots, with the same parity, has at
+		// least the group's fault tolerance.
 		scheme.Data, slots = coded.Data, slices.Concat(slots[start:], slots[:start])
 	} else {
 		slots = spread(v, group, slots, start)
@@ -67,11 +71,12 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 
 // chooseGroup returns a group for a new part, and the group's usable slots: those that are empty or whose drive
 // satisfies fit. It searches the groups that accept new parts, starting at a position that seed determines. It
-// returns the first group in which every slot has a usable drive, or else the first of the groups with the most
-// usable slots.
+// returns the first group in which every slot has a drive that satisfies fit. If there is none, it returns the
+// first of the groups with the most usable slots.
 //
-// A group without empty slots is thus preferred. While a second drive is being given its slots, new parts already
-// go to the groups where they get a second copy.
+// A group without empty slots is thus preferred. That matters when a cluster with one drive gets a second drive,
+// which is assigned to the empty slots one group at a time. In the meantime, new parts go to the groups that
+// already have both drives, and so get two copies.
 func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, bestSlots []uint8) {
 	seed = v.startAt(seed)
 	for i := range v.Groups {
@@ -95,8 +100,9 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 	return best, bestSlots
 }
 
-// startAt rehashes seed until it selects a group that accepts new parts. Otherwise the first such group after a
-// run of groups that are Old would be chosen more often than the rest.
+// startAt rehashes seed until the seed, modulo the number of groups, is the index of a group that accepts new
+// parts. It gives up after 64 tries. Without rehashing, every search that starts within a series of old groups
+// would end at the same group after the series, and that group would get too many parts.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
 	for range tries {
@@ -108,8 +114,9 @@ func (v *View) startAt(seed uint64) uint64 {
 	return seed
 }
 
-// schemeFor returns the scheme for a part in a group of scheme full that has the given number of writable drives.
-// ok is false if there are too few drives.
+// schemeFor returns the scheme for a part in a group whose own scheme is full. stores is the group's number of
+// usable slots, and copies says whether the part is to be stored as full copies. ok is false if there are too few
+// usable slots.
 func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if stores < int(full.Data) {
 		return Scheme{}, false
@@ -117,9 +124,9 @@ func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return narrow(full, stores, copies)
 }
 
-// narrow reduces the scheme full to fit the given number of writable drives. It drops data shards first, and drops
-// parity shards only when a single data shard is left. If copies is true, the result always has one data shard. ok
-// is false if no parity would be left, unless full is SingleCopy, which has none.
+// narrow reduces the scheme full to at most stores shards. It drops data shards first, and drops parity shards
+// only when a single data shard is left. If copies is true, the result always has one data shard. ok is false if
+// no parity would be left, unless full is SingleCopy (1+0), which has no parity to begin with.
 func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if full == SingleCopy {
 		return full, stores >= 1
@@ -135,22 +142,23 @@ func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return Scheme{Data: data, Parity: uint8(max(parity, 0))}, parity >= 1
 }
 
-// ForPart returns the scheme of a part of size bytes in a group with purpose p, assuming that all drives are
-// writable and that every part of up to SmallPartSize is stored as copies.
+// ForPart returns the scheme of a part of size bytes in a group with the properties p. It assumes that all drives
+// are writable and that every part of up to SmallPartSize is stored as copies.
 func (p Purpose) ForPart(size int64) Scheme {
 	full, _ := narrow(p.coded(size), p.Scheme.Total(), isSmall(size))
 	return full
 }
 
 // NarrowIn reports whether the part is narrow: it has fewer data or parity shards than ForPart gives it in a group
-// with purpose p. That happens if drives were unavailable when the part was written.
+// with the properties p. That happens if drives were unavailable when the part was written.
 func (l Layout) NarrowIn(p Purpose) bool {
 	full := p.ForPart(l.Size)
 	return l.Size > 0 && (l.Scheme.Data < full.Data || l.Scheme.Parity < full.Parity)
 }
 
-// spread orders the slots so that any prefix covers the zones as evenly as possible. Ties are broken in cyclic
-// order from slots[start]. Empty slots come last, because they store no data.
+// spread orders the slots so that any prefix covers the zones as evenly as possible. A part that needs only some
+// of the slots, such as a small part that is stored as copies, uses such a prefix. Ties are broken in cyclic order
+// from slots[start]. Empty slots come last, because they store no data.
 func spread(v *View, g Group, slots []uint8, start int) []uint8 {
 	seen := make(map[string]int, len(slots))
 	left := append(append(make([]uint8, 0, len(slots)), slots[start:]...), slots[:start]...)

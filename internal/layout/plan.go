@@ -5,12 +5,17 @@ import (
 	"slices"
 )
 
-// Plan chooses drives for the slots of placement groups. It starts from a Fleet and its groups, proposes changes
-// one at a time, and tracks the result of those passed to Apply. It updates its counters and rankings
-// incrementally, so choosing the next change is cheap. A Plan never modifies the cluster.
+// Plan chooses drives for the slots of placement groups. It starts from a Fleet, which describes the cluster's
+// drives, and from the current groups. It proposes changes one at a time, and tracks the result of each change
+// that is passed to Apply. It updates its counters and rankings incrementally, so choosing the next change is
+// cheap. A Plan never modifies the cluster.
 //
 // A slot is one position in a group, and the drive that it is assigned to is its "holder". A "taker" is a drive in
-// Fleet.Takers, which may be given slots. A slot is "unsettled" until its holder has received all its chunks.
+// Fleet.Takers, which may be given slots. A slot is "unsettled" until its holder has received all its chunks. A
+// group "can lose" as many slots as its scheme has parity shards. An "old" group (Group.Old) gets no new parts,
+// and re-encoding is emptying it. A "schedule" is a list of all the moves that a cluster needs, which
+// Plan.Schedule builds by applying one change after another.
+//
 // Internally, an int32 identifies a drive by its index in places. The takers come first, so the same index works
 // for the slices that have one element per taker.
 type Plan struct {
@@ -26,11 +31,11 @@ type Plan struct {
 	held        []int          // by taker: its number of slots, not counting old groups
 	bytes       SlotBytes      // size of each slot; nil if free space is ignored
 	available   []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
-	spaceAt     []int32        // by taker: the first taker that shares its free space
-	firstSlot   []RegistryTime // by taker: when it got its oldest slot; nil until needed
+	spaceAt     []int32        // by taker: the lowest-numbered taker on the same file system, which may be the taker itself
+	firstSlot   []RegistryTime // by taker: when it got the slot that it has held longest; nil until needed
 	groups      [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
 	byLoad      ranking        // takers by ascending load; built by bestTaker
-	mostLoaded  ranking        // this ranking and the next are built by initBalance
+	mostLoaded  ranking        // takers by descending removalGain; initBalance builds this ranking and leastLoaded
 	leastLoaded ranking
 
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
@@ -90,7 +95,7 @@ func number[K comparable](numbers map[K]int32, k K) int32 {
 	return n
 }
 
-// Held returns how many slots a taker holds, not counting groups that are Old.
+// Held returns how many slots a taker holds, not counting old groups.
 func (p *Plan) Held(s StoreID) int {
 	if i, ok := p.index[s]; ok && int(i) < len(p.held) {
 		return p.held[i]
@@ -107,9 +112,9 @@ func (p *Plan) load(i int32) float64 {
 	return float64(p.held[i]+1) / weight(p.takers[i])
 }
 
-// Balance minimizes the sum of slots²/capacity over all takers. removalGain returns half the amount by which that
-// sum falls if a taker loses a slot. additionCost returns half the amount by which it rises if a taker gains a
-// slot.
+// Balance minimizes the sum of slots²/capacity over all takers. The sum is lowest when each taker's number of
+// slots is proportional to its capacity. removalGain returns half the amount by which the sum falls if a taker
+// loses a slot. additionCost returns half the amount by which the sum rises if a taker gains a slot.
 func (p *Plan) removalGain(i int32) float64  { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
 func (p *Plan) additionCost(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 
@@ -156,7 +161,8 @@ func (p *Plan) hold(i int32, more int) {
 // group and have enough free space, and prefers, in this order:
 //
 //   - a node with the fewest other slots of the group;
-//   - a node with the fewest drives from which other slots of the group are still moving;
+//   - a node with the fewest former holders of the group's other unsettled slots, because those drives may still
+//     have the only copy of some chunks;
 //   - the zone, and then the rack, with the fewest other slots of the group;
 //   - the drive with the fewest slots for its capacity.
 //
@@ -173,7 +179,8 @@ func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
-// bestTaker is like NextHolder, but calls accept on each taker instead of checking its free space.
+// bestTaker is like NextHolder, but instead of checking each taker's free space, it asks accept whether the taker
+// qualifies.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
 	if p.byLoad.order == nil {
 		p.byLoad = newRanking(len(p.takers), p.load)
@@ -184,7 +191,7 @@ func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to
 		}
 	}
 	g, u := p.Groups[group], p.usage(group, slot)
-	formers, most := map[int32]int{}, 0 // by node: how many of its drives other slots are still moving from
+	formers, most := map[int32]int{}, 0 // by node: the number of former holders of the group's other unsettled slots
 	for i := range g.Moves {
 		if i == int(slot) {
 			continue
@@ -233,8 +240,9 @@ func (p *Plan) usage(group GroupID, slot uint8) usage {
 	return u
 }
 
-// counts returns the distinct values of the map in ascending order. places is the total number of nodes, racks or
-// zones. If the map lacks some of them, the result includes 0.
+// counts returns the distinct values of the given map, in ascending order. The map has the number of slots in
+// each node, rack or zone that has any, and places is the total number of nodes, racks or zones. If some of them
+// are not in the map, the result includes 0.
 func counts(of map[int32]int, places int) (all []int) {
 	if len(of) < places {
 		all = append(all, 0)
@@ -256,9 +264,11 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 	return c
 }
 
-// Fill returns a change that assigns an empty slot to a drive. ok is false if there is no such change. It skips
-// groups whose only copy is offline, because there is nothing to copy from, and the receiving drive may be needed
-// to replace the offline one.
+// Fill returns a change that assigns an empty slot to a drive. Empty slots exist in a cluster that started with
+// one drive. ok is false if there is no such change.
+//
+// Fill skips a group whose drive is offline. There would be nothing to copy from, and the new drive may be needed
+// as the replacement for the offline drive, which it cannot be if it already holds the group's other slot.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
 		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
@@ -276,10 +286,13 @@ func (p *Plan) Fill() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// Spread returns a change that spreads a group over more failure domains. Either a slot moves to a node with fewer
-// slots of the group, or it leaves a rack or zone that has more slots than the group can lose and enters one that
-// stays within that limit. ok is false if there is no such change. Spread skips groups that have an unsettled
-// slot.
+// Spread returns a change that spreads a group over more failure domains. There are two kinds of such changes:
+//
+//   - A slot moves to a node that has fewer slots of the group.
+//   - A slot leaves a rack or zone that has more slots than the group can lose, and enters a rack or zone that is
+//     within that limit even with the additional slot.
+//
+// ok is false if there is no such change. Spread skips groups that have an unsettled slot.
 func (p *Plan) Spread() (c Change, ok bool) {
 	for id := range p.Groups {
 		if c, ok := p.spreadGroup(GroupID(id)); ok {
@@ -313,8 +326,9 @@ func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 }
 
 // mayImprove reports whether a group may be spread or balanced now. A group must wait while one of its drives is
-// offline but not marked out, because the plan would have to be corrected when the drive returns. Unless a
-// schedule is being built, it must also wait while it has an unsettled slot.
+// offline but not marked out, because moves that are planned without that drive might have to be undone when it
+// returns. A group must also wait while it has an unsettled slot. The second condition does not apply while a
+// schedule is being built, because a schedule assumes that all moves in progress have finished.
 func (p *Plan) mayImprove(g Group) bool {
 	for slot, at := range p.slots[g.ID] {
 		if s := g.Slots[slot]; int(at) >= len(p.takers) && p.fleet.Offline[s] && !p.fleet.Departures[s].Lost {
@@ -325,8 +339,8 @@ func (p *Plan) mayImprove(g Group) bool {
 }
 
 // isCrowded reports whether moving a slot off the given drive might spread the group more widely. That is the case
-// if the slot shares its node with another slot, or if its rack or zone has more slots than the group can lose
-// while another rack or zone could take one more.
+// if the slot shares its node with another slot of the group. It is also the case if the slot's rack or zone has
+// more slots than the group can lose, and another rack or zone has fewer than the group can lose.
 func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	c, mayLose := p.others(g.ID, slot, store), int(g.Scheme.Parity)
 	if c.node > 0 || c.zone < mayLose {
@@ -336,8 +350,9 @@ func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	return fullZones < len(p.where.zones) || c.rack >= mayLose && fullRacks < len(p.where.racks)
 }
 
-// fullDomains counts the racks and zones that already have as many slots of the group as it can lose, not counting
-// slot. If that is true of all of them, there is no point in searching for a better drive.
+// fullDomains counts the racks and zones that already have at least as many slots of the group as the group can
+// lose. It ignores the given slot. If all racks and zones are that full, there is no point in searching for a
+// better drive for the slot.
 func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
 	for i, s := range slots {
@@ -373,10 +388,11 @@ func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
 
 // Balance returns a change that moves a slot from a taker with too many slots for its capacity to a taker with too
 // few. ok is false if there is no such change. Each change lowers the sum of slots²/capacity, so repeated calls
-// terminate. If spreading forces extra slots onto a node, its drives share them in proportion to their capacities.
+// terminate. A node may need more than its share of slots to keep the groups spread over all nodes. Balance then
+// still divides the node's slots among its drives in proportion to their capacities.
 //
 // Balance skips groups that have an unsettled slot, and never lowers a group's fault tolerance. It ignores old
-// groups (see Group.Old), because re-encoding empties them.
+// groups.
 func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
 		p.initBalance()
@@ -403,9 +419,11 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// mayEnterZone reports whether any slot of the drive from could move to the zone of the drive to without
-// concentrating its group there. This is an optimization: zones of different sizes never even out, so Balance
-// would otherwise try all pairs of their drives on every call.
+// mayEnterZone reports whether any slot could move from the drive from into the zone of the drive to. A slot can
+// move there unless that zone has more of the group's other slots than the slot's present zone.
+//
+// Balance uses the result to skip whole zones. Zones of different sizes stay unequally loaded forever, so without
+// this check Balance would try all pairs of their drives on every call.
 func (p *Plan) mayEnterZone(from, to int32) bool {
 	return slices.ContainsFunc(p.groups[from], func(id int32) bool {
 		slot := slices.Index(p.slots[id], from)
@@ -430,9 +448,10 @@ func (p *Plan) initBalance() {
 	p.leastLoaded = newRanking(len(p.takers), p.additionCost)
 }
 
-// change finds a slot that can move from one drive to another. While a schedule is being built, it prefers a slot
-// whose data has not reached the first drive yet (see Plan.saving). Among the remaining choices, it picks the
-// group that has the highest rendezvous hash with the receiving drive.
+// change finds a slot that can move from the first drive to the second. While a schedule is being built, it
+// prefers a slot that is only planned to move to the first drive, or is still being rebuilt there. Redirecting
+// such a slot saves a transfer (see Plan.saving). Among equally good slots, change picks the one whose group has
+// the highest rendezvous hash with the second drive.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	receiver, most := p.takers[to].Store, uint64(0)
 	for _, id := range p.groups[from] {
@@ -445,7 +464,9 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
-			continue // without redundancy, each additional node is another way to lose data
+			// A 1+0 group has no redundancy, so the failure of any node that holds such groups loses data. Do not spread
+			// them over more nodes.
+			continue
 		}
 		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
 			continue
@@ -457,8 +478,9 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	return best, ok
 }
 
-// crowds reports whether the node, rack or zone of the drive to has more of the group's other slots than the
-// corresponding domain of the drive from.
+// crowds reports whether moving a slot between the two drives would concentrate its group more. That is the case
+// if the receiving drive's node, rack or zone has more of the group's other slots than the node, rack or zone that
+// the slot leaves.
 func (p *Plan) crowds(group GroupID, slot int, from, to int32) bool {
 	is, would := p.others(group, slot, from), p.others(group, slot, to)
 	return would.node > is.node || would.rack > is.rack || would.zone > is.zone

@@ -7,6 +7,7 @@ import (
 
 // This file computes the redundancy that placement groups and parts have left, given the drives that a View
 // considers alive. Each chunk of a part is stored in one slot of a group, and each slot is assigned to one drive.
+// A group has "ended" if it holds no parts and accepts no new ones.
 
 // Spare returns how many more drives a group could lose and still be readable. It is negative if the group is
 // unreadable now.
@@ -47,6 +48,7 @@ func (v *View) Unreached() int {
 }
 
 // GroupsBySpare returns the number of groups for each value of Spare. All unreadable groups are counted under -1.
+// Groups that have ended are left out.
 func (v *View) GroupsBySpare() map[int]int64 {
 	counts := map[int]int64{}
 	for _, g := range v.Groups {
@@ -57,8 +59,9 @@ func (v *View) GroupsBySpare() map[int]int64 {
 	return counts
 }
 
-// Census counts parts by the slots in which they have durable chunks. It does not refer to drives, so it stays
-// valid when drives fail and slots move. Its size grows with the number of groups, not with the number of parts.
+// Census counts parts by their group and by the set of slots in which they have durable chunks. It does not refer
+// to drives, so it stays valid when drives fail and slots move. Its size grows with the number of groups, not with
+// the number of parts.
 type Census map[censusKey]int64
 
 // censusKey identifies a set of parts that survive the same drive failures.
@@ -68,7 +71,8 @@ type censusKey struct {
 	data  uint8  // number of chunks needed to read a part
 }
 
-// Add adds the parts that t counts. It ignores empty parts, which have no chunks.
+// Add adds a set of parts that have the same group and slots, as described by t. It ignores empty parts, which
+// have no chunks.
 func (c Census) Add(t Tally) {
 	l := t.Layout
 	if len(l.Slots) == 0 {
@@ -83,10 +87,11 @@ func (c Census) Add(t Tally) {
 	c[f] += t.Parts
 }
 
-// BySpare counts the parts by how many more chunks they could lose. All unreadable parts are counted under -1. If
-// a group has ended since the census was taken, its parts have been deleted or re-encoded, and are left out. The
-// parts of a split group are divided evenly among the groups that replaced it, and the least redundant of those
-// gets the remainder.
+// BySpare counts the parts by how many more chunks they could lose. All unreadable parts are counted under -1.
+//
+// Groups may have changed since the census was taken. If a group was split, its parts are divided evenly among the
+// groups that replaced it, and the least redundant of those groups gets the remainder of the division. If a group
+// has ended without a split, its parts have been deleted or re-encoded, and are left out.
 func (c Census) BySpare(v *View) map[int]int64 {
 	reached := make([]uint32, len(v.Groups))
 	for i, g := range v.Groups {

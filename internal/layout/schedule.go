@@ -6,10 +6,12 @@ import (
 )
 
 // This file plans all slot moves that a cluster needs. A slot is one drive's position in a placement group, and
-// moving it assigns it to another drive. See "The schedule" in DESIGN.md.
+// moving the slot assigns it to another drive. A Plan tracks the assignment of slots while moves are chosen,
+// without changing the cluster. See "The schedule" in DESIGN.md.
 //
-// A drive is "departing" if all its slots must leave it (see Fleet.Departures), and "lost" if the reason is
-// that it is marked out or dead. A slot is "unsettled" while its data is still moving to its new drive.
+// A drive is "departing" if all its slots must leave it (see Fleet.Departures). A departing drive and its slots
+// are "lost" if the drive is marked out or dead, rather than draining. A slot is "unsettled" while its data is
+// still moving to its new drive, and "settled" afterwards.
 
 // Cause is the reason why a slot moves. More urgent causes have lower values.
 type Cause uint8
@@ -30,16 +32,18 @@ type Step struct {
 	Cause    Cause
 }
 
-// Schedule lists the moves that a fleet needs, the most urgent first. Steps of the same group must be carried out
-// in order. No step relies on space that an earlier step frees.
+// Schedule lists the moves that a cluster needs, the most urgent first. Steps of the same group must be carried
+// out in order. No step relies on space that an earlier step frees.
 type Schedule struct {
 	Steps []Step
 	// Waiting lists the slots of departing drives that no other drive can take. Their To is zero.
 	Waiting []Step
 }
 
-// Schedule plans all moves, assuming that the moves in progress have finished, and applies them to p. If rebalance
-// is false, a slot leaves a drive that is not departing only to restore its group's recorded fault tolerance.
+// Schedule plans all moves, assuming that the moves in progress have finished, and applies them to p. It always
+// moves the slots of departing drives. It also spreads any group whose fault tolerance is below the level that the
+// registry has recorded for it (Group.Survives). If rebalance is true, it additionally spreads all other groups,
+// and evens out the load of the drives.
 func (p *Plan) Schedule(rebalance bool) Schedule {
 	s := p.ScheduleDepartures()
 	p.schedule = &s
@@ -99,8 +103,9 @@ func (p *Plan) ScheduleDepartures() (s Schedule) {
 	return s
 }
 
-// departing lists the slots of departing drives. Lost slots come first, ordered so that the next one always
-// belongs to a group with the most lost slots remaining.
+// departing lists the slots of departing drives. Lost slots come first, and the most endangered groups come first
+// among them: each slot belongs to the group that has the most lost slots left once the slots before it have
+// moved.
 func (p *Plan) departing() (steps []Step) {
 	lacks := map[Step]int{}
 	stays := func(s StoreID) bool { _, departs := p.fleet.Departures[s]; return !departs }
@@ -123,9 +128,10 @@ func (p *Plan) departing() (steps []Step) {
 	return steps
 }
 
-// Replacement chooses a new drive for a slot as NextHolder does, but only among the drives on which the group
-// keeps its fault tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with
-// enough space, because healing onto fewer machines is better than not healing.
+// Replacement chooses a new drive for a slot. It ranks the drives as NextHolder does, preferring those that spread
+// the group and then those with the least load. It considers only drives with which the group keeps its fault
+// tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with enough space,
+// because healing with less fault tolerance is better than not healing.
 func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {
 	fits := func(to int32) bool { return p.fits(group, slot, to) }
 	fitsAtAll := func(to int32) bool { return fits(to) || p.fitsReplacement(group, slot, to) }
@@ -165,9 +171,10 @@ func (p *Plan) plannedStep(group GroupID, slot uint8) *Step {
 	return nil
 }
 
-// mustMove reports whether the group's last step moves this slot off a departing drive. That move happens in any
-// case, so Balance may redirect it to a node, rack or zone with more slots of the group, as long as the fault
-// tolerance stays the same.
+// mustMove reports whether the group's last step moves this slot off a departing drive. Such a move happens in any
+// case, so changing its destination costs nothing. Plan.Balance is therefore less strict about the slot: it may
+// send the slot to a node, rack or zone that has more slots of the group, as long as the fault tolerance stays the
+// same.
 func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 	if p.schedule == nil {
 		return false
@@ -176,9 +183,10 @@ func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 	return step != nil && step.Cause <= CauseDrain
 }
 
-// saving ranks how much work is saved by moving this slot to the drive to, compared with moving a settled slot. It
-// returns 2 if the slot has a planned move that can be redirected, 1 if it has a rebuild in progress that can be
-// redirected, and 0 otherwise.
+// saving ranks how much work is saved by moving this slot to the given drive, compared with moving a settled slot.
+// It returns 2 if the slot has a planned move whose destination can simply be changed. It returns 1 if the slot is
+// being rebuilt and Fleet.Redirects allows the rebuild to continue on the given drive. In all other cases it
+// returns 0.
 func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	switch {
 	case p.plannedStep(g.ID, slot) != nil:
@@ -189,9 +197,10 @@ func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	return 0
 }
 
-// Redirects reports whether a slot of a dead drive is being rebuilt on the same node as the drive to. The slot can
-// then move to that drive immediately without delaying the rebuild. This typically happens when the dead drive has
-// been replaced.
+// Redirects reports whether a slot's rebuild can be redirected to the drive to. That is the case if the slot comes
+// from a dead drive, and the drive that is rebuilding it is on the same node as to. The same node then continues
+// the work, so the slot can move immediately without delaying the rebuild. Typically, to is the replacement for
+// the dead drive.
 func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	if !g.Unsettled(slot) {
 		return false
@@ -200,8 +209,9 @@ func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	return origin.Lost && !origin.MayReturn && f.Places[g.Slots[slot]].Node == f.Places[to].Node
 }
 
-// Allows reports whether a step from an earlier plan is still possible: its group has not ended, the slot has not
-// moved, and the receiving drive is eligible and has enough space. Use Keeps to check the fault tolerance.
+// Allows reports whether a step from an earlier plan is still possible: its group is still in use, the slot is
+// still on s.From, and the receiving drive may be given the slot and has enough space. Allows does not check the
+// fault tolerance; use Keeps for that.
 func (p *Plan) Allows(s Step) bool {
 	to, known := p.index[s.To]
 	return known && !p.Groups[s.Group].Ended && int(to) < len(p.takers) && p.Groups[s.Group].Slots[s.Slot] == s.From && !slices.Contains(p.slots[s.Group], to) &&

@@ -10,8 +10,8 @@ import (
 // checksummed on disk and on the wire, and the size of a full shard.
 const BlockSize = 64 << 10
 
-// BlockBufferSize is the buffer space, in bytes, that each block needs when several blocks are read at once. It covers
-// the block and the framing between blocks on disk or on the wire.
+// BlockBufferSize is the buffer space, in bytes, that each block needs when several blocks are read at once. It
+// covers the block, and the checksum and any headers that separate it from the next block on disk or on the wire.
 const BlockBufferSize = BlockSize + 64
 
 // MaxShards is the limit for Data+Parity of a scheme, because the bit mask Layout.Durable has 32 bits.
@@ -49,8 +49,9 @@ func (s Scheme) String() string { return fmt.Sprintf("%d+%d", s.Data, s.Parity) 
 // Total is the number of shards of a stripe, k+m.
 func (s Scheme) Total() int { return int(s.Data) + int(s.Parity) }
 
-// WriteQuorum returns how many chunks must be durable before a part is committed. It is k + max(1, m-1), so that
-// an acknowledged part always survives the loss of one more drive. Without parity it is k.
+// WriteQuorum returns how many chunks must be durable before a part is committed. It is k + max(1, m-1). With m of
+// 2 or more, one chunk may therefore be missing. The quorum exceeds k, so an acknowledged part survives the loss
+// of one more drive. The exception is a scheme without parity, whose quorum is k.
 func (s Scheme) WriteQuorum() int {
 	if s.Data == 0 || s.Parity == 0 {
 		return int(s.Data)

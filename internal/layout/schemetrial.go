@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// This file evaluates candidate schemes for wideScheme. It builds sample placement groups for a scheme, and
-// measures their fault tolerance and how much of the drives they can fill. A "domain" is a failure domain: a
-// node, rack or zone.
+// This file evaluates candidate schemes for wideScheme, which chooses the scheme of a new cluster. A trial builds
+// sample placement groups for a scheme, and measures their fault tolerance and how much of the drives they can
+// fill. A "domain" is a failure domain: a node, rack or zone. A place is the node, rack and zone of a drive.
 
 // cluster is the set of drives for which a scheme is being chosen.
 type cluster struct {
@@ -63,9 +63,9 @@ type trial struct {
 	fillable  float64          // how much of the drives' total weight (capacity) the groups can fill
 }
 
-// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. It does not
-// balance the groups, because balancing would not change their spread and can take minutes on thousands of unequal
-// drives.
+// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. Unlike a real
+// cluster, try does not even out the number of slots on each drive afterwards. That would not change how the
+// groups are spread over domains, and can take minutes on thousands of unequal drives.
 func (c cluster) try(s Scheme) trial {
 	groups, _ := NewGroups(s, c.drives, 32)
 	t := trial{scheme: s, tolerance: [...]int{MaxShards, MaxShards, MaxShards}}
@@ -84,13 +84,15 @@ func (c cluster) try(s Scheme) trial {
 	return t
 }
 
-// fillable estimates how much of the drives' capacity the trial's scheme can use. Let x be the amount of data in
-// one slot position, summed over all groups, so that the drives hold width*x in total. The function finds the
-// largest feasible x by binary search, under these constraints:
+// fillable estimates how much of the drives' capacity the trial's scheme can use. Let width be the number of slots
+// in a group. Every slot of a group holds the same amount of data. Let x be the sum of that amount over all
+// groups, so that the drives hold width*x in total. The function finds the largest feasible x by binary search,
+// under these constraints:
 //
-//   - A drive holds at most x, because it has at most one slot of each group, and at most its capacity.
-//   - A domain holds at most x times the most slots that a group has in one domain of that kind.
-//   - A domain must be able to hold x times the number of slots that leastShares gives it.
+//   - A drive holds at most x, because it has at most one slot of each group. It also holds at most its capacity.
+//   - A domain holds at most x times t.most, the largest number of slots that a group has in one domain of that
+//     kind.
+//   - A domain must have the capacity for x times its minimum number of slots in each group (see leastShares).
 func (c cluster) fillable(t trial) float64 {
 	width, low, high := float64(t.scheme.Total()), 0.0, 0.0
 	for _, d := range c.drives {
@@ -123,9 +125,12 @@ type share struct {
 	slots  float64
 }
 
-// leastShares returns the minimum number of slots that each domain holds of every group. Groups are spread evenly,
-// so this is the fewest slots that any sample group has in a domain of the same kind, not counting domains in
-// which the group uses every drive.
+// leastShares returns, for each domain, the minimum number of slots that it holds in every group.
+//
+// Groups are spread evenly, so all domains of one kind have the same minimum, except that a domain cannot hold
+// more slots than it has drives. The minimum is taken from the sample groups: it is the fewest slots that any
+// group has in a domain of that kind. A domain in which the group already uses every drive is ignored there,
+// because it is limited by its size.
 func (c cluster) leastShares(t trial) (shares []share) {
 	for kind, domains := range c.domains {
 		least := MaxShards
@@ -151,14 +156,15 @@ func sumUpTo[T any](limit float64, items []T, of func(T) float64) (sum float64) 
 	return min(sum, limit)
 }
 
-// toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. If base has at most
-// one slot per node, it requires the same of t. The write quorum lets an upload continue without one chunk, so a
-// running upload survives a node failure only if that node has a single slot.
+// toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. In addition, if base
+// has at most one slot of a group on each node, t must too. The reason is that the write quorum lets an upload
+// lose only one chunk, so a running upload survives a node failure only if that node has a single slot.
 func (t trial) toleratesAsMuchAs(base trial) bool {
 	return atLeast(t.tolerance, base.tolerance) && (t.most[nodeDomain] == 1 || base.most[nodeDomain] > 1)
 }
 
-// usesSpaceOf reports whether the groups can fill unequal drives as well as those of base, within 2%.
+// usesSpaceOf reports whether the groups of t can fill at least 98% as much of the drives as the groups of base.
+// The two can differ if the drives have unequal sizes.
 func (t trial) usesSpaceOf(base trial) bool { return t.fillable >= 0.98*base.fillable }
 
 // rebuildsEveryDrive reports whether every slot of the sample groups could be rebuilt on another drive without
@@ -192,7 +198,7 @@ func atLeast(a, b [domainKinds]int) bool {
 	return a[nodeDomain] >= b[nodeDomain] && a[rackDomain] >= b[rackDomain] && a[zoneDomain] >= b[zoneDomain]
 }
 
-// slotsPer counts the slots in each domain of a kind that has any.
+// slotsPer counts the slots in each domain of the given kind. Domains without slots are omitted.
 func slotsPer(slots []place, kind int) map[int32]int {
 	counts := make(map[int32]int, len(slots))
 	for _, p := range slots {

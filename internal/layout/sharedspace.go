@@ -1,8 +1,8 @@
 package layout
 
-// Several drives can draw on the same free space, for example if they are directories on one file system.
-// Such drives have the same Candidate.Space. The functions in this file make sure that their free space is
-// counted only once.
+// Several drives can draw on the same free space, for example if they are directories on one file system. Such
+// drives have the same name in Candidate.Space. The functions in this file make sure that their free space is
+// counted only once. Fleet.Takers are the drives that may be given slots.
 
 // sharedSpaces maps each drive to its Candidate.Space. It omits drives whose Space is empty.
 type sharedSpaces map[StoreID]string
@@ -17,8 +17,9 @@ func spacesOf(stores []Candidate) sharedSpaces {
 	return spaces
 }
 
-// totals takes a byte count for each drive. In the result, each drive that shares its space has the sum over all
-// drives in that space, and the other drives keep their counts.
+// totals takes a byte count for each drive, such as the bytes that will be written to it, and returns the counts
+// as they affect each drive's free space. A drive that shares its space gets the sum over all drives in that
+// space. The other drives keep their counts.
 func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	if len(spaces) == 0 {
 		return bytes
@@ -34,14 +35,15 @@ func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	return totals
 }
 
-// BySpace takes a byte count for each drive. In the result, each of f.Takers that shares its space has the sum
-// over all drives in that space, and the other drives keep their counts.
+// BySpace takes a byte count for each drive, and returns the counts as they affect each drive's free space. A
+// drive in f.Takers that shares its space gets the sum over all takers in that space. The other drives keep their
+// counts.
 func (f *Fleet) BySpace(bytes map[StoreID]int64) map[StoreID]int64 {
 	return spacesOf(f.Takers).totals(bytes)
 }
 
-// firstOfSpace returns, for each drive, the index of the first drive with the same Space. A drive that shares with
-// no other gets its own index.
+// firstOfSpace returns, for each drive, the index of the first drive with the same Space. A drive that does not
+// share its space gets its own index.
 func firstOfSpace(stores []Candidate) []int32 {
 	indexes, first := make([]int32, len(stores)), map[string]int32{}
 	for i, c := range stores {
@@ -65,8 +67,8 @@ func (f *Fleet) FreeBytes() (bytes int64) {
 	return bytes
 }
 
-// UsableAfter estimates how much data fits in the groups after the drives have gained the free space given in
-// freed. It leaves the ClientShare of each drive unused.
+// UsableAfter estimates how much data would fit in the groups if each drive gained the free bytes given in freed.
+// It does not count the 5% of each drive (ClientShare) that slot moves leave free.
 func (f *Fleet) UsableAfter(groups []Group, freed map[StoreID]int64) Usable {
 	spaces, space := spacesOf(f.Takers), map[StoreID]int64{}
 	freed = spaces.totals(freed)

@@ -27,14 +27,18 @@ func IsSingleCopy(groups []Group) bool {
 	return slices.ContainsFunc(groups, func(g Group) bool { return g.Scheme == SingleCopy && !g.Old && !g.Ended })
 }
 
-// WithoutSecondCopies returns the groups with those slots emptied that a cluster no longer needs after a scheme
-// change from 1+1 to SingleCopy. The function isIn reports whether a drive is in service, that is, not draining,
-// out or dead.
+// WithoutSecondCopies supports removing a drive after the scheme has changed from 1+1 to SingleCopy. Until
+// re-encoding has finished, parts are still in the old 1+1 groups, where each of the two slots has a full copy of
+// every part. The cluster needs only one of those copies. WithoutSecondCopies returns the groups with each
+// unneeded slot shown as empty, so that its drive can be removed without waiting for the re-encoding.
 //
-// In an old 1+1 group, each of the two slots has a full copy of every part. A drive "stays" if it is in service
-// and holds a SingleCopy group. If only one slot is on a drive that stays, and is not still moving there, the
-// other slot is returned as empty. The other slot's drive can therefore be removed before the parts are
-// re-encoded.
+// The function isIn reports whether a drive is in service, that is, not draining, out or dead. A drive "stays" if
+// it is in service and holds the slot of a SingleCopy group. A slot of a 1+1 group is unneeded if all of these are
+// true:
+//
+//   - Its drive does not stay.
+//   - The drive of the group's other slot stays.
+//   - The other slot is settled, so that its drive has all the chunks.
 //
 // Use the result to decide which drives are needed, never to locate chunks.
 func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
@@ -62,9 +66,10 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 	return groups
 }
 
-// singleCopyTaker chooses a new drive for the slot of a SingleCopy group, and returns its index in p.takers. It
-// considers only nodes that already hold slots, because each additional node would be one more whose failure loses
-// data.
+// singleCopyTaker chooses a new drive for the only slot of a SingleCopy group. It picks the least loaded drive
+// that accept approves, and returns its index in p.takers, the drives that may be given slots. It considers only
+// nodes that already hold slots. Without redundancy, the failure of any node that holds slots loses data, so using
+// another node would increase the risk.
 func (p *Plan) singleCopyTaker(group GroupID, accept func(int32) bool) (to int32, ok bool) {
 	holder := p.slots[group][0]
 	homes := map[int32]bool{p.places[holder].node: true}

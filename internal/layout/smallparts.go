@@ -6,7 +6,8 @@ import "cmp"
 // scheme, or erasure-coded like a larger part. View.CopyLimit chooses between them for new parts. Both forms count
 // as fully redundant, so changing the limit never causes a stored part to be re-encoded.
 
-// DefaultCopyLimit is the default of View.CopyLimit in a cluster that accepts both forms.
+// DefaultCopyLimit is the default of the setting from which nodes take View.CopyLimit. The setting applies from
+// cluster version 7. Before that version, all small parts are stored as copies.
 const DefaultCopyLimit = 16 << 10
 
 // copies reports whether a new part of size bytes (-1 if unknown) is stored as copies.
@@ -16,21 +17,24 @@ func (v *View) copies(size int64) bool {
 
 func isSmall(size int64) bool { return size >= 0 && size <= SmallPartSize }
 
-// SchemeIn returns the scheme that Place gives a part of size bytes in a group with the properties p, if all its
-// drives are writable.
+// SchemeIn returns the scheme that a new part of size bytes gets in a group with the properties p, if all drives
+// of the group are writable.
 func (v *View) SchemeIn(p Purpose, size int64) Scheme {
 	full, _ := narrow(p.coded(size), p.Scheme.Total(), v.copies(size))
 	return full
 }
 
-// IsFull reports whether the scheme part gives full redundancy to a part of size bytes in a group with purpose p.
-// For a small part, it accepts both copies and erasure coding.
+// IsFull reports whether a part of size bytes has full redundancy in a group with the properties p. The argument
+// part is the scheme with which the part is stored. For a small part, IsFull accepts both copies and erasure
+// coding.
 func (p Purpose) IsFull(part Scheme, size int64) bool {
 	return part == p.coded(size) || part == p.ForPart(size)
 }
 
-// PlaceFull is like Place, but requires full redundancy, as re-encoding a part does. A small part is stored as
-// copies if too few drives are writable for the group's scheme. ok is false if neither form is possible now.
+// PlaceFull chooses the group, scheme and slots for a part, as Place does. Unlike Place, it never falls back to a
+// scheme with less than full redundancy, so it suits re-encoding. If too few drives are writable to erasure-code a
+// small part, the part is stored as copies, which need fewer drives. ok is false if full redundancy is not
+// possible now.
 func PlaceFull(v *View, attempt AttemptID, size int64) (p Placement, ok bool) {
 	p, err := Place(v, attempt, size)
 	if err == nil && !p.Group.IsFull(p.Scheme, size) {

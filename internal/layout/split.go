@@ -10,21 +10,22 @@ import (
 // slots. Part records keep the group ID that they were written with, and a hash of the part's attempt ID says
 // which half has the part. So a split changes no record and moves no data.
 //
-// The split group is marked Ended and has no slots. Code that looks it up by a record's group ID without following
-// the split therefore finds no drive instead of a wrong one.
+// The original group is marked Ended, which means that it holds no parts, and its slots are removed. Code that
+// looks up a record's group ID and forgets to follow the split therefore finds no drive, instead of a wrong drive.
 
 // IsSplit reports whether the group was replaced by two halves.
 func (g Group) IsSplit() bool { return g.Halves != 0 }
 
-// half returns which half of a split group has the attempt: 0 or 1. Stored data depends on the
-// result, so it must never change. It is independent of the hash with which Place picks a group.
+// half returns which half of a split group has the attempt: 0 or 1. Stored data depends on the result, so the hash
+// must never change. The hash is independent of the one with which Place picks a group for an attempt, so the
+// parts of a group divide evenly between its halves.
 func half(group GroupID, attempt AttemptID) GroupID {
 	const domain = 0x73706c6974 // "split"
 	return GroupID(mix(domain, uint64(group), binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:])) >> 63)
 }
 
-// Resolve returns the ID of the group that has the part now: l.Group, or the half that its splits
-// lead to. An ID that is not in groups is returned as it is.
+// Resolve returns the ID of the group that has the part now. That is l.Group if the group was never split. If it
+// was, Resolve follows each split to the half that has the part. An ID that is not in groups is returned as it is.
 func Resolve(groups []Group, l Layout) GroupID {
 	id := l.Group
 	for int64(id) < int64(len(groups)) && groups[id].IsSplit() {
@@ -33,13 +34,14 @@ func Resolve(groups []Group, l Layout) GroupID {
 	return id
 }
 
-// GroupOf returns the group that has the part now. It returns false if the group has ended or
-// is not known yet.
+// GroupOf returns the group that has the part now. It returns false if the group has ended, or is newer than the
+// view.
 func (v *View) GroupOf(l Layout) (Group, bool) { return v.Group(Resolve(v.Groups, l)) }
 
 // CurrentGroups yields the groups that now hold the parts recorded under id: the group itself or, if it was split,
-// all the groups that its splits lead to. Each group comes with the number of splits between id and that group, so
-// it has about n>>splits of the n parts. Groups that have ended or are not in groups are left out.
+// all the groups that its splits lead to. With each group it yields the number of splits that lie between id and
+// that group. Each split halves the parts, so of n parts recorded under id, the group has about n>>splits. Groups
+// that have ended or are not in groups are left out.
 func CurrentGroups(groups []Group, id GroupID) iter.Seq2[Group, int] {
 	return func(yield func(Group, int) bool) { yieldCurrentGroups(groups, id, 0, yield) }
 }
@@ -56,8 +58,9 @@ func yieldCurrentGroups(groups []Group, id GroupID, splits int, yield func(Group
 }
 
 // Halve splits g. It returns g in its ended state, and the two halves, whose IDs are first and first+1. The halves
-// inherit g's slots and unfinished moves and continue its epoch numbering, so what a drive learned about its slot
-// before the split stays valid. The registry's state machine calls Halve, so the result must never change.
+// inherit g's slots and unfinished moves. They also continue from g's Epoch, the counter of changes to a group, so
+// an epoch that a drive noted before the split can still be compared with later ones. The registry's state machine
+// calls Halve, so the result must never change.
 func (g Group) Halve(first GroupID) (ended, a, b Group) {
 	g.Epoch++
 	a, b = g, g
@@ -66,7 +69,8 @@ func (g Group) Halve(first GroupID) (ended, a, b Group) {
 	return g, a, b
 }
 
-// Split returns the groups after splitting all that accept new parts, as the registry would.
+// Split returns the list of groups that results from splitting every group that accepts new parts, as the registry
+// would.
 func Split(groups []Group) []Group {
 	after := slices.Clone(groups)
 	for i, g := range groups {
@@ -83,13 +87,14 @@ func Split(groups []Group) []Group {
 const (
 	// MaxGroups limits the number of groups of one scheme, both at creation and through splits.
 	MaxGroups = 4096
-	// splitBelow is the average number of slots per drive below which groups are split. With 16,
-	// one slot more or less changes a drive's load by at most 6%.
+	// splitBelow is the average number of slots per drive below which groups are split. A drive with fewer slots
+	// cannot be balanced well: with 16, one slot more or less already changes its load by about 6%.
 	splitBelow = 16
 )
 
-// NeedsSplit reports whether the groups that accept new parts have too few slots to load f.Takers evenly, and can
-// be doubled without exceeding MaxGroups.
+// NeedsSplit reports whether the groups that accept new parts should be split. That is the case if they have too
+// few slots to load the available drives (f.Takers) evenly, and their number can be doubled without exceeding
+// MaxGroups.
 func (f *Fleet) NeedsSplit(groups []Group) bool {
 	current, slots, homes := 0, 0, map[NodeID]bool{}
 	for _, g := range groups {
@@ -103,7 +108,7 @@ func (f *Fleet) NeedsSplit(groups []Group) bool {
 	}
 	drives := 0
 	for _, c := range f.Takers {
-		if len(homes) == 0 || homes[c.Node] { // balancing never moves SingleCopy slots to other nodes
+		if len(homes) == 0 || homes[c.Node] { // the slots of 1+0 groups are never balanced onto other nodes, so count only the nodes that have them
 			drives++
 		}
 	}

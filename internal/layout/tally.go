@@ -2,15 +2,19 @@ package layout
 
 import "slices"
 
-// Tally counts parts that have the same group, scheme, slots and durable chunks, and are either all small or all
-// large. Small means at most SmallPartSize bytes. Such parts survive the same failures.
+// Tally holds the totals for a set of parts that survive the same drive failures. The parts have the same group
+// and scheme, use the same slots, and have their durable chunks in the same slots.
+//
+// The registry also keeps parts of up to SmallPartSize bytes in separate tallies from larger parts, so one Tally
+// never mixes the two. No field says which kind a Tally has; the average size, Bytes/Parts, shows it.
 type Tally struct {
-	// Layout is what the parts have in common. Its Attempt and Size are zero, and the order of its chunks is not
-	// significant. Its group may have been split since, so use Current to look the group up.
+	// Layout is what the parts have in common. Its Attempt and Size are zero. It says which slots the parts use,
+	// but not which chunk index is in which slot, because that differs between the parts. Its group may have been
+	// split since the parts were written, so use Current to look the group up.
 	Layout     Layout
 	Parts      int64
 	Bytes      int64 // the sum of the parts' sizes
-	ChunkBytes int64 // the sum of their chunk sizes in any one of their slots
+	ChunkBytes int64 // the bytes that the parts occupy in one slot: the sum of the size of one chunk of each part
 	Overhead   int64 // how much of Bytes was added by encryption
 }
 
@@ -22,10 +26,11 @@ func TallyOf(l Layout) Tally {
 }
 
 // Current calls visit for each group that now holds some of the parts, with that group's share of the tally. It
-// skips groups that have ended, are not in groups, or lack one of the tally's slots.
+// skips a group that is no longer in use (Ended), is not in groups, or has too few slots for the tally's layout.
 //
-// If the group was split in two, the tally does not say which half has which part, so it is divided evenly. The
-// shares add up to the whole. A half whose share is zero is still visited, because it may have a part.
+// If the group was split in two, the tally does not say which half has which part, so the tally is divided evenly.
+// The shares add up to the whole. A half whose share rounds down to zero is still visited, because it may have a
+// part.
 func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 	if int64(t.Layout.Group) >= int64(len(groups)) {
 		return
@@ -45,8 +50,9 @@ func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 }
 
 // BytesUnder estimates the total size of the parts' chunks if they were re-encoded into a new group of scheme s.
-// It assumes that all parts have the average size. The estimate is too low if a few large parts raise the average
-// of many small ones, because small parts get fewer data chunks and so more overhead.
+// It assumes that all parts have the average size. In a new group, smaller parts get fewer data chunks but the
+// same parity, so they need more space per byte. The estimate is therefore too low if many smaller parts are mixed
+// with a few large ones that raise the average.
 func (t Tally) BytesUnder(s Scheme) int64 {
 	if t.Parts == 0 {
 		return 0

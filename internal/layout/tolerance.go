@@ -6,16 +6,18 @@ import (
 	"slices"
 )
 
-// Hardware maps drives to physical disks and nodes to hosts, as far as they are known. Drives on the same disk
-// fail together, and so do nodes on the same host. In the zero value, nothing is shared.
+// Hardware says which drives are on the same physical disk and which nodes are on the same host, as far as that is
+// known. Drives on the same disk fail together, and so do nodes on the same host. In the zero value, nothing is
+// shared.
 type Hardware struct {
 	Disks map[StoreID]string
 	Hosts map[NodeID]string
 }
 
 // Tolerance returns how many more drives can fail, in the worst case, without making any placement group
-// unreadable, and likewise how many nodes. It assumes that no group can lose more than limit slots. Drives that
-// are down count as already lost.
+// unreadable, and likewise how many nodes. Drives that are down count as already lost. limit caps the number of
+// slots that a group is assumed to be able to lose; callers use it when some parts have less redundancy than their
+// group.
 func (v *View) Tolerance(limit int) (drives, nodes int) { return v.ToleranceOn(Hardware{}, limit) }
 
 // ToleranceOn is like Tolerance, but counts failures of whole disks and hosts.
@@ -41,8 +43,9 @@ func (v *View) ToleranceOn(h Hardware, limit int) (drives, nodes int) {
 	return drives, nodes
 }
 
-// completeSlots returns, for each slot whose chunks can all be read, the drives that it depends on. A moving slot
-// has its older chunks on its former drives and the newer ones on its current drive, so it depends on all of them.
+// completeSlots returns one element for each slot of g whose chunks can all be read now. The element lists the
+// drives that the slot depends on. A moving slot has its older chunks on its former drives and the newer ones on
+// its current drive, so it depends on all of them.
 func (v *View) completeSlots(g Group) (slots [][]StoreID) {
 	for slot := range uint8(len(g.Slots)) {
 		if v.reaches(g, slot) && !g.Filling(slot) {
@@ -69,7 +72,7 @@ func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
 }
 
 // FailuresTolerated returns how many failure domains can be lost in the worst case. held has the number of copies
-// or chunks in each domain, and spare is how many of them may be lost. It sorts held in place.
+// or chunks in each domain, and spare is how many copies or chunks may be lost in total. It sorts held in place.
 func FailuresTolerated(held []int, spare int) (domains int) {
 	slices.Sort(held)
 	for _, n := range slices.Backward(held) {
@@ -81,8 +84,9 @@ func FailuresTolerated(held []int, spare int) (domains int) {
 	return domains
 }
 
-// levelOfSlots returns the highest level at which the failure of any one domain leaves at least needed slots
-// intact. Each element of slots lists the drives that one slot depends on.
+// levelOfSlots returns the largest kind of failure domain (drive, node, rack or zone) such that, after the failure
+// of any one domain of that kind, the number of intact slots is at least needed. Each element of slots lists the
+// drives that one slot depends on.
 func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) Level {
 	spare := len(slots) - needed
 	if spare < 1 || slices.Max(slotsBy(slots, func(s StoreID) StoreID { return s })) > spare {
@@ -95,7 +99,8 @@ func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) 
 	}.level(spare)
 }
 
-// Level is like Group.Level, but counts a moving slot as intact while its former drives are online.
+// Level returns the largest kind of failure domain whose loss g survives. A moving slot counts as intact if all
+// its former drives are online. Group.Level, in contrast, returns LevelNone for any group with a moving slot.
 func (f *Fleet) Level(g Group) Level {
 	var slots [][]StoreID
 	for slot := range uint8(len(g.Slots)) {

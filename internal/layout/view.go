@@ -5,7 +5,7 @@ package layout
 type NodeState struct {
 	ID    NodeID
 	Name  string // the operator's name for the node
-	Zone  string // failure domain
+	Zone  string // the node's failure domain: a zone, or a path of zone and rack such as eu1/r12
 	Alive bool
 }
 
@@ -14,8 +14,9 @@ type StoreState struct {
 	ID    StoreID
 	Node  NodeID
 	Alive bool // its node appears to be up, and the drive is present and working; reads try it first
-	// A drive that is alive but neither Writable nor Full is fenced: it refuses writes after an I/O failure.
-	Writable bool // the drive accepts new chunks
+	// Writable is true if the drive accepts new chunks. A drive that is alive but neither Writable nor Full is
+	// fenced: it refuses writes after an I/O failure.
+	Writable bool
 	Full     bool // the drive is healthy, but has no free space for new chunks
 }
 
@@ -27,15 +28,15 @@ type View struct {
 	Stores map[StoreID]StoreState
 	Groups []Group // indexed by group ID
 
-	Topology uint64 // version of the registry's topology from which the view was built
+	Topology uint64 // version of the registry's nodes, drives and groups from which the view was built
 
-	// CopyLimit is the largest new part, in bytes, that is stored as copies. Zero means
-	// SmallPartSize, which is also the maximum.
+	// CopyLimit is the size, in bytes, of the largest new part that is stored as full copies instead of being
+	// erasure-coded. Zero means SmallPartSize, which is also the maximum.
 	CopyLimit int64
 }
 
-// Group returns the group with the given ID, unless it has ended or was split. To find the
-// group of a part, use GroupOf.
+// Group returns the group with the given ID. It returns false if the ID is unknown, or if the group holds no parts
+// any more because it was emptied or split. To find the group of a part, use GroupOf, which follows splits.
 func (v *View) Group(id GroupID) (Group, bool) {
 	if int64(id) >= int64(len(v.Groups)) || v.Groups[id].Ended {
 		return Group{}, false

@@ -2,20 +2,23 @@ package layout
 
 import "slices"
 
-// BaseScheme is the widest scheme that a cluster reaches by growing. Only a new cluster gets a wider one.
+// BaseScheme is the widest scheme, that is, the one with the most shards, to which a cluster switches
+// automatically as drives are added. A wider scheme is chosen automatically only when a cluster is created.
 var BaseScheme = Scheme{4, 2}
 
 // wideSchemes are the schemes that a new cluster prefers to BaseScheme, in order of preference: the most usable
 // space first, and then the most parity.
 var wideSchemes = []Scheme{{12, 4}, {8, 3}, {8, 4}, {6, 3}}
 
-// oneNodeScheme is the only wide scheme for a single node, which may be the first of many. With twice the
-// chunks and twice the parity of BaseScheme, it tolerates as many node failures once the others have joined.
+// oneNodeScheme is the only scheme wider than BaseScheme that a cluster with a single node may get. More nodes may
+// join later, and their number is unknown. This scheme has twice the chunks and twice the parity of BaseScheme, so
+// it tolerates as many node failures as BaseScheme for any number of nodes.
 var oneNodeScheme = Scheme{8, 4}
 
-// wideScheme returns the first of wideSchemes that suits the drives, or else BaseScheme. "The scheme of a new
-// cluster" in DESIGN.md gives the reasons for the conditions, and a test in internal/fleetsim compares the result
-// with a simulation.
+// wideScheme returns the first of wideSchemes that suits the drives, or else BaseScheme. A scheme suits the drives
+// if, in a trial with sample placement groups, it tolerates as many failures and fills the drives as well as
+// BaseScheme, and every drive can be rebuilt elsewhere. "The scheme of a new cluster" in DESIGN.md gives the
+// reasons for the conditions, and a test in internal/fleetsim compares the result with a simulation.
 func wideScheme(drives []Candidate) Scheme {
 	c := newCluster(drives)
 	if len(c.nodes) == 1 {
@@ -27,11 +30,12 @@ func wideScheme(drives []Candidate) Scheme {
 	base := c.try(BaseScheme)
 	for _, s := range wideSchemes {
 		if len(drives)-c.largestNode() < s.Total() {
-			continue // too few drives would remain to rebuild the largest node
+			continue // after the loss of the largest node, too few drives would remain to rebuild its slots
 		}
 		if s.Total()%len(c.nodes) == 0 {
-			// Every node would have the same number of slots in each group. A lost drive would have to be rebuilt
-			// within its own node, and that node's link would carry all the traffic.
+			// Every node would have the same number of slots in each group. Moving a slot to another node would
+			// lower the group's fault tolerance, so a lost drive would have to be rebuilt within its own node.
+			// That node's link would carry all the traffic.
 			continue
 		}
 		if t := c.try(s); t.toleratesAsMuchAs(base) && t.usesSpaceOf(base) && c.rebuildsEveryDrive(t) {
@@ -41,10 +45,15 @@ func wideScheme(drives []Candidate) Scheme {
 	return BaseScheme
 }
 
-// Suggested returns the scheme that a new cluster with these drives would get, if that is better than the current
-// scheme s. It is better if s is BaseScheme and the new scheme is wider, if it leaves more usable space, or if s
-// now tolerates fewer failures than BaseScheme would. ok is false if there is no better scheme, or if s is neither
-// BaseScheme nor one of wideSchemes.
+// Suggested returns the scheme that a new cluster with these drives would get, if that scheme is better than the
+// current scheme s. The new scheme must be at least as wide as BaseScheme. It is then better if any of these is
+// true:
+//
+//   - s is BaseScheme, and the new scheme is wider.
+//   - The new scheme leaves more usable space than s.
+//   - On these drives, s tolerates fewer failures than BaseScheme would.
+//
+// ok is false if there is no better scheme, or if s is neither BaseScheme nor one of wideSchemes.
 func (s Scheme) Suggested(drives []Candidate) (to Scheme, ok bool) {
 	if s != BaseScheme && !slices.Contains(wideSchemes, s) {
 		return s, false
