@@ -16,16 +16,17 @@ import (
 // message, a follower starts an election and a leader steps down. Messages arrive late on a busy machine or
 // network, and every needless election pauses all clients.
 //
-// The timeout is the configured timeout plus delayFactor times the longest recent delay, and at most
-// maxTimeoutFactor times the configured timeout. A delay is the gap between two messages from the same server in
-// the same term, minus maxQuiet. A delay counts as recent for one to two minutes.
+// The timeout is the configured timeout (base) plus delayFactor times the longest recent delay. It is at most
+// maxTimeoutFactor times base. To measure a delay, take the gap between two messages from the same server in the
+// same term, and subtract the normal gap (maxQuiet). A delay is forgotten after one to two minutes.
 //
-// Gaps are measured in "own time", a clock that stops while this process is stalled. A local stall says nothing
-// about the other nodes, and counting it would only delay elections. Stalls are recorded separately, for Status
-// and for choosing a leader (see slow).
+// A stall is a period in which this process did not run. A stall says nothing about the other nodes, and counting
+// it as a delay would only postpone elections. Gaps are therefore measured in "own time", a clock that stops
+// during stalls. Long stalls are recorded separately, because a node that stalls repeatedly should not be the
+// leader (see slow).
 //
-// Nodes need not agree on the value. An election succeeds only if a majority has timed out, so one slow node can
-// neither force nor prevent an election.
+// Nodes need not agree on the timeout. An election succeeds only if a majority has timed out, so the timeout of
+// one slow node can neither force nor prevent an election.
 type adaptiveTimeout struct {
 	base time.Duration
 	wake chan struct{} // makes await return early
@@ -35,7 +36,7 @@ type adaptiveTimeout struct {
 	own       time.Duration // the own time at lastAwake
 	last      map[raft.ServerID]lastMessage
 	delays    longest
-	stalls    [slowStalls]stall // the last long stalls, in a ring
+	stalls    [slowStalls]stall // the most recent long stalls (see slowTimeouts), in a ring
 	stalled   int               // the total number of long stalls
 }
 
@@ -55,8 +56,8 @@ const (
 	delayFactor      = 4
 	maxTimeoutFactor = 5
 
-	// A node is too slow to lead if it has slowStalls stalls within slowPeriod, each at least slowTimeouts times
-	// as long as the configured timeout.
+	// A stall is long if it lasts at least slowTimeouts times the configured timeout. A node is too slow to lead
+	// if it has had slowStalls long stalls within the last slowPeriod.
 	slowTimeouts = 2
 	slowStalls   = 3
 	slowPeriod   = 2 * time.Minute
@@ -73,9 +74,10 @@ func newAdaptiveTimeout(base time.Duration) *adaptiveTimeout {
 // interval returns how often await checks that the process is running.
 func (p *adaptiveTimeout) interval() time.Duration { return p.base * 9 / 20 }
 
-// maxQuiet returns the longest expected gap between two heartbeats, and between two calls of beat. Time beyond it
-// counts as a delay or a stall. It exceeds the heartbeat interval of earlier releases, which is at most 9/20 of
-// the timeout.
+// maxQuiet returns the longest normal gap between two heartbeats from a server; any excess is a delay. It is also
+// the longest normal gap between two calls of beat; any excess there is a stall. maxQuiet is longer than the
+// heartbeat interval of every release, so that a node running an earlier release does not appear delayed. That
+// interval is at most 9/20 of the configured timeout.
 func (p *adaptiveTimeout) maxQuiet() time.Duration { return p.base / 2 }
 
 // await sleeps for one interval or until wakeNow is called, and then calls beat. It returns false once ctx ends.
@@ -93,7 +95,7 @@ func (p *adaptiveTimeout) await(ctx context.Context) bool {
 // wakeNow makes await return early.
 func (p *adaptiveTimeout) wakeNow() { tick.Wake(p.wake) }
 
-// beat records that the process is running.
+// beat records that the process is running. Stalls are detected from the gaps between such calls.
 func (p *adaptiveTimeout) beat() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -130,8 +132,8 @@ func (p *adaptiveTimeout) hear(from raft.ServerID, term uint64) {
 	}
 }
 
-// silent returns the own time since the last message from a server. ever reports whether there was such a message
-// in the given term.
+// silent returns how long ago the last message from a server arrived, measured in own time. ever reports whether
+// there was such a message in the given term.
 func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Duration, ever bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,9 +141,10 @@ func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Durati
 	return p.ownTime(time.Now()) - last.at, ok && last.term == term
 }
 
-// tolerates reports whether this node, as the leader, should still treat a silent member as responsive. It stops
-// doing so one base timeout before the adaptive timeout expires, because the Raft library then waits for its fixed
-// lease, about one base timeout, before the leader steps down.
+// tolerates reports whether this node, as the leader, should still treat a silent member as responsive. The Raft
+// library has its own fixed timer, the leader lease, which is about one base timeout long. Once too many members
+// count as unresponsive, the library waits for that lease before the leader steps down. tolerates therefore gives
+// up one base timeout early, so that the total wait equals the adaptive timeout.
 func (p *adaptiveTimeout) tolerates(member raft.ServerID, term uint64) bool {
 	silent, ever := p.silent(member, term)
 	return ever && silent < p.now()-p.base
@@ -157,8 +160,8 @@ func (p *adaptiveTimeout) at(now time.Time) time.Duration {
 	return min(p.base+delayFactor*p.delays.now(now), maxTimeoutFactor*p.base)
 }
 
-// slow returns the length of the shortest recent stall if this node is too slow to lead (see slowStalls), and 0
-// otherwise.
+// slow returns 0 unless this node is too slow to lead (see slowStalls). If it is too slow, slow returns the
+// duration of the shortest of its last slowStalls long stalls.
 func (p *adaptiveTimeout) slow() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,10 +17,11 @@ import (
 )
 
 // The types, constants and errors of the state machine are declared and documented in the packages under
-// internal/catalog. This file and the aliases_*.go files make them part of this package's API.
+// internal/catalog. This file and the aliases_*.go files make them part of this package's API. The state machine
+// keeps its state as key-value pairs, which are called rows.
 //
 // Some names differ from the terms in the manual. A Store is a drive, and its Duty is the drive state. A Wish is
-// the desired role of a member. Rights are permissions, and to widen a part is to re-encode it.
+// the desired Raft role of a cluster member. Rights are permissions, and to widen a part is to re-encode it.
 
 // Rows of the registry, and the arguments and results of its commands.
 //
@@ -357,47 +358,59 @@ var (
 	ErrVersioned         = txn.ErrVersioned
 )
 
-// ReadOwnership decodes the stored value of the bucket setting SettingOwnership.
+// ReadOwnership decodes the stored value of the bucket setting SettingOwnership (S3 Object Ownership).
 func ReadOwnership(document []byte) Ownership { return objects.ReadOwnership(document) }
 
-// NewNames returns the set of the given policy or group names.
+// NewNames returns a set that holds the given names of policies or user groups.
 func NewNames(names ...string) Names { return access.NewNames(names...) }
 
-// NewTrustRules returns the list of the given rules.
+// NewTrustRules returns a list that holds the given rules. Trust rules say which OpenID Connect tokens may assume
+// a role.
 func NewTrustRules(rules ...TrustRule) TrustRules { return access.NewTrustRules(rules...) }
 
-// NewEpoch returns a random epoch. Storing it in a user revokes the user's sessions.
+// NewEpoch returns a random Epoch. Each user has an epoch, and the user's sessions (temporary credentials) are
+// valid only while it is unchanged. Giving a user a new epoch therefore revokes the user's sessions.
 func NewEpoch() Epoch { return access.NewEpoch() }
 
-// IsBuiltinPolicy reports whether name is reserved for a policy that always exists and has no row.
+// IsBuiltinPolicy reports whether name is reserved for a built-in access policy. Such a policy always exists, and
+// is not stored in the registry.
 func IsBuiltinPolicy(name string) bool { return access.IsBuiltinPolicy(name) }
 
-// CheckBackup verifies the checksums of a backup. Unlike VerifyBackup it does not compare rows
-// with each other, which is faster.
+// CheckBackup verifies only the checksums of a backup of the registry. It is faster than VerifyBackup, which also
+// checks that the rows are consistent with each other.
 func CheckBackup(r io.Reader) error {
 	return verify.CheckBackup(r)
 }
 
-// VerifyBackup reads every row of a backup and checks that related rows agree. It needs no running registry. If
-// the backup is damaged, the error wraps ErrDamaged. Intact rows that contradict each other are listed in the
-// report's Problems. VerifyBackup calls progress after each row with the number of rows read so far.
+// VerifyBackup reads every row of a backup of the registry, and checks that related rows agree. It needs no
+// running registry. If the backup is damaged, the error wraps ErrDamaged. Intact rows that contradict each other
+// are listed in the report's Problems. VerifyBackup calls progress after each row with the number of rows read so
+// far.
 //
-// If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, because some rows are read
-// twice. With any other reader, VerifyBackup keeps the keys of versioned buckets in memory, and reports only the
-// number of some inconsistent rows instead of identifying them.
+// If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, so that VerifyBackup can
+// read rows a second time. With any other reader, it has to keep the object keys of versioned buckets, in memory
+// or in a temporary file. For some kinds of inconsistency, the report may then say only how many rows are
+// affected, and not which rows.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	return verify.VerifyBackup(r, progress)
 }
 
-// PinBuckets returns a context for a request that began at the given time. The context remembers (pins) the first
-// bucket of each name that BucketRights finds or CreateBucket creates with it. Later commands and queries with
-// that context return ErrBucketReplaced if the bucket has been deleted and another bucket has been created with
-// the same name.
+// PinBuckets returns a context that protects a request from acting on the wrong bucket. While the request runs,
+// its bucket may be deleted, and another bucket may be created with the same name.
+//
+// The first time that the context is used to look up a bucket name with BucketRights, or to create it with
+// CreateBucket, the context remembers (pins) that bucket. Later commands and queries with the context return
+// ErrBucketReplaced if the name then belongs to a different bucket.
+//
+// began is the time at which the request began. This node's copy of the registry may lag, so the pinned bucket may
+// already have been replaced by then. A replacement is therefore accepted if it has the same owner and was created
+// before began.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return txn.PinBuckets(ctx, began)
 }
 
-// ReadBlockedEncryption decodes the stored value of the bucket setting SettingBlockedEncryption.
+// ReadBlockedEncryption decodes the stored value of the bucket setting SettingBlockedEncryption, which says which
+// types of encryption a bucket refuses.
 func ReadBlockedEncryption(document []byte) BlockedEncryption {
 	return objects.ReadBlockedEncryption(document)
 }

@@ -6,15 +6,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/verify"
 )
 
-// ScanBackup passes the parts and versions of a backup to v. It verifies only the checksums.
+// ScanBackup reads a backup of the registry, and passes its part records and object versions to v. It verifies the
+// backup's checksums, but does not check that the contents are consistent with each other.
 func ScanBackup(r io.Reader, v BackupVisitor) error { return verify.ScanBackup(r, v) }
 
-// WriteBackupDelta writes a delta to w: the rows in which backup differs from base, an earlier backup.
+// WriteBackupDelta compares backup with base, an earlier backup of the registry, and writes the differences to w.
+// The result is called a delta.
 func WriteBackupDelta(w io.Writer, base, backup io.Reader) error {
 	return verify.WriteBackupDelta(w, base, backup)
 }
 
-// CheckBackupDelta verifies the checksums of a delta, and that it belongs to base. It reads only the header of base.
+// CheckBackupDelta verifies the checksums of a delta, and checks that the delta was made from base. It reads only
+// the header of base.
 func CheckBackupDelta(base, delta io.Reader) error { return verify.CheckBackupDelta(base, delta) }
 
 // ApplyBackupDelta reverses WriteBackupDelta: it applies delta to base and writes the resulting backup to w.

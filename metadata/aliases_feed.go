@@ -69,7 +69,8 @@ var (
 	ErrFeedFull        = txn.ErrFeedFull
 )
 
-// WithOrigin returns a context whose commands report o as their origin in feed entries.
+// WithOrigin returns a context that carries o, a description of the client request (such as its user and IP
+// address). When a registry command runs with that context, o is stored in the feed entries that the command adds.
 func WithOrigin(ctx context.Context, o Origin) context.Context { return txn.WithOrigin(ctx, o) }
 
 // OriginOf returns the origin that WithOrigin has set, or the zero value.

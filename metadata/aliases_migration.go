@@ -61,8 +61,9 @@ var (
 	ErrStubsLeft        = txn.ErrStubsLeft
 )
 
-// HiddenUpload returns the reference to a hidden upload for a key. Such an upload holds the parts of a Content
-// until they are attached to an object, and clients cannot list it.
+// HiddenUpload returns an UploadRef for a hidden upload to the given key. A hidden upload is a multipart upload
+// that clients cannot list. The cluster uses one, for example during a migration, to collect the parts of an
+// object before it attaches them to that object.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
 	return objects.HiddenUpload(bucket, key, id)
 }

@@ -32,8 +32,10 @@ const (
 	ReplicaLink    = transfer.ReplicaLink
 )
 
-// NewLinkSource returns the LinkSource for o: the existing object version whose data a ReplicaLink operation
-// reuses.
+// NewLinkSource returns a LinkSource that refers to the object version o. A ReplicaLink operation creates an
+// object that reuses the stored data of such a version, so that the data need not be transferred again. If o is
+// encrypted, dataKey is its data key, re-encrypted with the cluster's newest key-encryption key. If remove is
+// true, the operation also deletes o, as a rename does.
 func NewLinkSource(o Object, dataKey []byte, remove bool) (LinkSource, error) {
 	return transfer.NewLinkSource(o, dataKey, remove)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Types of targets. A target is a webhook, message broker or S3 bucket that nodes may contact. The types are
-// documented in internal/catalog.
+// Types that describe targets. A target is a webhook, message broker or S3 bucket that nodes may contact, for
+// example to deliver event notifications or to replicate objects. The types are documented in internal/catalog.
 //
 //nolint:revive // each is documented at its declaration
 type (

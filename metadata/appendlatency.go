@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// appendLatency measures how long appends to the Raft log take, including the sync. Every voter appends every
-// entry, so the latencies of voters can be compared to choose a leader.
+// appendLatency measures how long appends to this node's Raft log take, including the sync. Every voter appends
+// every entry, so the voters' latencies are comparable, and can be used to choose a leader with a fast drive.
 type appendLatency struct {
 	mu      sync.Mutex
 	took    [latencySamples]time.Duration // the durations of the last successful appends, in a ring
@@ -18,10 +18,10 @@ type appendLatency struct {
 
 const (
 	latencySamples  = 16
-	latencyOutliers = 3 // now ignores this many of the slowest samples, so that occasional slow syncs do not count
+	latencyOutliers = 3 // the method now ignores this many of the slowest samples, so that occasional slow syncs do not count
 )
 
-// measure calls append and records its duration, unless it fails.
+// measure calls append, and records the duration if append succeeds.
 func (p *appendLatency) measure(append func() error) error {
 	began := time.Now()
 	p.mu.Lock()
@@ -39,8 +39,8 @@ func (p *appendLatency) measure(append func() error) error {
 	return err
 }
 
-// now returns the longest recent append, ignoring the slowest latencyOutliers. It returns 0 if there are too few
-// samples.
+// now returns the current latency: the longest of the last latencySamples durations, after ignoring the slowest
+// latencyOutliers of them. It returns 0 if there are too few samples.
 func (p *appendLatency) now() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -52,15 +52,16 @@ func (p *appendLatency) now() time.Duration {
 	return took[latencySamples-1-latencyOutliers]
 }
 
-// fastest returns the shortest recent append, which is the sample least affected by a busy CPU. It returns 0 if
-// there are too few samples.
+// fastest returns the shortest of the last latencySamples durations, which is the sample least affected by a busy
+// CPU. It returns 0 if there are too few samples.
 func (p *appendLatency) fastest() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Min(p.took[:])
 }
 
-// slowest returns the longest recent append. It returns 0 if no append has succeeded in the last minute.
+// slowest returns the longest of the last latencySamples durations. It returns 0 if no append has succeeded in the
+// last minute.
 func (p *appendLatency) slowest() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,11 +17,12 @@ import (
 
 // This file defines the format of the archive and reads it. archiver.go writes it.
 //
-// The archive is the whole registry in one file: a backup of the rows (the state machine's key-value pairs),
-// followed by one record for every log entry applied since. The file is only appended to, or replaced by a rename.
-// A backup tool that copies the directory file by file therefore gets every entry that was applied before the tool
-// opened the archive. In contrast, a log, rows and snapshots that were copied at different times may be
-// inconsistent with each other.
+// The archive lets an ordinary backup tool copy the directory of a running node. Such a tool copies one file after
+// another, so its copies of the Raft log, the snapshots and the state machine's database may be inconsistent with
+// each other. The archive avoids that by holding the whole registry in one file: a backup of the rows (the state
+// machine's key-value pairs), followed by one record for every log entry applied since that backup. The file is
+// only appended to, or replaced by a rename. A copy of it therefore has every entry that was applied before the
+// tool opened the file.
 //
 //	section offset size field
 //	header  0      4    magic "PSRA"
@@ -38,8 +39,8 @@ import (
 //	        -4     4    size of the data again, to find the last record from the end of the file
 //
 // Numbers are little-endian, and negative offsets count from the end of the record. The first record has no data,
-// and both of its indexes equal the index of the backup. Records are not synced, because the Raft log already
-// protects entries from a power loss.
+// and both of its index fields hold the index of the last entry that the backup includes. Records are not synced,
+// because the Raft log already protects entries from a power loss.
 const (
 	archiveName       = "archive"
 	archiveMagic      = "PSRA"
@@ -50,7 +51,8 @@ const (
 	maxRecordData     = 16 << 20 // far larger than any log entry
 )
 
-// record is an applied entry in the archive.
+// record is an applied log entry in the archive. before is the index of the entry that was applied before it,
+// which lets a reader detect missing records.
 type record struct {
 	before uint64
 	raft.Log
@@ -145,7 +147,7 @@ func (a *archiveFile) lastRecord() (record, error) {
 }
 
 // after calls visit for each entry after the given index. It stops without an error at the end of the file, at a
-// damaged record and at a gap in the entries.
+// damaged record, and at a record whose predecessor is missing.
 func (a *archiveFile) after(index uint64, visit func(*raft.Log) error) error {
 	size := a.recordBytes()
 	records := bufio.NewReaderSize(io.NewSectionReader(a.File, a.size-size, size), 256<<10)

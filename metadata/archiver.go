@@ -17,20 +17,22 @@ import (
 )
 
 const (
-	// The archive is rewritten when its records take more space than its backup and more than minArchiveRecords
-	// bytes. The amortized cost per entry is therefore constant.
+	// The archive is rewritten when its records take more space than its backup, and also more than
+	// minArchiveRecords bytes. The cost of a rewrite is then proportional to the records added since the last one,
+	// so the amortized cost per entry is constant.
 	minArchiveRecords = 4 << 20
 	// maxArchivePending limits the entries held in memory during a rewrite, in bytes.
 	maxArchivePending = 256 << 20
-	// archivePause is the minimum time between two checks of the archive. After failures, the pause grows up to
-	// maxArchivePause.
+	// archivePause is the minimum time between two checks of whether the archive must be created, rewritten or
+	// removed. After failures, the pause grows up to maxArchivePause.
 	archivePause    = 100 * time.Millisecond
 	maxArchivePause = time.Minute
 )
 
-// archiver maintains the archive while this node is the only voter. The archive is a single file with a backup of
-// the rows (the state machine's key-value pairs) and a record of every entry applied since; archive.go describes
-// its purpose and format. A failure of the archiver never stops the registry.
+// archiver maintains the archive while this node is the only voter. The archive is a single file from which the
+// whole registry can be restored, even if a backup tool copied the file while the node was running. It holds a
+// backup of the rows (the state machine's key-value pairs), followed by a record of every log entry applied since.
+// archive.go describes the format. A failure of the archiver never stops the registry.
 type archiver struct {
 	check chan struct{} // signals that the file may need to be created, rewritten or removed
 	space *space
@@ -47,8 +49,9 @@ type archiver struct {
 
 func (r *Raft) archivePath() string { return filepath.Join(r.cfg.Dir, archiveName) }
 
-// openArchive reopens the archive of the previous run for appending. It removes the archive if the registry does
-// not have the archive's last entry.
+// openArchive reopens the archive of the previous run for appending. It removes the archive if the file is
+// damaged, or if it ends with an entry that this node's registry does not have (see hasEntry). keepArchive then
+// writes a new one.
 func (r *Raft) openArchive() {
 	if !r.cfg.Archive {
 		return
@@ -85,7 +88,8 @@ func (r *Raft) continueArchive() (*archiveFile, uint64, error) {
 	return file, last.Index, nil
 }
 
-// hasEntry reports whether the given entry is the last one applied to the rows, or is in the log.
+// hasEntry reports whether the entry with the given index and term is the last one applied to the rows, or is in
+// the Raft log.
 func (r *Raft) hasEntry(index, term uint64) bool {
 	if rows := r.fsm.machine.Position(); rows.Index == index {
 		return rows.Term == term
@@ -94,8 +98,8 @@ func (r *Raft) hasEntry(index, term uint64) bool {
 	return r.journal.Log.Read(index, &l) == nil && l.Term == term
 }
 
-// add appends entries that were just applied. before is the applied index before those entries. add does nothing
-// on a nil archiver.
+// add appends log entries that were just applied to the archive. before is the applied index before those entries.
+// add does nothing on a nil archiver.
 func (a *archiver) add(before uint64, logs []*raft.Log) {
 	if a == nil {
 		return
@@ -205,7 +209,7 @@ func (r *Raft) maintainArchive() error {
 		err = r.rewriteArchive()
 	}
 	if errors.Is(err, errArchiveSpace) || disk.IsFull(err) {
-		r.removeArchive() // leave the space to the log and the rows
+		r.removeArchive() // the drive is nearly full, and the Raft log and the rows need the space more
 	}
 	return err
 }
@@ -223,7 +227,7 @@ func (r *Raft) removeArchive() {
 // are still appended to the old file.
 func (r *Raft) rewriteArchive() error {
 	a, partial := r.fsm.archiver, r.archivePath()+disk.NewSuffix
-	a.setRewriting(true) // before the backup starts, so that every entry is in the backup or in a.pending
+	a.setRewriting(true) // set this before the backup starts, so that every entry is in the backup or in a.pending
 	defer a.setRewriting(false)
 	f, err := r.cfg.fs.Create(partial, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -246,7 +250,8 @@ func (a *archiver) setRewriting(on bool) {
 	a.rewriting, a.pending, a.pendingBytes = on, nil, 0
 }
 
-// fillArchive writes the header, the backup and the first record, and returns the index of the backup.
+// fillArchive writes the header, the backup and the first record of a new archive. It returns the index of the
+// last log entry that the backup includes.
 func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	usage, err := r.cfg.fs.GetDiskUsage(r.cfg.Dir)
 	if err != nil {
@@ -265,8 +270,9 @@ func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	return m.Index, errors.Join(errRecord, errHeader, file.Sync())
 }
 
-// replace appends the pending records to a new file, whose last record has index last, and calls publish. If both
-// steps succeed, later entries go to the new file.
+// replace switches to a new archive file, whose last record has the index last. It appends the pending records to
+// the new file, and then calls publish, which must rename the new file into place. If either step fails, the
+// archiver keeps using the old file.
 func (a *archiver) replace(file *archiveFile, last uint64, publish func() error) error {
 	a.mu.Lock()
 	old, oldLast := a.file, a.last
@@ -283,7 +289,7 @@ func (a *archiver) replace(file *archiveFile, last uint64, publish func() error)
 	}
 	a.mu.Unlock()
 	if err == nil && old != nil {
-		_ = old.Close() // freeing a large file is slow, so the lock is not held
+		_ = old.Close() // closing the replaced file frees its space, which is slow, so do it without the lock
 	}
 	return err
 }
