@@ -14,11 +14,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// These are the limits on users, keys, policies, user groups and providers. Sizes are in bytes.
+// These are the limits on users, keys, policies, user groups and OpenID Connect (OIDC) providers. Sizes are in
+// bytes.
 const (
 	MaxAccessNameSize  = 128      // name of a policy, user group or provider
 	MaxNames           = 100      // policies attached to a user or group, and groups that a user is in
-	MaxAttached        = 10       // replaces MaxNames below cluster version 9
+	MaxAttached        = 10       // the lower limit that applies instead of MaxNames below cluster version 9
 	MaxPolicySize      = 20 << 10 // a named policy, or the policy that limits an access key
 	MaxDescriptionSize = 1024     // description of an access key
 	MaxTrustRules      = 32       // rules that say which OIDC tokens may assume a role
@@ -29,8 +30,8 @@ const (
 	MaxProviderKeys    = 128 << 10
 )
 
-// ItemKind identifies the type of an Item. It is the second byte of the item's row key, so the values must not
-// change.
+// ItemKind identifies the type of an Item. Each item is stored in one row, a key-value pair of the state machine.
+// The kind is the second byte of the row's key, so the values must not change.
 type ItemKind uint8
 
 const (
@@ -124,7 +125,8 @@ func validateAttached(noun string, names Names) error {
 	return nil
 }
 
-// RefuseAbout is like txn.Refuse, but the result also carries the name of the row that is missing or conflicting.
+// RefuseAbout returns the result of a command that is rejected with err. Unlike txn.Refuse, it adds the name of
+// the item, user or key that is missing or conflicting.
 func RefuseAbout(err error, name string) txn.Result {
 	r := txn.Refuse(err)
 	r.Payload = []byte(name)
@@ -141,8 +143,9 @@ func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	return err
 }
 
-// OnceSince is like Once, which runs decide only for the first command with a request ID. Below cluster version v,
-// it rejects the command with ErrNotYet and writes nothing.
+// OnceSince runs decide and stores its result under the request ID, as Once does. A duplicate of the command gets
+// the stored result. Below cluster version v, OnceSince instead rejects the command with ErrNotYet and writes
+// nothing.
 func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (txn.Result, error)) (txn.Result, error) {
 	if m.Meta.Version() < v {
 		return txn.Refuse(txn.ErrNotYet), nil

@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AccessKey is a credential of a user. The caller encrypts the secret into Sealed, with a key that is never stored
-// in the registry.
+// AccessKey is a credential of a user. The caller encrypts the secret into Sealed, with an encryption key that is
+// never stored in the registry. Each access key is stored in one row, a key-value pair of the state machine.
 type AccessKey struct {
 	ID       string
 	User     string // user ID
@@ -24,13 +24,14 @@ type AccessKey struct {
 
 	// The fields below need cluster version 7.
 
-	Scope       []byte    // an identity policy that limits the key; nil for no limit
+	Scope       []byte    // a policy document that further limits what the key may do; nil for no limit
 	Expires     time.Time // zero if the key never expires
 	Description string
 }
 
-// Configured reports whether the key's secret is in the nodes' configuration instead of the registry, as the root
-// key's is. Such a key has a row only while it is disabled, which is possible from cluster version 5 on.
+// Configured reports whether the key's secret is in the nodes' configuration instead of the registry. That is true
+// of the root user's configured key. Such a key has a row only while it is disabled, and it can be disabled from
+// cluster version 5 on.
 func (k *AccessKey) Configured() bool { return len(k.Sealed) == 0 }
 
 const (
@@ -126,8 +127,9 @@ func (x *CreateKey) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// DisableRootKey is the command that disables the root key from the nodes' configuration, by creating a row for
-// it. Unlike CreateUser and CreateKey, it is accepted when the registry is out of space.
+// DisableRootKey is the command that disables the root key that is set in the nodes' configuration. It does so by
+// creating a row that marks the key as disabled. Unlike CreateUser and CreateKey, it is accepted when the registry
+// is out of space.
 type DisableRootKey struct {
 	Request layout.RequestID
 	ID      string
@@ -222,9 +224,9 @@ func (r *Catalog) CreateKey(ctx context.Context, k AccessKey) error {
 	return r.db.Do(ctx, &CreateKey{Request: layout.NewRequestID(), Key: k})
 }
 
-// DisableRootKey disables the root key from the nodes' configuration. DeleteKey enables it again. DisableRootKey
-// returns ErrKeyExists if a key with this ID is stored. From cluster version 7 on, it also works when the registry
-// is out of space.
+// DisableRootKey disables the root key that is set in the nodes' configuration. DeleteKey enables it again.
+// DisableRootKey returns ErrKeyExists if a key with this ID is stored. From cluster version 7 on, it also works
+// when the registry is out of space.
 func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) error {
 	cmd := &DisableRootKey{Request: layout.NewRequestID(), ID: id, Created: now}
 	if r.db.Replica.Knows(txn.Version7) {

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NamedPolicy is an identity policy that users and groups refer to by name. The registry does not
-// parse its document.
+// NamedPolicy is an access policy that is attached to users and groups by name. The registry does not parse its
+// document.
 type NamedPolicy struct {
 	Name     string
 	Document []byte
@@ -23,7 +23,8 @@ type NamedPolicy struct {
 // same on all nodes, so adding a name requires a new cluster version.
 var builtinPolicies = []string{"admin", "readonly", "readwrite", "writeonly"}
 
-// IsBuiltinPolicy reports whether name is reserved for a policy that always exists and has no row.
+// IsBuiltinPolicy reports whether name is reserved for a policy that always exists and is not stored in the
+// registry.
 func IsBuiltinPolicy(name string) bool { return slices.Contains(builtinPolicies, name) }
 
 func (p *NamedPolicy) ItemID() (ItemKind, string) { return ItemPolicy, p.Name }

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file defines the list types in a User. Each holds its elements encoded in one string, so that == can
-// compare users by value.
+// This file defines the list types that the fields of User have. Each holds its elements encoded in one string
+// instead of a slice, so that == can compare users by value.
 
 // Names is an immutable, comparable set of policy or group names. The zero value is empty.
 type Names struct{ encoded string }
@@ -56,7 +56,8 @@ func (n *Names) Code(c *codec.Coder) {
 	}
 }
 
-// Trust specifies which OpenID Connect tokens may assume a role. The zero value accepts no token.
+// Trust specifies which OpenID Connect tokens may assume a role. A role is a User without access keys, for which
+// clients get temporary credentials (a session) by presenting such a token. The zero value accepts no token.
 type Trust struct {
 	Provider    string
 	Rules       TrustRules
@@ -135,8 +136,8 @@ func codeAnyRule(r *TrustRule, c *codec.Coder) {
 	}
 }
 
-// encodeList encodes a list as a string, or as "" if the list is empty. It ignores errors, so code must not
-// enforce any limit.
+// encodeList encodes a list as a string, or as "" if the list is empty. The function code encodes one element.
+// encodeList ignores errors, so that function must not be able to fail, for example on a size limit.
 func encodeList[T any](list []T, code func(*T, *codec.Coder)) string {
 	var c codec.Coder
 	for i := range list {

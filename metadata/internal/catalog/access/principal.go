@@ -15,7 +15,7 @@ import (
 // User.Disabled.
 //
 // A Principal is cached and shared, and must not be modified. Reads usually return the same pointer until a user,
-// key, policy, group or provider changes.
+// key, policy, group or provider changes. The parameter f of each read says how up to date the result must be.
 type Principal struct {
 	Key  *AccessKey // nil if the principal was looked up by user ID
 	User User
@@ -36,8 +36,8 @@ func (r *Catalog) KeyPrincipal(ctx context.Context, keyID string, f txn.Freshnes
 	return keyPrincipal.Run(ctx, r.db, &r.keys, keyID, f)
 }
 
-// RootPrincipal is like KeyPrincipal, but for the root key from the nodes' configuration, which need not be stored
-// in the registry. Only ID, User and Disabled are set in the returned Key.
+// RootPrincipal is like KeyPrincipal, but for the root key that is set in the nodes' configuration, which need not
+// be stored in the registry. Only ID, User and Disabled are set in the returned Key.
 func (r *Catalog) RootPrincipal(ctx context.Context, keyID string, f txn.Freshness) (*Principal, error) {
 	return rootPrincipal.Run(ctx, r.db, &r.rootKeys, keyID, f)
 }
@@ -113,14 +113,15 @@ func policiesOf(rows pebble.Reader, u *User) ([]NamedPolicy, error) {
 	return policies, nil
 }
 
-// ProviderRoles holds an OpenID Connect provider and the roles that its tokens may assume, read from one snapshot.
-// Like a Principal, it is shared and must not be modified.
+// ProviderRoles holds an OpenID Connect provider and its roles, read from one snapshot. A role is a User without
+// access keys, which clients assume by presenting a token from the provider. Like a Principal, a ProviderRoles is
+// shared and must not be modified.
 type ProviderRoles struct {
 	Provider Provider
 	Roles    []User // sorted by ID; includes disabled roles
 
-	// Others lists the other providers with the same issuer, sorted by name. It is nil in the elements of that
-	// list.
+	// Others lists the other providers with the same issuer, sorted by name. In each element of the list, Others
+	// is nil.
 	Others []*ProviderRoles
 }
 

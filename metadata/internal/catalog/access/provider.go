@@ -13,20 +13,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Provider is an OpenID Connect provider whose tokens can assume roles.
+// Provider is an OpenID Connect provider. A client can present one of its tokens to assume a role, which is a User
+// without access keys. The client then gets temporary credentials, called a session.
 type Provider struct {
 	Name      string
 	Issuer    string   // from cluster version 8 on, providers can share an issuer; see Conflicts
-	Audiences []string // a token must have one of them
+	Audiences []string // a token must have one of these audiences
 	Claims    []string // claims that are available as policy variables, in addition to "sub"
 	CAFile    string   // a file on every node with the PEM certificates to trust when contacting the provider
 	TokenFile string   // a file on every node with a bearer token to send to the provider
-	JWKSURL   string   // where to fetch the keys, instead of using discovery
-	JWKS      []byte   // static keys, used instead of discovery
+	JWKSURL   string   // where to fetch the provider's signing keys, instead of using OpenID Connect discovery
+	JWKS      []byte   // fixed signing keys, used instead of discovery
 	AllowHTTP bool
 
 	ClientID         string   // the web console's OAuth client ID; if empty, the console does not offer this provider
-	ClientSecretFile string   // a file on every node; empty for a public client
+	ClientSecretFile string   // a file on every node with the console's OAuth client secret; empty if the client has no secret
 	Scopes           []string // requested in addition to openid, profile and email
 
 	InternalURL string // if set, nodes contact the provider here instead of at Issuer; needs Version8
@@ -98,8 +99,8 @@ func (p *Provider) Equal(q *Provider) bool {
 }
 
 // revokeIfChanged revokes the sessions of all roles that trust p, if p differs from the stored provider. Those
-// sessions were issued for tokens that p might not accept. A session is valid only while its role keeps the same
-// Epoch, so each role gets a new one.
+// sessions were issued for tokens that p might not accept. Each session records the value of its role's Epoch
+// field, and is valid only while that value is unchanged. revokeIfChanged therefore gives each role a new Epoch.
 func (m *Machine) revokeIfChanged(p *Provider) error {
 	var old Provider
 	if found, err := m.Get(ItemKey(p.ItemID()), old.Code); err != nil || !found || old.Equal(p) {

@@ -6,15 +6,15 @@ import (
 )
 
 // ProvisionKind is the kind of a provisioned item. Provisioning creates and updates buckets, users, keys and other
-// items from a declarative file. For each item, the registry keeps a record with the highest revision of the file
-// that was applied to it.
+// items from a declarative file, which has a revision number. For each item, the registry keeps a record with the
+// highest revision that was applied to the item.
 type ProvisionKind uint8
 
 // These are the kinds of provisioned items. The values are stored and must not change.
 const (
 	ProvisionBucket   ProvisionKind = 'b'
 	ProvisionKey      ProvisionKind = 'k'
-	ProvisionUser     ProvisionKind = 'u' // a user or a role
+	ProvisionUser     ProvisionKind = 'u' // a user, or a role that clients assume with an OpenID Connect token
 	ProvisionQuota    ProvisionKind = 'q' // a user's quota
 	ProvisionPolicy                 = ProvisionKind(ItemPolicy)
 	ProvisionGroup                  = ProvisionKind(ItemGroup)

@@ -46,7 +46,7 @@ const (
 type Target struct {
 	Name   string
 	Type   TargetType
-	URL    string   // without user, password and query, which are in Sealed
+	URL    string   // the URL without its user, password and query; those are stored in Sealed
 	Users  []string // IDs of the users that may use the target; see Grants
 	OnFull OnFull   // empty for TargetS3
 	CA     string   // PEM certificates to trust instead of the public CAs
@@ -121,8 +121,8 @@ func (t *Target) check(rows pebble.Reader, _ txn.Version) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// LimitedRoot is the user ID to pass to Grants for a root access key or session whose permissions are limited by a
-// policy. No real user has this ID.
+// LimitedRoot is the user ID to pass to Grants if a request comes from the root user, but uses credentials whose
+// permissions are limited by a policy. No real user has this ID.
 const LimitedRoot = RootUser + " (limited)"
 
 // Grants reports whether a user may use the target. RootUser may use every target. LimitedRoot may use a target
@@ -171,7 +171,7 @@ func (r *Catalog) Target(ctx context.Context, name string) (Target, error) {
 }
 
 // RecentTarget is like Target, but the target that it returns may be stale by up to txn.RightsAge. It is cheap
-// enough to call for each delivery.
+// enough to call for each notification or replicated object.
 func (r *Catalog) RecentTarget(ctx context.Context, name string) (t Target, err error) {
 	err = r.db.Recent(ctx, txn.ErrTargetNotFound, func(rows pebble.Reader) error {
 		return txn.Find(rows, ItemKey(ItemTarget, name), t.Code, txn.ErrTargetNotFound)

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// User is an identity that owns access keys and buckets.
+// User is an identity that owns access keys and buckets. Each user is stored in one row, a key-value pair of the
+// state machine.
 type User struct {
 	ID      string
 	Name    string
@@ -21,12 +22,12 @@ type User struct {
 
 	// The fields below need cluster version 7.
 
-	Restricted bool // the user may do only what policies and ACLs grant; fixed at creation
+	Restricted bool // the user may do only what policies and ACLs explicitly grant; cannot be changed after creation
 	Disabled   bool
 	Epoch      Epoch
 	Policies   Names
 	Groups     Names
-	Trust      Trust // set for a role, which is restricted and has no keys
+	Trust      Trust // which tokens may assume this user as a role (see IsRole); a role must be Restricted
 }
 
 // RootUser is the ID of the root user, which exists even if it has no row.
@@ -37,8 +38,8 @@ func implicitRoot() User { return User{ID: RootUser, Name: "root"} }
 
 // Epoch is a value that allows a user's sessions (temporary credentials) to be revoked. Each session records the
 // user's epoch, and is valid only while that epoch is unchanged. The registry assigns an epoch when a user is
-// created, and a new one when User.Trust changes. The epoch is zero for root and for users created before cluster
-// version 7, until their sessions are first revoked.
+// created, and a new one when User.Trust changes. The root user and users created before cluster version 7 have
+// the zero epoch until their sessions are first revoked.
 type Epoch [16]byte
 
 // NewEpoch returns a random epoch.
@@ -48,11 +49,12 @@ func NewEpoch() Epoch { return Epoch(layout.NewRequestID()) }
 // token.
 func (u *User) IsRole() bool { return u.Trust != Trust{} }
 
-// HasTail reports whether any of the optional fields that need cluster version 7 is set.
+// HasTail reports whether the user's encoding has a tail: the optional fields at its end, which need cluster
+// version 7. It has one if any of those fields is set.
 func (u *User) HasTail() bool { return *u != User{ID: u.ID, Name: u.Name, Created: u.Created} }
 
-// codeTail encodes or decodes the optional fields at the end of a row or command, by calling code. set reports
-// whether any of those fields is set. If none is, nothing is encoded.
+// codeTail encodes or decodes the optional fields at the end of a row or command, by calling the function code.
+// The function set reports whether any of those fields is set. If none is, nothing is encoded.
 func codeTail(c *codec.Coder, set func() bool, code func()) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !set() {
 		return
@@ -92,7 +94,8 @@ func (u *User) Validate() error {
 	return cmp.Or(validateAttached("policy", u.Policies), validateAttached("group", u.Groups), u.Trust.validate())
 }
 
-// References returns the names of the items of a kind that the user refers to.
+// References returns the names of the policies, the groups or the provider that the user refers to, depending on
+// kind.
 func (u *User) References(kind ItemKind) []string {
 	switch {
 	case kind == ItemPolicy:
@@ -113,9 +116,11 @@ func GetUser(rows pebble.Reader, id string) (u User, found bool, err error) {
 	return u, found, err
 }
 
-// PutUser creates or replaces a user. It writes nothing if it rejects the user. If u.Epoch is zero, the stored
-// epoch is kept. If the user needs a new epoch, PutUser uses the request ID, which is random but the same on all
-// nodes.
+// PutUser creates or replaces a user. It writes nothing if it rejects the user.
+//
+// If u.Epoch is zero, the stored epoch is kept. A user that is new or whose Trust has changed gets a new epoch,
+// unless the caller has supplied one. PutUser uses the request ID as that epoch, because it is random but the same
+// on all nodes.
 func (m *Machine) PutUser(u User, request layout.RequestID) (txn.Result, error) {
 	old, found, err := GetUser(m.Batch, u.ID)
 	switch {
@@ -228,7 +233,8 @@ func (r *Catalog) ChangeUser(ctx context.Context, expected, u User) error {
 	return DoAbout(ctx, r.db, &ChangeUser{Request: layout.NewRequestID(), Was: digest, User: u})
 }
 
-// User finds a user. It finds RootUser even if Users does not list it.
+// User returns the user with the given ID. It finds RootUser even if that user has no row, and is therefore
+// missing from the result of Users.
 func (r *Catalog) User(ctx context.Context, id string) (User, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (User, error) {
 		u, found, err := GetUser(rows, id)
