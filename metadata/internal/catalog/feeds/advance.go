@@ -17,24 +17,28 @@ import (
 // MaxAdvanceKeys limits len(Put)+len(Done) in one Advance.
 const MaxAdvanceKeys = 256
 
-// Advance records the progress of a consumer, which delivers a bucket's change feed to one target. The consumer's
-// cursor is the number of the last change that it has handled. So that a slow or failing object key does not hold
-// back the cursor, the consumer can store the key in a Retry row and return to it later.
+// Advance records the progress of a consumer, which delivers a bucket's change feed to one notification or
+// replication target. The consumer's cursor is the number of the last change that it has handled. If an object key
+// is slow or fails, the consumer can store the key in a Retry row (a key-value pair in the registry), move the
+// cursor on, and return to the key later.
 type Advance struct {
 	ID       objects.ConsumerID
-	Epoch    uint64           // must equal the consumer's epoch
-	From, To uint64           // the cursor must be From, and becomes To
-	Lost     uint64           // undelivered changes to add to the consumer's Lost count
-	Error    string           // replaces the consumer's last error
-	Put      []objects.Retry  // Retry rows to add or replace; applied after Done
-	Done     []string         // object keys whose Retry rows are removed
-	Scan     *objects.Scan    // if not nil, replaces the state of the consumer's bucket scan
-	Receipt  *objects.Receipt // if not nil, replaces the consumer's receipt, provided that both describe the same destination
+	Epoch    uint64          // must equal the consumer's epoch, a number that changes whenever the consumer is reset
+	From, To uint64          // the cursor must be From, and becomes To
+	Lost     uint64          // how many changes were given up on; added to the consumer's Lost count
+	Error    string          // replaces the consumer's last error
+	Put      []objects.Retry // Retry rows to add or replace; applied after Done
+	Done     []string        // object keys whose Retry rows are removed
+	// if not nil, replaces the progress of the consumer's scan, which compares the bucket with the destination
+	Scan *objects.Scan
+	// if not nil, replaces the record of what the destination has confirmed, unless the destination has changed
+	Receipt *objects.Receipt
 }
 
-// AdvanceCommand is the command that applies an Advance. Unlike most commands, it does not store its result under
-// its request ID. It carries the ID of the consumer's previous advance instead, so a delayed duplicate is rejected
-// even if the cursor has not moved.
+// AdvanceCommand is the command that applies an Advance. Most commands detect a duplicate by storing their result
+// under their request ID. Here, the consumer's row instead stores the request ID of its last advance, and each
+// command carries that ID in Previous. A delayed duplicate of an older command is therefore rejected, even if the
+// cursor has not moved.
 type AdvanceCommand struct {
 	Request, Previous layout.RequestID
 	Advance
@@ -101,7 +105,7 @@ func (x *AdvanceCommand) Apply(m *objects.Machine) (txn.Result, error) {
 	if x.Scan != nil {
 		c.Scan = *x.Scan
 	}
-	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // otherwise Rescan has replaced the receipt
+	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // a mismatch means that Rescan has since stored the receipt of another destination
 		c.Receipt = *r
 	}
 	if err := x.changeRetries(m, &c); err != nil {
@@ -144,7 +148,7 @@ func (x *AdvanceCommand) changeRetries(m *objects.Machine, c *ConsumerRow) error
 	}
 	var rest RetrySummary
 	err = eachRetry(m.Batch, c.ConsumerID, "", func(r objects.Retry) error {
-		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // no row can be older than the previous minimum
+		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // the previous minimum is still present, and no row can be older, so stop
 			return txn.ErrStop
 		}
 		return nil
@@ -197,8 +201,9 @@ func eachRetry(rows pebble.Reader, id objects.ConsumerID, afterKey string, visit
 // Advance atomically moves a consumer's cursor and edits its Retry rows. It returns ErrConsumerChanged if the
 // consumer was removed or paused, or has another epoch or cursor. The caller should then read the consumer again.
 //
-// Error texts are truncated to 512 bytes, and a Retry with a zero Since gets the current time. The receipt and
-// Retry.Deleted are not stored below cluster version 8, and Retry.Rename is not stored below version 9.
+// Error texts are truncated to 512 bytes, and a Retry with a zero Since gets the current time. Fields that the
+// cluster version does not support yet are dropped: a.Receipt and Retry.Deleted below version 8, and Retry.Rename
+// below version 9.
 func (r *Catalog) Advance(ctx context.Context, a Advance) error {
 	var c ConsumerRow
 	err := r.db.Read(ctx, func(rows pebble.Reader) error {
@@ -229,7 +234,7 @@ func (r *Catalog) Retries(id objects.ConsumerID, afterKey string, limit int) (pa
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		var c ConsumerRow
 		if _, err := txn.GetRow(rows, id.Key(txn.RowConsumer), c.Code); err != nil || c.Retries.Count == 0 || limit <= 0 {
-			return err // skipping the scan avoids iterating over Pebble's tombstones
+			return err // a scan would find nothing, but would have to step over the Pebble tombstones of deleted Retry rows
 		}
 		return eachRetry(rows, id, afterKey, func(retry objects.Retry) error {
 			if page = append(page, retry); len(page) == limit {

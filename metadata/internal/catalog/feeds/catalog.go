@@ -14,5 +14,6 @@ type Catalog struct {
 	objects *objects.Catalog
 }
 
-// New returns a Catalog that reaches the registry through db, and looks up buckets in below.
+// New returns a Catalog that reaches the registry through db. It uses the given objects.Catalog to look up
+// buckets.
 func New(db *txn.Client, below *objects.Catalog) *Catalog { return &Catalog{db, below} }

@@ -13,12 +13,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ConsumerRow is the stored form of a consumer, which delivers a bucket's change feed to one target. The row's
-// value omits some fields of Consumer. The ID is in the row's key, and Owner and Deleted are in the feed's row.
-// Rules have their own row, because they are large and rarely change.
+// ConsumerRow is the stored form of a consumer, which delivers a bucket's change feed to one notification or
+// replication target. A row is one key-value pair in the registry.
+//
+// The value of the consumer's row omits some fields of Consumer. The ID is in the row's key. Owner and Deleted,
+// which describe the bucket, are in the feed's row. Rules, which select the changes to deliver, have their own
+// row, because they are large and rarely change.
 type ConsumerRow struct {
 	objects.Consumer
-	Advanced layout.RequestID // the request ID of the last Advance command
+	Advanced layout.RequestID // the request ID of the last Advance command, which records the consumer's progress
 	Retries  RetrySummary
 }
 
@@ -36,8 +39,8 @@ func (x *ConsumerRow) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &x.Receipt, (*objects.Receipt).Code)
 }
 
-// DecodeConsumer decodes a consumer's row. The caller must strip the first byte of the key, which is the kind of
-// row.
+// DecodeConsumer decodes a consumer's row. The caller must strip the first byte of the key, which identifies the
+// kind of row.
 func DecodeConsumer(key, value []byte) (c ConsumerRow, err error) {
 	ref, target, err := objects.SplitFeedKey(key)
 	c.ConsumerID = objects.ConsumerID{Bucket: ref.Bucket, Feed: ref.ID, Target: string(target)}
@@ -71,8 +74,9 @@ func PutConsumer(m *objects.Machine, c *ConsumerRow) error {
 	return m.Put(c.Key(txn.RowConsumer), c.Code)
 }
 
-// resetConsumer stores a consumer with a new Epoch. Every Advance command that is in flight then fails, because it
-// carries the old epoch. Epochs are never reused, not even for a consumer that is removed and added again.
+// resetConsumer stores a consumer with a new Epoch. An Advance command must carry the consumer's current epoch, so
+// every such command that is in flight then fails. Epochs are never reused, not even for a consumer that is
+// removed and added again.
 func resetConsumer(m *objects.Machine, c *ConsumerRow) error {
 	c.Epoch = m.NextSequence()
 	return PutConsumer(m, c)

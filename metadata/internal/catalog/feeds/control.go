@@ -13,6 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A consumer delivers a bucket's change feed to one notification or replication target. If the feed may not tell a
+// replication consumer about every difference, the consumer runs a catch-up scan, which compares the bucket with
+// the destination. This file lets operators and other commands pause, resume and restart consumers.
+
 // feedAction is what ControlFeeds does to each consumer. The values are part of the log format.
 type feedAction uint8
 
@@ -31,7 +35,7 @@ func (a feedAction) changes(c ConsumerRow) bool {
 }
 
 // ControlFeeds is the command that pauses or resumes consumers, or acknowledges the changes that they failed to
-// deliver. A consumer delivers a bucket's change feed to one notification or replication target.
+// deliver.
 type ControlFeeds struct {
 	Request layout.RequestID
 	Bucket  string // empty for all buckets
@@ -59,7 +63,9 @@ func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
 			err = PutConsumer(m, c)
 		default:
 			if c.Paused = action == FeedPause; !c.Paused && c.Kind == objects.ConsumerReplication {
-				c.Scan.BeginCatchUp(c.Cursor, m.Now) // the destination may have changes that a registry restore undid here
+				// the pause may have come from a registry restore, so the destination may have changes that this
+				// registry lacks
+				c.Scan.BeginCatchUp(c.Cursor, m.Now)
 			}
 			err = resetConsumer(m, c)
 		}
@@ -67,13 +73,13 @@ func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
 	return err
 }
 
-// Rescan starts a catch-up scan for each replication consumer of a bucket. Such a scan compares the bucket with
-// the destination. It is needed after changes that wrote no feed entries, such as the imports of a migration.
+// Rescan starts a catch-up scan for each replication consumer of a bucket. The scan is needed after changes that
+// wrote no feed entries, such as the objects that a migration imports.
 func Rescan(b *objects.BucketState) error {
 	consumers, err := ReadConsumers(b.M.Batch, b.FeedRef().Key(txn.RowConsumer))
 	for i := range consumers {
 		if c := &consumers[i]; c.Kind == objects.ConsumerReplication {
-			c.Scan.BeginCatchUp(0, b.M.Now) // 0 selects all versions; imported ones have no change number in Object.Changed
+			c.Scan.BeginCatchUp(0, b.M.Now) // 0 makes the scan compare every version, including imported ones, which have no change number
 			err = errors.Join(err, resetConsumer(b.M, c))
 		}
 	}
@@ -96,8 +102,8 @@ func (r *Catalog) controlFeeds(ctx context.Context, bucket string, action feedAc
 	return r.db.Do(ctx, &ControlFeeds{layout.NewRequestID(), bucket, action})
 }
 
-// PauseFeeds pauses all consumers. Restoring the registry from a backup does the same, because replication would
-// otherwise delete objects from the destination that the backup lacks.
+// PauseFeeds pauses all consumers. Restoring the registry from a backup does the same. If replication kept running
+// after a restore, it would delete from the destination any objects that were written after the backup.
 func (r *Catalog) PauseFeeds(ctx context.Context) error { return r.controlFeeds(ctx, "", FeedPause) }
 
 // ResumeFeed resumes the paused consumers of a bucket, or of all buckets if bucket is empty. Replication consumers
@@ -106,18 +112,19 @@ func (r *Catalog) ResumeFeed(ctx context.Context, bucket string) error {
 	return r.controlFeeds(ctx, bucket, FeedResume)
 }
 
-// ClearLost acknowledges the changes that consumers failed to deliver, by setting LostSeen to Lost. It applies to
-// the consumers of a bucket, or of all buckets if bucket is empty.
+// ClearLost acknowledges the changes that consumers failed to deliver. Each consumer counts such changes in Lost,
+// and the acknowledged ones in LostSeen, so ClearLost sets LostSeen to Lost. It applies to the consumers of a
+// bucket, or of all buckets if bucket is empty.
 func (r *Catalog) ClearLost(ctx context.Context, bucket string) error {
 	return r.controlFeeds(ctx, bucket, feedClearLost)
 }
 
-// RestartConsumer is the command that gives a replication consumer a new epoch, which makes its worker drop the
-// work in progress and start again.
+// RestartConsumer is the command that gives a replication consumer a new epoch number. The goroutine that runs the
+// consumer notices the change, drops its work in progress and starts again.
 type RestartConsumer struct {
 	Request layout.RequestID
 	ID      objects.ConsumerID
-	Receipt *objects.Receipt // if not nil, it is stored and a catch-up scan of all keys begins
+	Receipt *objects.Receipt // if not nil, it replaces the receipt (see Catalog.Rescan), and a catch-up scan of all keys begins
 }
 
 func (*RestartConsumer) CommandKind() txn.Kind { return txn.KindRestartConsumer }
@@ -138,7 +145,7 @@ func (x *RestartConsumer) Apply(m *objects.Machine) (txn.Result, error) {
 			return txn.Result{}, err
 		}
 		if x.Receipt != nil {
-			if c.Receipt = *x.Receipt; feed.Expires == 0 { // a deleted bucket is not scanned
+			if c.Receipt = *x.Receipt; feed.Expires == 0 { // Expires is set only for the feed of a deleted bucket, which cannot be scanned
 				c.Scan.BeginCatchUp(0, m.Now)
 			}
 		}
@@ -152,8 +159,8 @@ func (r *Catalog) Rescan(ctx context.Context, id objects.ConsumerID, receipt obj
 	return r.db.Do(ctx, &RestartConsumer{layout.NewRequestID(), id, &receipt})
 }
 
-// RetryNow makes a replication consumer retry its failed keys immediately. It does nothing below cluster version
-// 8.
+// RetryNow makes a replication consumer immediately retry the object keys that it failed to replicate. It does
+// nothing below cluster version 8.
 func (r *Catalog) RetryNow(ctx context.Context, id objects.ConsumerID) error {
 	if !r.db.Replica.Knows(txn.Version8) {
 		return nil

@@ -11,7 +11,11 @@ import (
 )
 
 // ChangeSetting is the command that stores the document of a bucket setting, such as a policy or a notification
-// configuration. An empty Document removes the setting. The first byte of a document identifies its format.
+// configuration. An empty Document removes the setting. The first byte of a document identifies its format, and
+// newer formats need a higher cluster version.
+//
+// The command is in this package because the notification and replication settings define feed consumers. A
+// consumer delivers the bucket's change feed to one target.
 type ChangeSetting struct {
 	Request  layout.RequestID
 	Bucket   string
@@ -31,7 +35,7 @@ func (x *ChangeSetting) Code(c *codec.Coder) {
 	if len(x.Document) > 0 && (x.Document[0] == objects.PolicyForm || x.Document[0] == SubscriptionForm) {
 		txn.Needs(c, txn.Version7)
 	}
-	if len(x.Document) > 0 && x.Setting == objects.SettingBlockedEncryption { // an older node would not enforce it
+	if len(x.Document) > 0 && x.Setting == objects.SettingBlockedEncryption { // a node with an older release would not enforce this setting
 		txn.Needs(c, txn.Version9)
 	}
 }
@@ -58,8 +62,9 @@ func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s objects.Se
 	return r.db.Do(ctx, &ChangeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
 }
 
-// PutDocument stores a bucket setting that comes from a provisioning file, together with its feed consumers. It
-// writes nothing if it rejects the document.
+// PutDocument stores a bucket setting that comes from a provisioning file, which declares buckets and users for
+// the nodes to create. If the setting defines feed consumers, PutDocument stores those too. It writes nothing if
+// it rejects the document.
 func PutDocument(m *objects.Machine, d *objects.BucketDocument) (txn.Result, error) {
 	var b objects.Bucket
 	if found, err := m.Get(txn.BucketKey(d.Bucket), b.Code); err != nil || !found || b.Owner != d.Owner {

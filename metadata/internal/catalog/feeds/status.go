@@ -12,10 +12,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ConsumerStatus reports how far a consumer is behind in delivering a bucket's change feed to its target.
+// ConsumerStatus reports how far a consumer is behind. A consumer delivers a bucket's change feed to one
+// notification or replication target.
 type ConsumerStatus struct {
 	objects.Consumer
-	Head           uint64 // the change number of the feed's last entry
+	Head           uint64 // the sequence number of the last change in the feed
 	BacklogEntries int64  // entries that the consumer has not handled yet
 	BacklogBytes   int64
 	Retries        int64 // object keys that were deferred for a later attempt
@@ -32,8 +33,8 @@ type ConsumerStatus struct {
 	Versioning objects.VersioningState // the bucket's versioning state
 }
 
-// FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. It reads
-// only a few rows for each consumer, regardless of the size of the backlog.
+// FeedStatus returns the status of every consumer in this node's copy of the registry, which may lag. Its cost for
+// each consumer does not depend on the size of the backlog.
 func (r *Catalog) FeedStatus() (all []ConsumerStatus, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		all, err = FeedStatus(rows)
@@ -80,15 +81,16 @@ func (s *ConsumerStatus) Include(t time.Time) {
 	}
 }
 
-// InactiveSetting identifies a bucket setting that an older release stored without acting on it. The setting has
-// no effect until a client stores it again.
+// InactiveSetting identifies a bucket setting that was stored by an older release, which accepted the setting but
+// did not implement it. The setting has no effect until a client stores it again.
 type InactiveSetting struct {
 	Bucket  string
 	Setting objects.Setting
 }
 
-// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive, because
-// their documents do not begin with the byte SubscriptionForm. It reads this node's copy of the registry.
+// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive. It
+// recognizes them by their first byte: a release that implements a setting begins its document with
+// SubscriptionForm. It reads this node's copy of the registry.
 func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {

@@ -16,8 +16,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SubscriptionForm is the first byte of an active notification, replication, mirror or logging document. It needs
-// cluster version 7. Documents that older releases stored lack this byte, and stay inactive.
+// SubscriptionForm is the first byte of the stored document of a bucket's notification, replication, mirror or
+// logging setting. It needs cluster version 7. Older releases stored such documents without this byte and without
+// acting on them, and those documents stay inactive.
 const SubscriptionForm = 8
 
 // MaxSubscriptions limits the targets of one bucket setting.
@@ -27,14 +28,16 @@ const MaxSubscriptions = objects.MaxSubscriptions
 var SubscribedSettings = [...]objects.Setting{objects.ConsumerNotification: objects.SettingNotification, objects.ConsumerReplication: objects.SettingReplication}
 
 // Subscribe is the command that stores a bucket's notification or replication setting together with its consumers.
-// Each subscription gets one consumer, which delivers the bucket's change feed to one target.
+// The setting lists subscriptions, each of which names a target and the rules for what to send to it. Each
+// subscription gets one consumer, which delivers the bucket's change feed to that target. The entries of a feed
+// are numbered by the bucket's change number, which only increases.
 type Subscribe struct {
 	Request       layout.RequestID
 	Bucket        string
 	Kind          objects.ConsumerKind
 	Document      []byte
 	Subscriptions []objects.Subscription
-	Replaces      [sha256.Size]byte // if set, the digest that the stored document must have; needs Version8
+	Replaces      [sha256.Size]byte // if not zero, the SHA-256 hash that the stored document must have; needs Version8
 }
 
 func (*Subscribe) CommandKind() txn.Kind { return txn.KindSubscribe }
@@ -144,9 +147,10 @@ func (x *Subscribe) setConsumer(b *objects.BucketState, s objects.Subscription, 
 	return errors.Join(resetConsumer(m, &c), m.Put(c.Key(txn.RowRules), objects.CodeSetting(&s.Rules)))
 }
 
-// lastFeedSeqKey returns the key of the row that stores the highest change number of any feed that was removed or
-// whose bucket was deleted. New feeds start above that number, so the numbers of a re-created bucket keep
-// increasing even if clocks are wrong.
+// lastFeedSeqKey returns the registry key that stores the highest change number of any feed that was removed or
+// whose bucket was deleted. New feeds start above that number, and above the current time in microseconds. The
+// change numbers of a bucket that is deleted and created again therefore keep increasing, even if clocks are
+// wrong.
 func lastFeedSeqKey() []byte { return []byte{txn.RowFeed} }
 
 func retireSeq(m *objects.Machine, seq uint64) error {
@@ -157,9 +161,12 @@ func retireSeq(m *objects.Machine, seq uint64) error {
 	return m.Put(lastFeedSeqKey(), objects.CodeSeq(&seq))
 }
 
-// startFeed creates an empty feed for the bucket, and raises b.Seq to the change number after which the feed
-// starts. The feed ID is derived from the bucket's name, owner and creation time. A replica in another cluster is
-// bound to the ID, so the ID must stay the same if the feed is removed and created again.
+// startFeed creates an empty feed for the bucket, and raises the bucket's change number, b.Seq, to the number
+// after which the feed starts.
+//
+// The feed ID is derived from the bucket's name, owner and creation time, so it stays the same if the feed is
+// removed and created again. That is needed because a replica of the bucket in another cluster identifies its
+// source by the feed ID.
 func startFeed(b *objects.BucketState) error {
 	var last uint64
 	if _, err := b.M.Get(lastFeedSeqKey(), objects.CodeSeq(&last)); err != nil {
@@ -200,7 +207,9 @@ func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind objects.Con
 	}
 	err := r.db.Do(ctx, &Subscribe{Request: layout.NewRequestID(), Bucket: bucket, Kind: kind, Document: document, Subscriptions: subs})
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // best effort: the client's next request must not see the old cached bucket
+		// wait until this node has applied the change, so that the client's next request does not see the old
+		// cached bucket
+		_ = r.db.Replica.Sync(ctx)
 	}
 	return err
 }

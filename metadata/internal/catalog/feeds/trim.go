@@ -24,7 +24,8 @@ const EventFeedOverflow = "feed-overflow"
 const deletedFeedLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 // TrimFeed is the command that deletes the feed entries that every consumer has handled. A consumer delivers the
-// feed to one notification or replication target. The command is idempotent.
+// feed to one notification or replication target. Entries are identified by increasing change numbers, and a
+// consumer's cursor is the number of the last entry that it has handled. The command is idempotent.
 type TrimFeed struct {
 	Feed    objects.FeedRef
 	Through uint64 // entries up to this change number are deleted even if they were not delivered
@@ -44,8 +45,9 @@ func (x *TrimFeed) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, trim(m, x.Feed, &feed, min(x.Through, feed.Head))
 }
 
-// trim deletes the entries that every consumer has handled, and all entries up to through. If the bucket was
-// deleted, trim removes the whole feed once everything is delivered or the feed has expired.
+// trim deletes the entries that every consumer has handled. It also deletes all entries up to the change number
+// through, even if they were not delivered. If the bucket was deleted, trim removes the whole feed once everything
+// is delivered or the feed has expired.
 func trim(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	consumers, err := ReadConsumers(m.Batch, ref.Key(txn.RowConsumer))
 	expired := feed.Expires != 0 && feed.Expires <= m.Meta.Time
@@ -81,8 +83,8 @@ func lowestCursor(consumers []ConsumerRow, feed *objects.FeedRow) uint64 {
 	return lowest
 }
 
-// deleteEntries deletes the entries up to and including through. The range starts where the previous trim ended,
-// because overlapping Pebble range tombstones make reads expensive.
+// deleteEntries deletes the entries up to and including the change number through. The range starts where the
+// previous trim ended, because overlapping Pebble range tombstones make reads expensive.
 func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	if through <= feed.Trimmed {
 		return nil
@@ -90,9 +92,12 @@ func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRo
 	return deleteRange(m, ref.EntryKey(feed.Trimmed+1), ref.EntryKey(through+1))
 }
 
-// skipEntries moves a consumer's cursor past undelivered entries, up to through. A notification consumer counts
-// them as lost. A replication consumer starts a catch-up scan, which compares the bucket with the destination. No
-// event is recorded if the consumer already has unacknowledged losses or a catch-up scan.
+// skipEntries moves a consumer's cursor past undelivered entries, up to the change number through. A notification
+// consumer counts those entries as lost. A replication consumer starts a catch-up scan, which compares the bucket
+// with the destination.
+//
+// skipEntries also records an EventFeedOverflow for the operator. To avoid repeating the event, it records none if
+// the consumer already has losses that the operator has not acknowledged, or is already in a catch-up scan.
 func skipEntries(m *objects.Machine, c *ConsumerRow, feed *objects.FeedRow, through uint64, why string) error {
 	if c.Cursor >= through {
 		return nil
@@ -124,8 +129,8 @@ func skipEntries(m *objects.Machine, c *ConsumerRow, feed *objects.FeedRow, thro
 	return errors.Join(err, resetConsumer(m, c))
 }
 
-// OrphanFeed marks the feed of a bucket that is being deleted. The feed remains until all its entries are
-// delivered, but no longer than deletedFeedLifetime.
+// OrphanFeed records in a bucket's feed that the bucket is being deleted. The feed remains until all its entries
+// are delivered, but no longer than deletedFeedLifetime.
 func OrphanFeed(b *objects.BucketState) error {
 	if b.Feed == 0 {
 		return nil
@@ -155,7 +160,7 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID
 		if err == nil {
 			x.Through, err = feed.Excess(rows, x.Feed, keepBytes)
 		}
-		if err == nil { // a rename is a copy entry and a delete entry; never keep only the delete
+		if err == nil { // a rename consists of a copy entry and a delete entry; if the copy is dropped, drop the delete too
 			x.Through, err = feed.EndOfMove(rows, x.Feed, x.Through)
 		}
 		x.Through = min(x.Through, notAfter)
