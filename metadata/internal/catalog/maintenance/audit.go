@@ -11,16 +11,19 @@ import (
 
 // These are the limits on an AuditResult.
 const (
-	MaxAuditProblems    = 10 // entries in each of its two lists
+	MaxAuditProblems    = 10 // the length of Problems, and of IndexProblems
 	MaxAuditProblemSize = 512
 )
 
-// AuditResult is the result of an audit, which checks that the registry's rows at the Raft log index Index are
-// consistent with each other. The result is stored in a single row, which exists only if an audit has ever failed.
+// AuditResult is the result of an audit. An audit checks that the registry's rows (its key-value pairs) are
+// consistent with each other, and that its secondary index matches the rows from which that index is derived.
+// Index is the Raft log index at which the rows were checked.
+//
+// The registry stores at most one result, and none until an audit has failed.
 type AuditResult struct {
 	Index         uint64
 	Problems      []string // a sample of the inconsistencies outside the secondary index
-	IndexProblems []string // a sample of the errors in the secondary index, which Reindex would fix
+	IndexProblems []string // a sample of the errors in the secondary index, which rebuilding it with Reindex would fix
 	Unsafe        bool     // the rows do not reliably show which chunks are in use, so none may be deleted
 }
 

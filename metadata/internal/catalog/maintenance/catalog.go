@@ -1,6 +1,6 @@
 // Package maintenance implements the registry commands and scans that background work needs: healing and
-// re-encoding parts, building the secondary index, and checking that chunks are unreferenced before they are
-// deleted.
+// re-encoding parts, building the secondary index that speeds up lookups in the registry, and checking that chunks
+// are unreferenced before they are deleted.
 package maintenance
 
 import (

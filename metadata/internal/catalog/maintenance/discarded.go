@@ -10,13 +10,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// DiscardedParts reports for each part whether it has been deleted, so that healing can skip it. A part is deleted
-// if an entry in the garbage queue covers it, or if its row is gone. DiscardedParts reads this node's copy of the
-// registry, and its cost does not depend on the length of the queue. It needs the secondary index; known is false
-// while the index is incomplete.
+// DiscardedParts reports for each part whether it has been deleted, so that healing can skip it. A part's record
+// stays in the registry until the garbage collector has freed its chunks. A part therefore counts as deleted if
+// its record is gone, or if an entry in the garbage queue covers it.
 //
-// The index is used only to locate the queue entry, which is then read itself. A damaged index can therefore cause
-// extra work, but cannot keep a live part from being healed.
+// DiscardedParts reads this node's copy of the registry, and its cost does not depend on the length of the queue.
+// It needs the secondary index, which lists the queue entries and objects that reference each upload. known is
+// false while that index is incomplete.
+//
+// The index is used only to locate the queue entry, and the decision is based on the entry itself. A damaged index
+// can therefore cause extra work, but cannot keep a live part from being healed.
 func (r *Catalog) DiscardedParts(parts []OwnedPart) (discarded []bool, known bool, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		if known, err = objects.IndexComplete(rows); !known || err != nil {
@@ -37,8 +40,10 @@ func (r *Catalog) DiscardedParts(parts []OwnedPart) (discarded []bool, known boo
 func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) (discarded bool, err error) {
 	var g objects.Garbage
 	err = objects.EachReference(rows, id, func(row, _ []byte) error {
-		if row[0] != txn.RowGarbage { // queue entries sort first, so this row is an object that uses the upload
-			discarded = discarded && g.Kept != nil // the collector refuses to free a whole upload that an object uses
+		if row[0] != txn.RowGarbage { // the index lists queue entries first, so this is an object that uses the upload
+			// a queue entry without Kept covers the whole upload, and is never freed while an object uses the
+			// upload
+			discarded = discarded && g.Kept != nil
 			return txn.ErrStop
 		}
 		g = objects.Garbage{}
@@ -54,8 +59,8 @@ func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) 
 	return !found, err
 }
 
-// GarbageCount returns the number of entries in this node's copy of the garbage queue. It reads
-// one row of the index, or every key of the queue while the index is incomplete.
+// GarbageCount returns the number of entries in this node's copy of the garbage queue. It reads a counter from the
+// secondary index. While the index is incomplete or damaged, it scans the queue instead.
 func (r *Catalog) GarbageCount() (n int64, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		complete, err := objects.IndexComplete(rows)

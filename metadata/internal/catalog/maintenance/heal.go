@@ -18,7 +18,7 @@ type OwnedPart struct {
 	objects.Part
 }
 
-// AllParts returns up to limit part rows from this node's copy of the registry, ordered by upload ID and part
+// AllParts returns up to limit part records from this node's copy of the registry, ordered by upload ID and part
 // number. It continues after prev, or starts at the beginning if prev is nil. The result includes the parts of
 // deleted uploads until their chunks have been freed.
 func (r *Catalog) AllParts(prev *OwnedPart, limit int) (parts []OwnedPart, err error) {
@@ -50,11 +50,12 @@ func AllParts(rows pebble.Reader, prev *OwnedPart, limit int) (parts []OwnedPart
 	return parts, err
 }
 
-// DurableChunk identifies a chunk that healing has rebuilt, and that its drive has reported durable. Index is the
-// chunk's position in the part's layout.
+// DurableChunk identifies a chunk that healing has rebuilt, and that its drive has reported durable. Index says
+// which of the part's k+m chunks it is.
 type DurableChunk struct {
 	objects.PartRef
-	Epoch uint32 // the epoch (version) of the part's placement group as the healer saw it
+	// the placement group's epoch when the chunk was healed; the epoch increases with every change of the group
+	Epoch uint32
 	Index uint8
 }
 
@@ -62,8 +63,8 @@ type DurableChunk struct {
 const MaxDurableChunks = 256
 
 // RecordDurable marks chunks as durable in their part records, and reports for each chunk whether its record now
-// lists it. A chunk is not recorded if its part was deleted or replaced, or if its slot in the placement group was
-// assigned to another drive after the chunk's Epoch.
+// lists it. A chunk is not recorded if its part was deleted or replaced. Nor is it recorded if its slot was
+// assigned to another drive in a later epoch than the chunk's Epoch, because the chunk is then on the wrong drive.
 func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (recorded []bool, err error) {
 	err = r.db.ProposeFor(ctx, &RecordDurable{chunks}, func(c *codec.Coder) {
 		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })
@@ -74,7 +75,8 @@ func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (rec
 	return recorded, err
 }
 
-// RecordDurable is the command that marks chunks as durable. It is idempotent, so it needs no request ID.
+// RecordDurable is the command that marks chunks as durable. It is idempotent, so it needs no request ID to detect
+// duplicates.
 type RecordDurable struct {
 	Chunks []DurableChunk
 }

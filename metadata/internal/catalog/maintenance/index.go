@@ -11,10 +11,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// BuildIndex is the command that takes one step in building the registry's secondary index. The index is derived
-// from the primary rows, which are the objects, versions, parts and garbage entries. A cursor marks the last
-// primary row that has been indexed. The command does nothing unless the cursor equals From, so a duplicate is
-// harmless. See "Building the index" in DESIGN.md.
+// BuildIndex is the command that takes one step in building the registry's secondary index, which speeds up
+// lookups and counting. The index is derived from the primary rows, the key-value pairs that hold the objects,
+// versions, parts and entries of the garbage queue. A cursor marks the last primary row that has been indexed. The
+// command does nothing unless the cursor equals From, so a duplicate is harmless. See "Building the index" in
+// DESIGN.md.
 type BuildIndex struct {
 	From []byte
 }
@@ -124,5 +125,5 @@ func (r *Catalog) Reindex(ctx context.Context) error {
 	if err := r.db.Do(ctx, &ClearIndex{Request: layout.NewRequestID()}); err != nil {
 		return err
 	}
-	return r.db.Replica.Sync(ctx) // otherwise IndexStatus on a follower could still report the old index
+	return r.db.Replica.Sync(ctx) // wait until this node has applied the command, so that IndexStatus does not report the old index
 }

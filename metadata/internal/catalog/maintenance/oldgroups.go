@@ -15,17 +15,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file releases old placement groups after a change of the erasure coding scheme. A class (layout.Class)
-// selects the scheme for new parts, and a group with any other scheme is old. Ending a group removes its drives
-// from it. That is safe once no part record references the group and no new record can.
+// This file releases old placement groups after a change of the erasure coding scheme. Each group belongs to a
+// class (layout.Class), which selects the scheme for new parts. A group is old if its scheme is no longer the
+// scheme of its class. Ending a group releases its slots, so that no drive holds them any more. That is safe once
+// no part record references the group and no new record can.
 //
-// An upload attempt that began after the scheme change is never committed to an old group, because
-// Machine.ForgetMoved rejects it. An attempt that began earlier can be committed for up to txn.AttemptLifetime. To
-// avoid waiting that long, the leader closes the class once all its old groups are empty. The earlier attempts are
-// then rejected too, and the nodes that run them re-encode their parts.
+// An upload attempt that began after the scheme change is never committed to an old group, because the state
+// machine rejects it. An attempt that began earlier can be committed for up to txn.AttemptLifetime. To avoid
+// waiting that long, the leader closes the class once all its old groups are empty. After a class is closed, the
+// state machine rejects the earlier attempts too, and their coordinators re-encode the parts into current groups.
 
 // EndGroups ends the old groups that no record references, and returns how many it ended. If there are old groups,
-// it may read all part rows.
+// it may read all part records.
 func (r *Catalog) EndGroups(ctx context.Context) (ended int, err error) {
 	t, err := r.source.Topology(ctx)
 	if err != nil {
@@ -82,8 +83,8 @@ func (r *Catalog) closeIfEmpty(ctx context.Context, class layout.Class, all []la
 
 var errGroupInUse = errors.New("a part still uses a group of the old scheme")
 
-// RemoveUsedGroups removes from the set groups every group that contains a part, including parts that are queued
-// for deletion. all lists every group of the cluster.
+// RemoveUsedGroups deletes from the map groups every group that contains a part, including parts that are queued
+// for deletion. The parameter all lists every group of the cluster.
 func RemoveUsedGroups(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
 	return eachGroup(rows, all, func(id layout.GroupID) error {
 		delete(groups, id)
@@ -91,8 +92,9 @@ func RemoveUsedGroups(rows pebble.Reader, all []layout.Group, groups map[layout.
 	})
 }
 
-// eachGroup calls do with the group of each stored part and each part that is queued for deletion, until do
-// returns an error. If a part's group was split, eachGroup uses all to find the half that contains the part.
+// eachGroup calls the function do with the group of each stored part and of each part that is queued for deletion,
+// until that function returns an error. The parameter all lists every group of the cluster. It is needed to find
+// the half that contains a part whose group was split.
 func eachGroup(rows pebble.Reader, all []layout.Group, do func(layout.GroupID) error) error {
 	err := txn.Scan(rows, []byte{txn.RowPart}, func(_, v []byte) error {
 		var p objects.Part
@@ -123,7 +125,7 @@ func mayEnd(m *objects.Machine, g layout.Group, class string) bool {
 type CloseClass struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64 // the expected version of the class
+	Version uint64 // the class must still have this version, which increases with every change of the class
 }
 
 func (*CloseClass) CommandKind() txn.Kind { return txn.KindCloseClass }
@@ -147,7 +149,7 @@ func (x *CloseClass) Apply(m *objects.Machine) (txn.Result, error) {
 type EndGroups struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64 // the expected version of the class; until it changes, an empty old group stays empty
+	Version uint64 // the version of the class when the groups were found empty; while it is unchanged, they stay empty
 	Groups  []layout.GroupID
 }
 

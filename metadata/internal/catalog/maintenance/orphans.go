@@ -12,14 +12,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Collectable returns the attempts whose chunks may be deleted as orphans. An attempt is one try to upload a part.
-// It is collectable if no record references it and it can never be committed (safety rule 4: an unreferenced chunk
-// is deleted only when no record can come to reference it). There is no index by attempt, so Collectable reads
-// every part row.
+// Collectable returns those of the given attempts whose chunks may be deleted as orphans. An attempt is one try to
+// upload a part. It is collectable if no record references it and it can never be committed (safety rule 4: an
+// unreferenced chunk is deleted only when no record can come to reference it). There is no index by attempt, so
+// Collectable reads every part record.
 //
 // Attempts in the garbage queue, which lists deleted and replaced data, are not collectable. The garbage collector
-// frees their chunks after a grace period, because reads may still be in progress. The part rows of a deleted
-// upload stay until then, and a replaced part is stored in its queue entry.
+// frees their chunks after a grace period, because reads may still be in progress. Collectable finds such attempts
+// in two places. The part records of a deleted upload stay in place until the chunks are freed. The record of a
+// replaced part is moved into its queue entry.
 func Collectable(rows pebble.Reader, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error) {
 	f, err := topology.ReadFence(rows)
 	if err != nil {
@@ -48,7 +49,7 @@ func Collectable(rows pebble.Reader, attempts []layout.AttemptID) (map[layout.At
 	return free, eachAttempt(rows, []byte{txn.RowPart}, func(a layout.AttemptID) { delete(free, a) })
 }
 
-// eachAttempt visits the attempt of every part row whose key starts with prefix.
+// eachAttempt visits the attempt of every part record whose key starts with prefix.
 func eachAttempt(rows pebble.Reader, prefix []byte, visit func(layout.AttemptID)) error {
 	return txn.Scan(rows, prefix, func(_, v []byte) error {
 		var p objects.Part
@@ -60,8 +61,9 @@ func eachAttempt(rows pebble.Reader, prefix []byte, visit func(layout.AttemptID)
 	})
 }
 
-// Collectable runs the function Collectable on a linearizable read. An attempt that is collectable stays
-// collectable. The method returns an error if this node may not delete chunks now; see txn.Replica.Freeable.
+// Collectable calls the package-level function Collectable with a linearizable read of the registry. An attempt
+// that is collectable stays collectable. The method returns an error if this node may not delete chunks now, for
+// example because the registry has failed its consistency check; see txn.Replica.Freeable.
 func (r *Catalog) Collectable(ctx context.Context, attempts []layout.AttemptID) (free map[layout.AttemptID]bool, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		free, err = Collectable(rows, attempts)

@@ -11,10 +11,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// EachOwner finds the objects that the given uploads belong to. It visits every object version whose data is
-// stored in one of the uploads, in no particular order. For an upload that is still in progress, open is true and
-// only Bucket, Key and ID are set in o. While the registry's secondary index is incomplete, EachOwner scans all
-// versions.
+// EachOwner finds the objects that the given uploads belong to. Every object stores its data as the parts of one
+// upload, and copies of an object share that upload. EachOwner calls visit for every object version that uses one
+// of the uploads, in no particular order. It also calls visit for each upload that is still in progress; open is
+// then true, and only Bucket, Key and ID are set in o.
+//
+// EachOwner normally uses the registry's secondary index, which maps uploads to versions. While that index is
+// incomplete, it scans all versions.
 func (r *Catalog) EachOwner(ctx context.Context, uploads map[layout.UploadID]bool, visit func(o objects.Object, open bool)) error {
 	return r.db.Read(ctx, func(rows pebble.Reader) error {
 		indexed, err := objects.IndexComplete(rows)

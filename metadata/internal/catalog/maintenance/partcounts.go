@@ -16,12 +16,16 @@ import (
 // The garbage queue lists deleted data whose chunks have not been freed yet.
 const garbageSample = 4096
 
-// PartTallies counts the live parts that have chunks, grouped by shape: their placement group, scheme, slots and
-// durable chunks. It reads one snapshot of this node's copy of the registry.
+// PartTallies counts the live (not deleted) parts that have chunks. It returns one tally, a count of parts and
+// their bytes, for each shape. Parts have the same shape if they have the same placement group, scheme and slots,
+// and their chunks are durable in the same slots. PartTallies reads one snapshot of this node's copy of the
+// registry.
 //
-// It takes the counters from the secondary index and subtracts the oldest 4,096 parts in the garbage queue, so its
-// cost depends on neither the number of parts nor the length of the queue. Further garbage counts as live. That
-// can only make the checks before a node stop, drain or scheme change stricter.
+// The registry's secondary index keeps a tally for each shape, but those tallies include deleted parts until their
+// chunks are freed. PartTallies subtracts only the oldest 4,096 parts in the garbage queue, so its cost depends on
+// neither the number of parts nor the length of the queue. Any further garbage counts as live. The tallies are
+// used to check whether a node stop, drain or scheme change is safe, and extra parts can only make those checks
+// stricter.
 //
 // While the index is incomplete or damaged, PartTallies scans all parts, as ScanPartTallies does.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
@@ -51,8 +55,8 @@ func (r *Catalog) ScanPartTallies(ctx context.Context) (tallies []layout.Tally, 
 	return tallies, err
 }
 
-// CountersUsable reports whether the index is complete and the last audit, the periodic consistency check of the
-// registry, found no error in it.
+// CountersUsable reports whether the counters in the secondary index can be trusted. They can if the index is
+// complete, and the registry's last periodic consistency check (the audit) found no error in the index.
 func CountersUsable(rows pebble.Reader) (bool, error) {
 	if complete, err := objects.IndexComplete(rows); !complete || err != nil {
 		return false, err
@@ -62,8 +66,8 @@ func CountersUsable(rows pebble.Reader) (bool, error) {
 	return len(audit.IndexProblems) == 0, err
 }
 
-// indexedShapes returns the counters of the index minus the parts that sampleGarbage visits. It returns nil if the
-// counters are not usable.
+// indexedShapes returns the tallies in the index minus the parts that sampleGarbage visits. It returns nil if
+// CountersUsable is false.
 func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
 	if usable, err := CountersUsable(rows); !usable || err != nil {
 		return nil, err
@@ -81,8 +85,8 @@ func indexedShapes(rows pebble.Reader) (objects.TallySet, error) {
 	})
 }
 
-// sampleGarbage visits the part rows that the oldest entries of the garbage queue will delete. It visits each row
-// at most once.
+// sampleGarbage visits the part records that the oldest entries of the garbage queue will delete. It visits each
+// record at most once.
 func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 	entries, parts := 0, 0
 	seen := map[layout.UploadID]bool{}
@@ -92,7 +96,9 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 		}
 		var g objects.Garbage
 		if err := objects.DecodeGarbage(key, value, &g); err != nil || g.Part != nil || seen[g.Upload] {
-			return err // an entry for a single replaced part contains the part, whose row is gone
+			// a replaced part is skipped: its record has moved into the queue entry, so the index no longer counts
+			// it
+			return err
 		}
 		seen[g.Upload] = true
 		return objects.ScanParts(rows, g.Upload, 0, g.Kept, false, func(value []byte) (more bool, err error) {
@@ -106,7 +112,7 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 	})
 }
 
-// scanShapes counts the part rows that are not garbage.
+// scanShapes counts the part records that are not garbage.
 func scanShapes(ctx context.Context, rows pebble.Reader) (objects.TallySet, error) {
 	discarded := map[layout.UploadID]objects.PartSet{} // for each upload in the queue, the parts that are still live
 	err := txn.Scan(rows, []byte{txn.RowGarbage}, func(key, value []byte) error {

@@ -9,10 +9,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReadLayouts fills page with part rows from this node's copy of the registry, and returns how many it read. Like
-// AllParts, it continues after prev, or starts at the beginning if prev is nil. It does not decode encryption
-// salts or checksums. It reuses the Layout.Slots slices in page, so a scan that reuses one page allocates nothing
-// per row.
+// ReadLayouts fills page with part records from this node's copy of the registry, and returns how many it read. It
+// continues after prev, or starts at the beginning if prev is nil. It decodes each record only up to its layout,
+// which says where the chunks are, and skips the encryption salt and checksum. It reuses the Layout.Slots slices
+// in page, so a scan that reuses one page allocates nothing per record.
 func (r *Catalog) ReadLayouts(prev *OwnedPart, page []OwnedPart) (n int, err error) {
 	from := []byte{txn.RowPart}
 	if prev != nil {
@@ -49,18 +49,19 @@ func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 	c.Uint32(&l.Durable)
 }
 
-// PendingParts returns up to limit parts that need work from the drive in one slot (position) of a placement
-// group. A part needs work in two cases:
+// PendingParts returns up to limit parts that need work from the drive that holds one slot of a placement group. A
+// part needs work in two cases:
 //
 //   - Its chunk in that slot is not recorded as durable, and must be rebuilt.
-//   - Its first chunk is in that slot, and it must be re-encoded because it was written with fewer chunks than the
-//     group's full scheme.
+//   - It was written with fewer chunks than the group's full scheme, and must be re-encoded. That work is assigned
+//     to the slot of the part's first chunk.
 //
 // group is the ID in the part records, even if that group has been split since. The list continues after prev, or
 // starts at the beginning if prev is nil. It includes parts of deleted uploads.
 //
-// PendingParts reads the secondary index in this node's copy of the registry. While the index is incomplete,
-// indexed is false. The caller must then use AllParts, where one scan can serve all of its slots.
+// PendingParts reads this node's copy of the registry, whose secondary index lists these parts. While the index is
+// incomplete, indexed is false. The caller must then scan all parts with AllParts instead. That is left to the
+// caller, because one such scan can serve all the slots that it is interested in.
 func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, prev *OwnedPart, limit int) (parts []OwnedPart, indexed bool, err error) {
 	prefix := objects.PendingPrefix(group, slot)
 	from := prefix
@@ -75,7 +76,8 @@ func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, prev *OwnedPart
 			if len(parts) >= limit {
 				return txn.ErrStop
 			}
-			// Skip index rows that are malformed or have no part. The registry's periodic audit reports them.
+			// Skip index entries that are malformed or have no part. The registry's periodic consistency check
+			// reports them.
 			_, _, id, number, ok := objects.SplitPendingKey(k)
 			if !ok {
 				return nil

@@ -12,9 +12,10 @@ import (
 )
 
 // WidenedPart describes a part that has been re-encoded: its data was written again, in a new upload attempt, with
-// the full erasure coding scheme of its placement group.
+// the full erasure coding scheme of its placement group. A part's layout records its attempt, scheme, group and
+// slots, and which of its chunks are durable.
 type WidenedPart struct {
-	objects.PartRef               // the part and its attempt at the time the data was read
+	objects.PartRef               // the part, and the old attempt from which its data was read
 	Layout          layout.Layout // the layout of the new attempt; all its chunks must be durable
 }
 
@@ -36,8 +37,8 @@ func (r *Catalog) Widen(ctx context.Context, w WidenedPart) error {
 }
 
 // WidenPart is the command that Widen proposes. It needs no request ID to detect a duplicate. If the command was
-// applied before, either the part row references the new attempt, or the attempt has a row (objects.AttemptKey)
-// that marks it as superseded.
+// applied before, the part record normally references the new attempt. If that attempt has itself been replaced
+// since, the registry has a marker for it under objects.AttemptKey.
 type WidenPart struct{ WidenedPart }
 
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
@@ -46,8 +47,8 @@ func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
 	return replaceLayout(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
-// replaceLayout gives a part the layout of the new attempt in x. It rejects the command unless allowed returns
-// true for the stored part.
+// replaceLayout gives a part the layout of the new attempt in x. It calls the function allowed with the stored
+// part, and rejects the command if the result is false.
 func replaceLayout(m *objects.Machine, x WidenedPart, allowed func(old objects.Part) bool) (txn.Result, error) {
 	key := objects.PartKey(x.Upload, x.Number)
 	var p objects.Part
@@ -91,14 +92,15 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 		return false
 	}
 	group := m.Groups[x.Layout.Group].Purpose // the group exists, because the part is valid
-	if m.Meta.Version() < txn.Version7 {      // before version 7, a small part must be stored as plain copies
+	if m.Meta.Version() < txn.Version7 {      // below cluster version 7, a small part must be stored as plain copies instead of being erasure coded
 		return x.Layout.Scheme == group.ForPart(size)
 	}
 	return group.IsFull(x.Layout.Scheme, size)
 }
 
-// Reencode is like Widen, but accepts a part with any scheme. The data may have been read from the chunks that the
-// record references, or from unreferenced chunks with the same content. It needs cluster version 3.
+// Reencode is like Widen, but the part may have any scheme. The new layout must be in a group that uses the
+// current scheme. The caller may have read the data from the chunks that the record references, or from
+// unreferenced chunks with the same content. Reencode needs cluster version 3.
 func (r *Catalog) Reencode(ctx context.Context, w WidenedPart) error {
 	return r.db.Do(ctx, &ReencodePart{w})
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NamedHere reports for each ref whether the part's row references the upload attempt in ref. It reads this node's
-// copy of the registry, which may lag. It is therefore only a cheap filter before Collectable, which decides
-// whether an attempt's chunks may be deleted.
+// NamedHere reports for each element of refs whether the part's record references the upload attempt in that
+// element. It reads this node's copy of the registry, which may lag. It is therefore only a cheap filter before
+// Collectable, which decides whether an attempt's chunks may be deleted.
 func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 	named = make([]bool, len(refs))
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
@@ -33,15 +33,19 @@ func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 
 // StillNamed reports for each entry of the garbage queue whether a record still references the entry's chunks.
 // That should never happen, so this is a last check before the chunks are deleted (safety rule 3: a referenced
-// chunk is never deleted). Commands queue garbage based on reference counts, so this check deliberately does not
-// use the counts. There are three kinds of entries:
+// chunk is never deleted).
 //
-//   - For a whole upload, it checks whether the upload is still open or any object version uses it.
-//   - For a single replaced part, it checks whether any part row of the upload references the same upload attempt.
-//   - For the parts that a completed multipart upload left out, it checks that the number and size of the kept
-//     parts match each object that uses the upload.
+// Every object version stores its data as the parts of one upload, and copies share that upload. Commands queue an
+// upload as garbage when its reference count reaches zero, so this check deliberately does not use the counts.
+// There are three kinds of entries:
 //
-// It finds objects with a seek in the secondary index, or with a scan while the index is incomplete.
+//   - An entry for a whole upload is referenced if the upload is still open or any object version uses it.
+//   - An entry for a single replaced part is referenced if any part record of the upload has the same attempt ID.
+//   - An entry for the parts that a completed multipart upload left out lists the parts to keep. It is referenced
+//     if an object that uses the upload differs from the kept parts in their number or total size.
+//
+// StillNamed finds the objects in the registry's secondary index, which lists the object versions and queue
+// entries of each upload. While the index is incomplete, it scans all versions.
 func (r *Catalog) StillNamed(ctx context.Context, entries []objects.Garbage) (named []bool, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		named, err = StillNamed(rows, entries)
@@ -60,7 +64,7 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 	}
 	named = make([]bool, len(entries))
 	unindexed := map[layout.UploadID][]keptParts{} // entries that the index could not decide, which need a scan of all versions
-	parts := map[layout.UploadID][]int{}           // positions in entries of the entries for single parts
+	parts := map[layout.UploadID][]int{}           // for each upload, the positions in the slice entries of its entries for single parts
 	for i, g := range entries {
 		if g.Part != nil {
 			parts[g.Upload] = append(parts[g.Upload], i)
@@ -91,8 +95,8 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 	})
 }
 
-// markReferencedParts checks the entries for single parts. It reads the rows of each upload once, however many
-// entries the upload has.
+// markReferencedParts checks the entries for single parts, and stores the results in named. It reads the part
+// records of each upload once, however many entries the upload has.
 func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
 	for upload, positions := range byUpload {
 		attempts := map[layout.AttemptID]bool{}
@@ -106,9 +110,9 @@ func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload
 	return nil
 }
 
-// referencedInIndex reports whether the index lists an object that needs parts that the entry g would delete. If
-// the index lacks g itself, it may lack such an object too. In that case decided is false, unless an object was
-// found.
+// referencedInIndex reports whether the index lists an object that needs parts that the queue entry g would
+// delete. decided is false if the index cannot settle the question. That is the case if the index lists no such
+// object, but does not list g either. The index is then damaged, and may have lost the object too.
 func referencedInIndex(rows pebble.Reader, g objects.Garbage, k keptParts) (named, decided bool, err error) {
 	own := objects.GarbageKey(g.Since, g.Sequence)
 	err = objects.EachReference(rows, g.Upload, func(row, value []byte) error {
@@ -127,7 +131,8 @@ func referencedInIndex(rows pebble.Reader, g objects.Garbage, k keptParts) (name
 }
 
 // EachStoredVersion visits every object version that references parts, current or not. rows must be a snapshot.
-// Otherwise the scan could miss a version that moves between the rows for current and noncurrent versions.
+// Current and noncurrent versions are stored in separate key ranges, so without a snapshot the scan could miss a
+// version that moves between them.
 func EachStoredVersion(rows pebble.Reader, visit func(*objects.Object)) error {
 	var v objects.VersionRow // reused for all rows, because there may be millions
 	decodeWith := func(code func(*codec.Coder)) func(_, value []byte) error {
