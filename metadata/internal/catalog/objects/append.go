@@ -13,20 +13,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AppendObject is a request to add one part, whose chunks are already stored, to the end of an appendable object.
-// It can also create the object.
+// AppendObject is a request to add one part, whose chunks are already stored, to the end of an object. It can also
+// create the object. Normally only an object that was created this way can be extended; such an object has
+// Appendable set.
 type AppendObject struct {
 	Bucket   string
 	Key      string
 	Create   bool            // the caller expects that the object does not exist yet
-	ID       layout.UploadID // the object's upload ID; a new ID if Create is set
+	ID       layout.UploadID // the upload ID under which the object's parts are stored; a new ID if Create is set
 	Position int64           // the size that the object must have before the append
 	Part     Part            // its Number must equal the object's current number of parts
 	Headers  Headers         // used only if the object is created
-	Optional                 // used only if the object is created, except that Checksum is dropped
+	Optional                 // tags and other optional attributes; used only if the object is created, and Checksum is ignored
 
-	// AnyObject extends an existing object even if it is not Appendable. Part.Number must then come from NextPart,
-	// and the object gets the Checksum and PublicRead of this request. It needs cluster version 8.
+	// AnyObject extends an existing object even if it is not Appendable. Part.Number must then be the number that
+	// Catalog.NextPart returns for the object. The object gets the Checksum and PublicRead (its ACL) from the
+	// Optional fields of this request. AnyObject needs cluster version 8.
 	AnyObject bool
 }
 
@@ -68,7 +70,8 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 	case x.Lock != Lock{}:
 		return txn.Refuse(txn.ErrLockNotEnabled), nil
 	}
-	if !m.AttemptMayCommit(x.Part.Layout.Attempt) { // checked first, so a duplicate whose stored result has expired is never applied again
+	// a duplicate that arrives after its stored result has expired fails here, because its attempt has expired too
+	if !m.AttemptMayCommit(x.Part.Layout.Attempt) {
 		return txn.Refuse(txn.ErrAttemptFenced), nil
 	}
 	if !m.ForgetMoved(&x.Part.Layout) {
@@ -105,7 +108,9 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 		return o, nil, err
 	}
 	if !found && !x.Create {
-		return o, txn.ErrPosition, nil // the object was deleted, so its upload ID may be in the garbage queue
+		// the object was deleted; do not create it again with its old upload ID, whose parts may be queued for
+		// deletion
+		return o, txn.ErrPosition, nil
 	}
 	if !found {
 		o = Object{Bucket: x.Bucket, Key: x.Key, ID: x.ID, Headers: x.Headers, Appendable: true, Optional: x.Optional}
@@ -132,7 +137,7 @@ func (x *AppendObjectCommand) target(m *Machine) (o Object, refusal, err error) 
 	return o, nil, nil
 }
 
-// uploadIDInUse reports whether an upload ID belongs to an open upload or has part rows.
+// uploadIDInUse reports whether an upload ID belongs to an open upload or has part records.
 func (m *Machine) uploadIDInUse(id layout.UploadID) (bool, error) {
 	open, err := m.Has(UploadKey(id))
 	if open || err != nil {
@@ -142,8 +147,8 @@ func (m *Machine) uploadIDInUse(id layout.UploadID) (bool, error) {
 	return !none, err
 }
 
-// extend writes the part's row, unless the part is empty, and updates the size, time and ETag of o. The new ETag
-// is a hash of the previous ETag and the part's ETag.
+// extend writes the part's record, unless the part is empty, and updates the size, time and ETag of o. The new
+// ETag is a hash of the previous ETag and the part's ETag.
 func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	if x.Part.Size > 0 {
 		if err := m.putNewPart(o.ID, &x.Part); err != nil {

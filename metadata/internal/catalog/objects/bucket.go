@@ -12,7 +12,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Bucket is a named set of objects and uploads.
+// Bucket is a named set of objects and uploads. Each bucket is stored in one row, a key-value pair of the state
+// machine.
 type Bucket struct {
 	Name    string
 	Owner   string // the ID of the user that owns the bucket
@@ -130,7 +131,7 @@ func (x *CreateBucket) Create(m *Machine) (txn.Result, error) {
 
 // BucketIsEmpty reports whether a bucket has no versions, delete markers or open uploads.
 func (m *Machine) BucketIsEmpty(name string) (bool, error) {
-	// A key with noncurrent versions also has a current object or marker.
+	// Noncurrent versions need no check, because a key that has any also has a current object or delete marker.
 	for _, prefix := range [][]byte{objectsPrefix(name), markersPrefix(name), ListingsPrefix(name)} {
 		if none, err := txn.Empty(m.Batch, prefix); err != nil || !none {
 			return false, err
@@ -144,7 +145,9 @@ func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
 	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
 		return err
 	}
-	return txn.Pin(ctx, b.identity(), 0) // generation 0 is always outdated, so every later query checks this pin; see txn.PinBuckets
+	// make the request's later operations fail if this bucket is replaced (see txn.PinBuckets); 0 makes them
+	// always check
+	return txn.Pin(ctx, b.identity(), 0)
 }
 
 // Bucket returns the bucket with the given name, or ErrBucketNotFound.

@@ -13,7 +13,7 @@ import (
 // VersioningState says whether a bucket keeps the versions that writes and deletes replace.
 type VersioningState uint8
 
-// The values are stored and must not change. A bucket never returns to Unversioned.
+// The values of VersioningState are stored and must not change. A bucket never returns to Unversioned.
 const (
 	Unversioned VersioningState = iota
 	VersioningEnabled
@@ -31,8 +31,8 @@ func (q *Quota) Code(c *codec.Coder) {
 	codec.Uint(c, &q.Objects, MaxQuota)
 }
 
-// KeepLimit, as a field of a Quota in a change request, leaves that limit unchanged. Concurrent changes of
-// different limits then do not undo each other.
+// KeepLimit is a special value for Bytes or Objects in a request to change a Quota. It leaves that limit
+// unchanged, so that concurrent changes of the two limits do not undo each other.
 const KeepLimit = -1
 
 // codeChange encodes or decodes a Quota whose fields may be KeepLimit.
@@ -45,7 +45,8 @@ func (q *Quota) codeChange(c *codec.Coder) {
 	}
 }
 
-// with returns q with the limits of change, except for those that are KeepLimit.
+// with returns q with its limits replaced by those in change. A limit that is KeepLimit in change keeps its value
+// from q.
 func (q Quota) with(change Quota) Quota {
 	if change.Bytes != KeepLimit {
 		q.Bytes = change.Bytes
@@ -61,7 +62,7 @@ func (q Quota) with(change Quota) Quota {
 type BucketChange struct {
 	Bucket           string
 	Versioning       VersioningState
-	EnableLock       bool              // enables object lock permanently; versioning must be enabled, earlier or by this change
+	EnableLock       bool              // enables object lock permanently; versioning must be enabled already or by this change
 	DefaultRetention *DefaultRetention // needs object lock; an empty value removes the default
 	Quota            *Quota            // may contain KeepLimit
 }
@@ -92,7 +93,7 @@ func (x *ConfigureBucket) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// Configure applies a change and writes the bucket's rows. A refusal writes nothing.
+// Configure applies a change and stores the bucket. If it refuses the change, it writes nothing.
 func (b *BucketState) Configure(change BucketChange) (txn.Result, error) {
 	next := b.Bucket
 	next.Versioning = cmp.Or(change.Versioning, b.Versioning)

@@ -13,10 +13,10 @@ type Catalog struct {
 
 	rights            txn.Cache[*BucketRights]
 	encrypts, limited txn.Cache[bool]
-	offsets           txn.Cache[PartOffsets] // never invalidated, because the offsets of parts do not change
+	offsets           txn.Cache[PartOffsets] // where each part begins within its object; never invalidated, because those offsets do not change
 }
 
-// New returns the Catalog of a replica.
+// New returns a Catalog that reaches the registry through db.
 func New(db *txn.Client) *Catalog {
 	return &Catalog{db: db, hub: Hub{Signal: make(chan struct{}, 1), Listeners: map[string]map[*Listener]struct{}{}, Watchers: map[string]map[*Watcher]struct{}{}}}
 }

@@ -41,9 +41,10 @@ type CompleteUploadCommand struct {
 	Request layout.RequestID // identifies one call; a retry by the client gets a new ID
 	CompleteUpload
 
-	// ByRow is set only for commands that older releases wrote to the log. Such a command writes one garbage entry
-	// for each part that Parts does not list, which can delay later commands. Without ByRow, a single entry covers
-	// all those parts. The resulting object is the same.
+	// ByRow is set only for commands that older releases wrote to the log. The parts that Parts does not list must
+	// be added to the garbage queue. With ByRow, each such part gets its own queue entry, and writing many entries
+	// can delay later commands. Without ByRow, a single entry covers all those parts. The resulting object is the
+	// same.
 	ByRow bool
 }
 
@@ -65,8 +66,8 @@ func (x *CompleteUploadCommand) Code(c *codec.Coder) {
 }
 
 // codeRequest encodes or decodes the fields that identify what the client asked for. They exclude the request ID,
-// the time and the condition. A client that repeats its request later therefore produces the same digest, and gets
-// the original result.
+// the time and the condition. A hash of these fields is stored when the upload ends. If the client repeats its
+// request later, the hash is the same, so the client gets the original result instead of an error.
 func (x *CompleteUploadCommand) codeRequest(c *codec.Coder) {
 	x.UploadRef.Code(c)
 	codec.List(c, &x.Parts, txn.MaxParts, (*CompletePart).Code)
@@ -124,8 +125,9 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 	return x.commit(b, &u, &o, chosen.numbers, digest)
 }
 
-// commit ends the upload and stores the object o, which consists of the parts in named. All parts of the upload
-// are subtracted from the bucket's usage by open uploads.
+// commit ends the upload and stores the object o. The parameter named holds the numbers of the parts that o
+// consists of, and digest is the hash of codeRequest. The bucket's usage gains the object, and loses all parts
+// that it counted for the open upload.
 func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, digest [16]byte) (txn.Result, error) {
 	m := b.M
 	count, err := m.UploadCount(x.ID)
@@ -145,7 +147,7 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
 		b.Push(plan, o, x.Request, ChangeComplete),
 		b.Save(),
-		m.endUpload(u, DoneRow{seq: u.seq, digest: digest, Object: o}), // after Push, so that the stored result includes the version ID
+		m.endUpload(u, DoneRow{seq: u.seq, digest: digest, Object: o}), // must follow Push, which gives o the version ID that the stored result needs
 	)
 }
 
@@ -164,8 +166,8 @@ func (x *CompleteUploadCommand) object(u *UploadRow, chosen chosenParts) Object 
 	}
 }
 
-// leaveParts adds the parts that the object does not use to the garbage queue. named holds the parts that it does
-// use, and left is the number of the others.
+// leaveParts adds the parts that the object does not use to the garbage queue. The parameter named holds the parts
+// that the object uses, and left is the number of unused parts.
 func (m *Machine) leaveParts(x *CompleteUploadCommand, named PartSet, left int) error {
 	switch {
 	case left == 0:
@@ -181,7 +183,7 @@ type chosenParts struct {
 	size    int64
 	etag    string
 	numbers PartSet
-	sums    []checksum.Part // their checksums; nil unless every part has one with the upload's algorithm
+	sums    []checksum.Part // the parts' checksums; nil unless every part has a checksum with the upload's algorithm
 	refusal error           // why the parts cannot become an object; nil if they can
 }
 
@@ -207,7 +209,7 @@ func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenP
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	sums, summed := md5.New(), u.Checksum.Algorithm != 0
-	var p Part // reused to avoid an allocation per row, because later commands wait for this one
+	var p Part // reused to avoid an allocation per part, because later commands wait until this command is applied
 	code := p.Code
 	it.First()
 	for i, w := range want {

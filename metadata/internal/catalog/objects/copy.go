@@ -16,25 +16,26 @@ import (
 // CopyObject is a request to copy or move an object. The copy shares the source's data, so it uses no drive space.
 // Copying an object onto itself changes its headers.
 type CopyObject struct {
-	Source   Object // the source as the caller read it; an appendable object can only be moved
+	Source   Object // the source as the caller read it; an object that accepts appends can be moved but not copied
 	Bucket   string
 	Key      string
 	Headers  Headers // the headers of the copy
 	Modified time.Time
-	Move     bool // atomically deletes the source; refused if the source is locked
+	Move     bool // atomically deletes the source; refused if object lock protects the source
 
 	// SourceByID allows Source to be a noncurrent version. It needs cluster version 7 and cannot be combined with
 	// Move.
 	SourceByID bool
 
-	// Optional holds the tags, owner and lock of the copy. If it has no checksum or data key, the copy gets those
-	// of the source, because it has the same data.
+	// Optional holds the tags, owner and object lock of the copy. If it has no checksum or no data key (the key
+	// that encrypts the object's data), the copy gets the source's, because both objects have the same data.
 	Optional
 	If Condition // a condition on the object that the copy replaces
 }
 
-// CopyObjectCommand is the command for a CopyObject request. It copies no data: the new object references the same
-// part rows as the source. The parts become garbage when the last object that references them is deleted.
+// CopyObjectCommand is the command for a CopyObject request. It copies no data. An object's part records are
+// stored under the ID of the upload that created it, and the new object references the same upload as the source.
+// The parts become garbage when the last object that references the upload is deleted.
 type CopyObjectCommand struct {
 	Request  layout.RequestID
 	From     SeenObject
@@ -123,12 +124,14 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	// AddName must run before Push, which may delete the only other version that references these parts.
+	// AddName increments the upload's reference count. It must run before Push, which stores the copy and may
+	// thereby delete the only other version that references these parts.
 	return ObjectResult(&o, m.AddName(o.ID), to.Push(plan, &o, x.Request, ChangeCopy), to.Save())
 }
 
-// inPlace handles a move of an object onto itself with the same time and headers. Callers that cannot use
-// ChangeVersion, such as older releases, change tags and ACLs this way. It must not add a version.
+// inPlace handles a move of an object onto itself with the same time and headers. Callers that cannot use the
+// command ChangeVersion, such as older releases, change tags and ACLs this way. inPlace therefore changes the
+// existing version, and must not add a new one.
 func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, error) {
 	before := v.Optional
 	if b.Versioning != Unversioned {
@@ -142,8 +145,8 @@ func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, 
 	return ObjectResult(&v.Object, b.Rewrite(v, &before))
 }
 
-// move writes o and deletes its source, which has another bucket or key. from and to are the same pointer for a
-// move within a bucket.
+// move writes o and deletes its source, which has another bucket or key. The parameters from and to are the
+// source's and the destination's bucket. They are the same pointer for a move within a bucket.
 func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *Object) (txn.Result, error) {
 	if r, err := from.CheckLock(source.Lock, false); access.Refused(r, err) {
 		return r, err
@@ -152,7 +155,7 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 		return r, nil
 	}
 	if from.Versioning != Unversioned {
-		o.Appendable = false // the source may remain as a noncurrent version that shares the parts
+		o.Appendable = false // the source may remain as a noncurrent version that shares the parts, and an append would change both
 	}
 	write, r, err := to.PlanPush(o)
 	if access.Refused(r, err) {
@@ -170,7 +173,8 @@ func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *O
 		to.Push(write, o, x.Request, ChangeCopy), from.Push(hide, marker, x.Request, ChangeMarker), to.Save(), from.Save())
 }
 
-// inheritFrom returns the optional fields of a copy: o, with the checksum and data key of source where o has none.
+// inheritFrom returns the optional fields of a copy. The result is o, except that a missing checksum or data key
+// is taken from source.
 func (o Optional) inheritFrom(source Optional) Optional {
 	if o.Checksum.Algorithm == 0 {
 		o.Checksum = source.Checksum
@@ -181,11 +185,11 @@ func (o Optional) inheritFrom(source Optional) Optional {
 	return o
 }
 
-// RefCountKey returns the key of the row that counts the references to an upload's parts.
+// RefCountKey returns the registry key that stores the number of references to an upload's parts.
 func RefCountKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRefCount, id[:]) }
 
-// refCount returns how many object versions reference the part rows of a completed upload. The usual count is 1,
-// which is stored as no row.
+// refCount returns how many object versions reference the part records of a completed upload. The usual count of 1
+// is not stored, so a missing key means 1.
 func (m *Machine) refCount(id layout.UploadID) (n uint64, err error) {
 	n = 1
 	_, err = m.Get(RefCountKey(id), func(c *codec.Coder) { c.Uint(&n) })
