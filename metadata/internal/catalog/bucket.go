@@ -53,8 +53,8 @@ func (r *Catalog) CreateBucketWithPolicy(ctx context.Context, b objects.Bucket, 
 	return r.ChangeSetting(ctx, b.Name, objects.SettingPolicy, policy)
 }
 
-// deleteBucket is the command that deletes an empty bucket. It is in this package because it removes rows of
-// several subpackages.
+// deleteBucket is the command that deletes an empty bucket. It is in this package because it removes data that
+// several subpackages own.
 type deleteBucket struct {
 	Request layout.RequestID
 	Name    string

@@ -12,7 +12,7 @@ import (
 )
 
 // A Replica is one node's copy of the registry. It puts commands in order, applies them, and holds the resulting
-// rows.
+// rows, which are the state machine's key-value pairs.
 type Replica interface {
 	txn.Replica
 	topology.Source
@@ -50,5 +50,5 @@ func New(r Replica) *Catalog {
 	return &Catalog{db, topology.New(db, r), access.New(db), o, feeds.New(db, o), transfer.New(db), maintenance.New(db, r), verify.New(db)}
 }
 
-// HubOf returns the Hub that delivers committed object changes to the listeners and watchers of r.
+// HubOf returns the Hub of r, which notifies subscribers within this process of committed object changes.
 func HubOf(r *Catalog) *objects.Hub { return objects.HubOf(r.objectsCatalog) }

@@ -19,13 +19,14 @@ import (
 var kinds = [256]struct {
 	empty func() txn.Command // returns a command to decode into; nil if the kind is unknown
 
-	// since is the lowest cluster version at which the command may be written to the log. A kind without a version
-	// is always refused. The exception is RaiseVersion, which the leader proposes without that check.
+	// since is the lowest cluster version at which the command may be written to the log. If since is zero, the
+	// normal path for proposing commands always refuses the kind. RaiseVersion has no version for that reason:
+	// only the leader may propose it, and the leader bypasses the check.
 	since txn.Version
 
 	// grows is true if the command adds more data to the registry than it removes. Such a command is refused while
-	// the registry is full (low on disk space). CompleteUpload does not grow it, because the object reuses the
-	// upload's part rows.
+	// the registry is full (low on disk space). CompleteUpload does not count, because the object reuses the
+	// upload's part records.
 	grows bool
 
 	// allowOneCopy is true if the cluster or an operator may need the command while a node is offline. In a
@@ -86,8 +87,8 @@ var kinds = [256]struct {
 	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, allowOneCopy: true},
 
-	// This does not count as growth, because a full registry would otherwise keep showing the result of an
-	// outdated bucket comparison.
+	// RecordComparison stores the result of comparing a bucket with its copy elsewhere. It does not count as
+	// growth, because a full registry would then keep showing an outdated result.
 	txn.KindRecordComparison: {empty: func() txn.Command { return &transfer.RecordComparison{} }, since: txn.Version8},
 
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, allowOneCopy: true},
@@ -112,20 +113,21 @@ var kinds = [256]struct {
 	txn.KindProvision: {empty: func() txn.Command { return &provision{} }, since: txn.Version7, grows: true, allowOneCopy: true},
 	txn.KindSetHold:   {empty: func() txn.Command { return &objects.SetHold{} }, since: txn.Version7, allowOneCopy: true},
 
-	// A full registry must still let versions be deleted and locks be extended.
+	// A full registry must still let object versions be deleted and object locks be extended.
 	txn.KindConfigureBucket: {empty: func() txn.Command { return &objects.ConfigureBucket{} }, since: txn.Version7},
 	txn.KindDeleteVersions:  {empty: func() txn.Command { return &objects.DeleteVersions{} }, since: txn.Version7},
 	txn.KindChangeVersion:   {empty: func() txn.Command { return &objects.ChangeVersion{} }, since: txn.Version7},
 	txn.KindCopyVersion:     {empty: func() txn.Command { return &objects.CopyObjectCommand{SourceID: objects.NullVersion} }, since: txn.Version7, grows: true},
 
-	// Clients cannot use a bucket while it is being restored, so aborting a restore must work whenever there is a
+	// Clients cannot use a bucket during a point-in-time restore, so HaltRestore must work whenever there is a
 	// leader.
 	txn.KindBeginRestore: {empty: func() txn.Command { return &transfer.BeginRestore{} }, since: txn.Version7, grows: true},
 	txn.KindStepRestore:  {empty: func() txn.Command { return &transfer.StepRestore{} }, since: txn.Version7, grows: true},
 	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, allowOneCopy: true},
 
-	// Clients cannot use a bucket while a migration indexes it, so canceling must always work too. DescribeStub
-	// runs when a client reads an object that is not copied yet, so it must work in a full registry.
+	// Clients cannot use a bucket while a migration writes its stubs, so CancelMigration must also work whenever
+	// there is a leader. DescribeStub runs when a client reads an object whose data is not copied yet, so it must
+	// work in a full registry.
 	txn.KindStartMigration:     {empty: func() txn.Command { return &transfer.StartMigration{} }, since: txn.Version7, grows: true},
 	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindIndexStubs:         {empty: func() txn.Command { return &transfer.IndexStubs{} }, since: txn.Version7, grows: true},
@@ -139,14 +141,14 @@ var kinds = [256]struct {
 	txn.KindConcludeMigration:  {empty: func() txn.Command { return &transfer.ConcludeMigration{} }, since: txn.Version8, allowOneCopy: true},
 	txn.KindReopenMigration:    {empty: func() txn.Command { return &transfer.ReopenMigration{} }, since: txn.Version9, grows: true},
 
-	// The consumers of change feeds must still be able to advance in a full registry.
+	// The consumers of change feeds must still be able to record their progress in a full registry.
 	txn.KindSubscribe:    {empty: func() txn.Command { return &feeds.Subscribe{} }, since: txn.Version7, grows: true},
 	txn.KindAdvance:      {empty: func() txn.Command { return &feeds.AdvanceCommand{} }, since: txn.Version7},
 	txn.KindTrimFeed:     {empty: func() txn.Command { return &feeds.TrimFeed{} }, since: txn.Version7},
 	txn.KindSetFeedFull:  {empty: func() txn.Command { return &feeds.SetFeedFull{} }, since: txn.Version7},
 	txn.KindControlFeeds: {empty: func() txn.Command { return &feeds.ControlFeeds{} }, since: txn.Version7, allowOneCopy: true},
 
-	// A damaged index stops garbage collection, so a full registry must be able to clear it.
+	// Damage in the secondary index stops garbage collection, so ClearIndex must work in a full registry.
 	txn.KindBuildIndex: {empty: func() txn.Command { return &maintenance.BuildIndex{} }, since: txn.Version7, grows: true, allowOneCopy: true},
 	txn.KindClearIndex: {empty: func() txn.Command { return &maintenance.ClearIndex{} }, since: txn.Version7, allowOneCopy: true},
 
@@ -166,7 +168,8 @@ func (p Proposal) Grows() bool {
 }
 
 // onlyRemoves reports whether the command only deletes data although its kind is marked with grows. That is true
-// if it deletes a bucket setting, or a version in a replica bucket.
+// if it deletes a bucket setting, or deletes an object version in a bucket that is a replica of another cluster's
+// bucket.
 func (p Proposal) onlyRemoves() bool {
 	if kind := txn.Kind(p.Command[1]); kind != txn.KindChangeSetting && kind != txn.KindSubscribe && kind != txn.KindWriteReplica {
 		return false

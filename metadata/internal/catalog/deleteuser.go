@@ -11,7 +11,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// deleteUser is the command that deletes a user, together with its quota and its permissions to use targets.
+// deleteUser is the command that deletes a user, together with its quota and its permissions to use notification
+// and replication targets.
+//
+// The root user is special: it exists even without a row (a stored key-value pair). Deleting root only removes its
+// row, and resets root to the defaults.
 type deleteUser struct {
 	Request layout.RequestID
 	ID      string
@@ -30,13 +34,13 @@ func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
 			return txn.Refuse(txn.ErrUserNotFound), err
 		}
 		if u.ID == access.RootUser && u.HasTail() {
-			return txn.Refuse(txn.ErrUserInUse), nil // root exists even without its row, so deleting the row would make its revoked sessions valid again
+			return txn.Refuse(txn.ErrUserInUse), nil // the row holds settings such as the revocation of root's sessions, which deleting it would undo
 		}
 		used, err := m.userInUse(x.ID)
 		if err != nil || used {
 			return txn.Refuse(txn.ErrUserInUse), err
 		}
-		if x.ID != access.RootUser { // root exists without a row, and keeps its quota
+		if x.ID != access.RootUser { // root continues to exist, so it keeps its quota and targets
 			err = errors.Join(m.DeleteUserQuota(x.ID), m.RevokeTargets(x.ID))
 		}
 		return txn.Result{}, errors.Join(err, m.Delete(access.UserKey(x.ID)))

@@ -14,12 +14,15 @@ import (
 // missingRowSample is the maximum number of rows that MissingRow checks.
 const missingRowSample = 1000
 
-// MissingRow detects diverged metadata: two copies of the registry that come from different logs. The copy after
-// has applied more log entries than the copy before, and its registry time (the state machine's clock) is then.
-// MissingRow returns the key of a row of before that after should still have but lacks, or nil.
+// MissingRow detects diverged metadata: two copies of the registry that come from different logs. It compares
+// their rows, the state machine's key-value pairs. The parameter before is one copy, and after is a copy that has
+// applied more log entries. The parameter then is the registry time (the state machine's clock) of the later copy.
+// MissingRow returns the key of a row that the earlier copy has, and that the later copy should still have but
+// lacks. It returns nil if it finds none.
 //
-// It checks the newest rows in the expiry queue, such as the stored results of commands. Their keys are random,
-// and they are deleted only when they expire after txn.AttemptLifetime. If after has these rows, it has applied
+// Commands leave temporary rows, such as their stored results, whose keys contain random IDs. Such a row is
+// deleted only when it expires after txn.AttemptLifetime, and the expiry queue lists these rows by their
+// expiration time. MissingRow checks the newest entries of that queue. If the later copy has them, it has applied
 // the commands that wrote them, and so all earlier commands too.
 func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing []byte, err error) {
 	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{txn.RowExpiry}, UpperBound: []byte{txn.RowExpiry + 1}})
@@ -29,7 +32,7 @@ func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing 
 	for ok, n := it.Last(), 0; ok && n < missingRowSample; ok, n = it.Prev(), n+1 {
 		key := it.Key()
 		if len(key) < 10 || layout.RegistryTime(binary.BigEndian.Uint64(key[1:])) <= then {
-			break // this row and all older ones may have expired in after
+			break // this row and all older ones may already have expired in the later copy
 		}
 		if there, err := txn.GetRow(after, key, nil); err != nil {
 			return nil, errors.Join(err, it.Close())

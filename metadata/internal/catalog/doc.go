@@ -1,6 +1,6 @@
 // Package catalog is the state machine of the registry, the metadata store that Raft replicates. It defines the
-// rows, the commands that change them, and the queries that read them. This package contains the table of
-// commands, their dispatch, and the commands that involve several of its subpackages:
+// rows (key-value pairs in Pebble), the commands that change them, and the queries that read them. This package
+// contains the table of commands, their dispatch, and the commands that involve several of its subpackages:
 //
 //	verify       row checks, audits and backups
 //	maintenance  healing, re-encoding, building the index, reference checks
@@ -15,7 +15,7 @@
 // has one file with its rows, commands and queries. The tests of all subpackages are in this package, because they
 // need the whole state machine.
 //
-// A Machine applies commands to Pebble. A Catalog is the API that callers use. It runs on a Replica, which package
-// metadata implements with Raft, and package metadatatest with a mutex. Package metadata has aliases for the names
-// that are part of its API.
+// A Machine applies commands to Pebble. A Catalog is the API that callers use. A Catalog runs on a Replica, which
+// puts the commands in order. Package metadata implements Replica with Raft, and package metadatatest implements
+// it with a mutex. Package metadata also has aliases for the names that are part of its API.
 package catalog

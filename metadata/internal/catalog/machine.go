@@ -13,8 +13,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Machine is the complete state machine. It consists of layers that embed each other: objects.Machine,
-// access.Machine, topology.Machine and txn.Machine. See txn.Machine for the rules that all layers follow.
+// Machine is the complete state machine. It keeps its state in Pebble, as key-value pairs called rows. It consists
+// of layers, each of which embeds the next: objects.Machine, access.Machine, topology.Machine and txn.Machine. See
+// txn.Machine for the rules that all layers follow.
 type Machine struct {
 	*objects.Machine
 	changed   bool // a command was applied since the last TakeChanges
@@ -27,9 +28,9 @@ func OpenMachine(db *pebble.DB) (*Machine, error) {
 	return &Machine{Machine: below, changed: true}, err
 }
 
-// TakeChanges reports what has happened since the last call: whether commands were applied, whether the membership
-// changed, and which chunks of new parts need healing because their slot was reassigned to another drive during
-// the upload.
+// TakeChanges reports what has happened since the last call. rows is true if commands were applied, and members is
+// true if the Raft membership or the members' desired roles changed. displaced lists the chunks of new parts that
+// need healing, because their slot was reassigned to another drive during the upload.
 func (m *Machine) TakeChanges() (rows, members bool, displaced []objects.Displaced) {
 	rows, members, displaced = m.changed, m.MembersChanged, m.Displaced
 	m.changed, m.MembersChanged, m.Displaced = false, false, nil
@@ -83,8 +84,10 @@ func (m *Machine) dispatch(cmd txn.Command) (txn.Result, error) {
 	return txn.Result{}, fmt.Errorf("%T has no Apply method", cmd)
 }
 
-// applyClocked applies a command that carries the proposer's wall clock and request context. It refuses the
-// command if a bucket that the request used was deleted and created again (see txn.PinBuckets).
+// applyClocked applies a command that is wrapped with the proposer's wall clock time and with details of the
+// client's request. Those details can identify the buckets that the request was authorized for. applyClocked
+// refuses the command if one of them has since been deleted and created again under the same name (see
+// txn.PinBuckets).
 func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 	if replaced, err := txn.AnyReplaced(m.Batch, x.Buckets); replaced || err != nil {
 		return txn.Refuse(txn.ErrBucketReplaced), err
@@ -100,8 +103,8 @@ func (m *Machine) applyClocked(x *txn.ClockedCommand) (txn.Result, error) {
 	return m.dispatch(x.Command)
 }
 
-// TakeDigest is a command that changes no row. It makes every node compute a digest of its rows at the same log
-// index, so that the copies can be compared.
+// TakeDigest is a command that changes no row. It makes every node compute a digest (a hash) of its rows at the
+// same log index, so that the copies can be compared.
 type TakeDigest struct{}
 
 func (*TakeDigest) CommandKind() txn.Kind { return txn.KindTakeDigest }

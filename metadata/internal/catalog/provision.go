@@ -16,9 +16,9 @@ import (
 
 // Provisioned is an item, such as a bucket, user or key, together with its provisioning record.
 //
-// Provisioning creates items from a document that nodes apply when they start. The record stores the highest
-// revision of that document that was applied to the item. It remains when the item is deleted, so that a restart
-// does not create the item again.
+// Provisioning creates items from a document that nodes apply when they start. The document has a revision number,
+// and an item's record stores the highest revision that was applied to the item. The record remains when the item
+// is deleted, so that a restart does not create the item again.
 type Provisioned struct {
 	Revision uint64                // the highest revision that was applied to the item; 0 if it has no record
 	Item     objects.ProvisionItem // nil if the item does not exist
@@ -59,7 +59,8 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 		code, document.ChangeNumber = objects.CodeSetting(&document.Document), usage.Seq
 	}
 	found, err := txn.GetRow(rows, key, code)
-	if found || isLimit || isDocument { // no row means no limit, or an empty document
+	// a user's quota and a bucket's setting always exist; if nothing is stored, they are unlimited or empty
+	if found || isLimit || isDocument {
 		p.Item = it
 	}
 	_, err2 := txn.GetRow(rows, id.RecordKey(), access.CodeRevision(&p.Revision))
@@ -67,8 +68,8 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 }
 
 // provision is the command that writes an item and its record, if neither has changed since the caller read them.
-// The revision in a record never decreases. With revision 0, which needs cluster version 8, the record is not
-// written.
+// The revision in a record never decreases. If Revision is 0, the command writes only the item; that needs cluster
+// version 8.
 type provision struct {
 	Request  layout.RequestID
 	Was      [16]byte // the digest of the item and its record as the caller read them
@@ -189,9 +190,12 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (m
 	})
 }
 
-// Provision atomically creates or replaces an item and raises its record to the given revision. It returns
-// ErrAccessChanged if the item or its record no longer equals was. With revision 0, which needs cluster version 8,
-// it only writes the item, and later provisioning treats that like any manual change.
+// Provision atomically creates or replaces an item and raises its record to the given revision. The parameter was
+// holds the item and record as the caller read them. If either has changed since, Provision returns
+// ErrAccessChanged.
+//
+// If revision is 0, Provision writes only the item and leaves the record unchanged, as a manual change of the item
+// would. That needs cluster version 8.
 func (r *Catalog) Provision(ctx context.Context, was Provisioned, revision uint64, it objects.ProvisionItem) error {
 	digest, err := was.digest()
 	if err != nil {

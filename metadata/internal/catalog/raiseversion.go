@@ -10,11 +10,12 @@ import (
 )
 
 // RaiseVersion is the command that raises the cluster version, which determines the data formats that nodes may
-// write. The leader proposes it after every member has recorded To as its minimum version. The command is refused
-// if the membership has changed since then, because a new member may not support To.
+// write. The leader proposes it after every member has recorded To as its minimum version, and so has promised
+// never to run a release that lacks support for To. The command is refused if the membership has changed since
+// then, because a new member may not support To.
 type RaiseVersion struct {
 	To      txn.Version
-	Members uint64 // the version of the membership that the leader checked
+	Members uint64 // the membership version, a counter of membership changes, at the time the leader asked the members
 }
 
 func (*RaiseVersion) CommandKind() txn.Kind { return txn.KindRaiseVersion }
@@ -37,7 +38,7 @@ func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 	before := m.Meta.Version()
 	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(x.To))
 	if before < txn.Version7 && x.To >= txn.Version7 {
-		return txn.Result{}, maintenance.StepIndex(m.Machine) // for a new or small cluster, this one step builds the whole index
+		return txn.Result{}, maintenance.StepIndex(m.Machine) // version 7 adds the secondary index; in a new or small cluster, this first step builds all of it
 	}
 	return txn.Result{}, nil
 }

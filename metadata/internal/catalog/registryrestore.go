@@ -10,21 +10,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// incarnationGap is how far a restore advances the incarnation counter. A node takes a new incarnation number at
-// each start, and uses it in the attempt IDs that name its chunks.
+// incarnationGap is how far a restore advances the incarnation counter. A node takes a new incarnation number from
+// that counter at each start. The attempt IDs that name the node's chunks contain the incarnation and a sequence
+// number.
 //
 // The backup lacks the incarnations that were assigned after it was made, but their chunks are still on the
-// drives. The gap keeps the restored registry from reusing the IDs of those chunks. Two restores of the same
-// backup do assign the same incarnations. Their attempt IDs then differ in the sequence number.
+// drives. The gap keeps the restored registry from reusing the IDs of those chunks. If the same backup is restored
+// twice, both restored registries assign the same incarnations. Their attempt IDs still differ, because the
+// sequence number begins at a random value at each start of a node.
 const incarnationGap = 1 << 20
 
 // firstTerm is the Raft term that is recorded in a restored registry. No leader can have a lower term.
 const firstTerm = 1
 
-// BeginHistory prepares restored or recovered rows for use with a new Raft log. It replaces the Raft configuration
-// with servers and deletes the desired roles of the nodes. It advances the incarnation counter and the buckets'
-// change numbers past any values that the lost log may have used. It also pauses the consumers of all change
-// feeds, and blocks deleting versions in buckets with object lock (see objects.Machine.SkipLostVersions).
+// BeginHistory prepares a database that was restored from a backup, or recovered after a loss of quorum, for use
+// with a new Raft log. The old log may have had later entries, which are lost. BeginHistory makes these changes:
+//
+//   - It replaces the Raft configuration with servers, and deletes the roles (voter, non-voter or removed) that
+//     operators had requested for nodes.
+//   - It advances the incarnation counter and each bucket's change number, which numbers the bucket's object
+//     versions and feed entries. Values that the lost entries may have used are then not used again.
+//   - It pauses the consumers of all change feeds, so that replication does not delete objects from its
+//     destination that the restored registry lacks.
+//   - If any bucket has object lock, it starts a hold that blocks deleting versions in such buckets, because the
+//     lost entries may have locked them.
 func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {
