@@ -9,10 +9,12 @@ import (
 )
 
 // The audit checks that the rows (the state machine's key-value pairs) are consistent with each other. Each node
-// runs it while it computes the digest, a hash of its rows (see digest.go). Some failures stop the deletion of
-// chunks. A node acts on its own result immediately. The leader also records a failure, and the first result after
-// a failure, in a row. A failure therefore survives restarts and reaches nodes that missed the audit. See
-// DESIGN.md, "The audit".
+// runs it while it computes the digest, a hash of its rows (see digest.go). If an audit finds that the rows do not
+// reliably show which chunks are in use, the node stops deleting chunks.
+//
+// A node acts on its own result immediately. The leader also stores its result in the rows if the audit failed, or
+// if the previous stored result is a failure. That stored result is called the recorded result. It lets a failure
+// survive restarts and reach nodes that missed the audit. See DESIGN.md, "The audit".
 
 // errAuditFailed reports that no chunks may be deleted because the audit failed.
 var errAuditFailed = errors.New("the registry audit found inconsistent rows; run partctl health")
@@ -22,8 +24,8 @@ var errAuditFailed = errors.New("the registry audit found inconsistent rows; run
 const auditPause = 200
 
 // idleAuditInterval is the time between audits of an idle registry (see Raft.Idle) that has not changed since it
-// passed an audit. The log entry that starts such an audit also advances registry time, so that old rows and
-// upload attempts still expire.
+// passed an audit. The log entry that starts such an audit also advances registry time, the clock that the log
+// records. Rows and upload attempts expire by that clock, so they still expire in an idle registry.
 const idleAuditInterval = 24 * time.Hour
 
 // Audit describes the latest check of all rows.
@@ -33,15 +35,15 @@ type Audit struct {
 	// Began and Work describe the latest audit that this node has run since Open. They are zero if it has run
 	// none.
 	Began time.Time
-	Work  time.Duration // the duration of the audit, excluding its pauses
+	Work  time.Duration // the duration of the audit, excluding the sleeps that limit its CPU use
 }
 
 // audits holds the audit state of one node.
 type audits struct {
 	mu       sync.Mutex
 	last     Audit
-	recorded AuditResult // a recent copy of the result in the rows, so that Status need not read the disk
-	wanted   bool        // an audit should start now, because the object index has just been built
+	recorded AuditResult // a recent copy of the recorded result, so that Status need not read the disk
+	wanted   bool        // an audit should start now, because the secondary index has just been built (see index.go)
 }
 
 func (a *audits) latest() Audit {
@@ -65,7 +67,8 @@ func (a *audits) want(wanted bool) (before bool) {
 	return before
 }
 
-// or returns a with its result replaced by recorded, if recorded is more recent or is a failure at the same index.
+// or returns the audit a. If the recorded result has a higher log index than a, or is a failure at the same index,
+// it replaces the result in a.
 func (a Audit) or(recorded AuditResult) Audit {
 	if recorded.Index > a.Index || recorded.Index == a.Index && recorded.Failed() {
 		a.AuditResult = recorded
@@ -100,8 +103,8 @@ func auditDue(since, interval, work time.Duration) bool {
 	return since >= max(interval, auditPause*work)
 }
 
-// runAudits keeps the copy of the recorded result up to date. While this node leads, it also starts audits and
-// records their results.
+// runAudits keeps audits.recorded up to date. While this node leads, it also starts audits and records their
+// results.
 func (r *Raft) runAudits() {
 	d := &r.fsm.digests
 	interval := max(min(r.cfg.DigestInterval/4, time.Second), 1)
@@ -113,7 +116,7 @@ func (r *Raft) runAudits() {
 		})
 	})
 	proposed, first := time.Now(), true
-	var audited uint64 // the expected value of r.Changes after the last audit, whose command counts as a change
+	var audited uint64 // what r.Changes returns if the command that started the last audit was the last change
 	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
 		if err != nil || d.busy() {
@@ -141,8 +144,9 @@ func (r *Raft) runAudits() {
 	})
 }
 
-// recordAudit stores this node's result in the rows if the result is a failure or follows a recorded failure, and
-// is not stored yet.
+// recordAudit stores own, this node's result, in the rows. It does so only if own or the recorded result is a
+// failure, because a pass that follows a pass need not be stored. It does nothing if own is already recorded, or
+// is older than the recorded result.
 func (r *Raft) recordAudit(own, recorded AuditResult) {
 	news := own.Index > recorded.Index && (own.Failed() || recorded.Failed()) ||
 		own.Index == recorded.Index && own.Failed() != recorded.Failed()

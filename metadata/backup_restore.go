@@ -23,20 +23,25 @@ import (
 // RestoreBackup creates a registry in cfg.Dir from a backup, with cfg.Node as its only voter. cfg.Dir must be
 // absent or empty. Changes that were acknowledged after the backup was made are lost.
 //
-// The restored registry reuses the log indexes that follow the backup for different entries. cfg.Cluster must
-// therefore differ from the cluster ID of the backup, so that no node can take part with a log or directory of the
-// old cluster.
+// The old cluster may have written log entries after the backup, and the restored registry assigns the same
+// indexes to different entries. cfg.Cluster must therefore differ from the cluster ID of the backup, so that no
+// node can take part with a log or directory of the old cluster.
 //
-// A backup consists of rows, the state machine's key-value pairs. The whole backup is verified first. If it is
-// damaged or its primary rows contradict each other, no registry is created. Two kinds of problem are repaired
-// instead: inconsistent rows of the lookup index are dropped, and the leader builds that index again; and the
-// values listed in the report's DerivedProblems are recomputed. The registry is durable on return.
+// A backup consists of rows, the state machine's key-value pairs. Primary rows hold the metadata itself, such as
+// objects and parts. The secondary index and various counters are derived from them. RestoreBackup verifies the
+// whole backup, and creates no registry if the backup is damaged or its primary rows contradict each other. It
+// repairs problems in derived data instead:
+//
+//   - If the secondary index is inconsistent, RestoreBackup deletes it, and the leader later builds it again.
+//   - Wrong counters and other derived values are recomputed. The report lists them in DerivedProblems.
+//
+// The registry is durable on return.
 func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupReport, error) {
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
 
-// restore is like RestoreBackup, but calls then after the rows have been loaded, so that it can apply further log
-// entries.
+// restore is like RestoreBackup, but passes the loaded rows to the callback named then. The callback can apply
+// further log entries to them.
 func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapshot.State) error) (report BackupReport, err error) {
 	cfg = cfg.withDefaults()
 	if cfg.Dir == "" || cfg.Node.IsZero() || cfg.Cluster.IsZero() {
@@ -69,8 +74,8 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		if err := then(s); err != nil {
 			return err
 		}
-		// Recompute only after the callback. Log entries must be applied to the same rows as originally, or their
-		// results could differ.
+		// Recompute the derived values only after the callback. The log entries that it applies must see the same
+		// rows as in the old cluster, or their results could differ.
 		if len(report.DerivedProblems) > 0 {
 			if err := verify.Recompute(s.DB()); err != nil {
 				return err
@@ -88,12 +93,12 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 	if err != nil {
 		return report, err
 	}
-	// Create the journal last. A directory without its vote file does not count as a registry, so an interrupted
-	// restore is never used.
+	// Create the journal (the Raft log, term and vote) last. A directory without the journal's vote file does not
+	// count as a registry, so an interrupted restore is never used.
 	return report, journal.Format(cfg.journal())
 }
 
-// restoreRows loads and verifies the rows of a backup, and passes them to then.
+// restoreRows loads and verifies the rows of a backup, and passes them to the callback named then.
 func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) (err error) {
 	fs := cfg.fs
 	s, err := snapshot.OpenState(cfg.rows(fs, func(error) {}))
@@ -120,8 +125,8 @@ func makeSnapshot(cfg Config, s *snapshot.State, rows txn.Position, servers raft
 }
 
 // Backup writes all rows to w, as they were at one instant during the call. It may be called on any node. Writes
-// continue during the backup, and the rows of that instant occupy disk space until it ends. Errors from w are
-// returned unchanged.
+// to the registry continue meanwhile, but the disk space of rows that they replace is not freed until the backup
+// ends. Errors from w are returned unchanged.
 func (r *Raft) Backup(ctx context.Context, w io.Writer) error {
 	if err := (replica{r}).Sync(ctx); err != nil {
 		return err
@@ -130,7 +135,8 @@ func (r *Raft) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// backUpRows writes a backup of this node's rows and returns their position.
+// backUpRows writes a backup of this node's rows, and returns the position of the last log entry that they
+// include.
 func (r *Raft) backUpRows(ctx context.Context, w io.Writer) (at txn.Position, err error) {
 	defer r.state.HoldCache()()
 	err = r.view(func(rows pebble.Reader) (err error) {

@@ -22,8 +22,8 @@ const maxQueued = 64 << 10
 
 var errBusy = errors.New("too many commands are waiting")
 
-// outcome is the result of a command. If err is set, the result is unknown: the command may have been applied, or
-// may still be applied later.
+// outcome is the result of a command. If err is set, the caller must assume that the command may have been
+// applied, or may still be applied later.
 type outcome struct {
 	result txn.Result
 	err    error
@@ -42,22 +42,30 @@ func answerAll(batch []*waiting, err error) {
 	}
 }
 
-// batcher collects the commands of concurrent callers into batches. Each registry has two: Raft.local appends each
-// batch to the log as one entry, and Raft.remote forwards each batch to the leader.
+// batcher collects the commands of concurrent callers into batches. Each node's copy of the registry has two
+// batchers: Raft.local appends each batch to the log as one entry, and Raft.remote forwards each batch to the
+// leader.
+//
+// A batcher normally flushes several batches concurrently. In serial mode, which the only node of a cluster uses,
+// it flushes one at a time. Before each batch it may then wait briefly for more commands; see gather in
+// batcher_gather.go.
 type batcher struct {
 	ctx   context.Context //nolint:containedctx // limits the lifetime of the batcher, not of one call
 	flush func(batch []*waiting)
 	wake  chan struct{}
 
-	serial  func() bool    // reports whether only one batch may be in flight
-	turn    chan time.Time // a lock for that batch; its value is the deadline for gather, which waits for more commands
+	serial func() bool // reports whether the batcher is in serial mode
+	// in serial mode, a worker takes the value to flush a batch, and then puts back the deadline for the next
+	// gather
+	turn    chan time.Time
 	latency *appendLatency
 	arrived chan struct{} // tells gather that a command was queued
 
 	mu      sync.Mutex
 	queue   []*waiting
 	pending int // the number of commands whose callers are waiting
-	peak    int // the highest value of pending since the last batch was taken
+	// the most commands that were waiting at once since the last batch was taken; gather waits for that many
+	peak int
 }
 
 // newBatcher starts workers that call flush with one batch at a time, until ctx ends. flush must send an outcome

@@ -2,18 +2,20 @@ package metadata
 
 import "time"
 
-// This file lets a batcher wait briefly for more commands on a slow drive.
+// This file lets a batcher, which combines concurrent commands into one Raft log entry, wait briefly for more
+// commands if the drive is slow.
 //
-// Each batch costs one log append. Without a wait, concurrent writers form small groups that take turns: one
-// group's commands are queued while the other group's batch is written. Waiting for the next commands of the
-// writers that just got their responses merges the groups, so fewer appends are needed. See DESIGN.md, "Sharing
-// appends".
+// Each batch costs one log append. Without a wait, concurrent writers split into groups that take turns: one
+// group's commands are queued while the other group's batch is written. A writer usually sends its next command
+// soon after it gets a response. If the batcher waits for those commands, both groups end up in one batch, and
+// fewer appends are needed. See DESIGN.md, "Sharing appends".
 
 const (
 	// A drive is slow if none of its recent appends was faster than slowDriveAppend.
 	slowDriveAppend = 4 * time.Millisecond
 
-	// A batch waits for at most gatherAppends times the fastest recent append, and at most maxGather.
+	// A batch waits for at most gatherAppends times the duration of the fastest recent append, and never longer
+	// than maxGather.
 	gatherAppends = 3
 	maxGather     = 50 * time.Millisecond
 )
@@ -27,8 +29,9 @@ func (p *appendLatency) gatherTime() time.Duration {
 	return min(gatherAppends*fastest, maxGather)
 }
 
-// gather waits until as many commands are queued as were pending at once during the previous batch,
-// or until the deadline. A single writer therefore never waits.
+// gather waits for more commands, at most until the deadline. It expects p.peak commands, the largest number that
+// were waiting at once since the previous batch was taken, and returns when that many are queued. With a single
+// writer, p.peak is 1, so the writer's command is not delayed.
 func (p *batcher) gather(deadline time.Time) {
 	wait := time.Until(deadline)
 	if wait <= 0 {

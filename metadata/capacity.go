@@ -13,11 +13,11 @@ const MaxParts = 100_000_000
 // Capacity describes the size of this node's copy of the registry.
 type Capacity struct {
 	Rows      RowCounts
-	Estimated bool // Rows.Memory and Rows.Internal are estimates
+	Estimated bool // two of the counts, Rows.Memory and Rows.Internal, were estimated from the size of their rows on disk
 
-	RowsBytes      int64 // Pebble tables on disk, including those that only snapshots still use
-	LogBytes       int64 // the log file, which never shrinks
-	SnapshotBytes  int64 // the size that the snapshots would have if they shared no tables
+	RowsBytes      int64 // Pebble's table files, including those that only snapshots still use
+	LogBytes       int64 // the file of the Raft log, which never shrinks
+	SnapshotBytes  int64 // the sum of the snapshots' sizes; a table file that several snapshots share is counted for each
 	MemoryBytes    int64 // caches, and rows that are not on disk yet
 	AppliedIndex   uint64
 	SnapshotsKept  int
@@ -25,8 +25,8 @@ type Capacity struct {
 	PercentOfParts float64 // Rows.Parts, or objects plus versions if that is larger, as a percentage of MaxParts
 }
 
-// Capacity counts this node's rows (the state machine's key-value pairs) with RowCounts and measures its files. The
-// result is for display only; do not base decisions on it.
+// Capacity counts this node's rows (the state machine's key-value pairs) and measures the registry's files. It
+// reads only the local copy, which may lag.
 func (r *Raft) Capacity(ctx context.Context) (c Capacity, err error) {
 	if c.Rows, c.Estimated, err = r.RowCounts(ctx); err != nil {
 		return c, err

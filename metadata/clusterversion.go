@@ -43,11 +43,13 @@ func (r *Raft) Version() Version { return Version(r.fsm.version.Load()) }
 func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 
 // Require returns ErrNotYet unless the cluster version is at least v. Use it for features that have no older
-// format to fall back to. Commands are checked automatically when they are proposed.
+// format to fall back to. A command needs no such call, because its version is checked when it is proposed.
 func (r *Raft) Require(v Version) error { return txn.Require(r.Version(), v) }
 
-// Pledge calls save, which must durably raise this node's minimum version. The node adds no member during the
-// call, because it might have asked that member only for the old minimum version.
+// Pledge calls save, which must durably raise this node's minimum version. During the call, Pledge holds the lock
+// for membership changes. A leader requires its own minimum version of each node that joins. Without the lock,
+// this node could check a joining node against the old minimum version, and add it after the minimum version had
+// risen.
 func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 	done, err := r.changeServers(ctx)
 	if err != nil {
@@ -61,13 +63,17 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 // must be called on the leader. If it fails partway, some members have a higher minimum version and the cluster
 // version is unchanged. It is safe to call again.
 //
-// Every member that receives the log entry supports v:
+// The cluster version is raised by one log entry. If that entry takes effect, every member supports v, even if
+// nodes join concurrently:
 //
-//   - The entry takes effect only if the membership is still the one that was asked.
-//   - After the entry, every leader has the minimum version v, and requires v of a new member before adding it.
-//   - Suppose that a leader checked a new member against its old minimum version. The lock in Pledge ensures that
-//     it appended that member before it raised its own minimum version. Either the member then precedes the entry
-//     in the log, and the first case applies, or that leader had a later term, and the entry is never committed.
+//   - If a node is added before the entry but was not asked, the entry has no effect. The state machine rejects
+//     it, because the membership differs from the one that RaiseVersion read.
+//   - If a node is added after the entry, the leader that adds it has the minimum version v, and requires v of the
+//     node.
+//   - A leader may have checked a joining node against its old minimum version. Because of the lock in Pledge,
+//     that leader appended the node before it raised its own minimum version, and so before the entry was
+//     proposed. Either the node precedes the entry in the log, and the first case applies. Or that leader had a
+//     later term than the entry, and the entry is never committed.
 func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if v > Known {
 		return fmt.Errorf("%w: version %d requested, but this release supports only up to %d", ErrInvalid, v, Known)
@@ -100,7 +106,7 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err := results[0].Err(); err != nil {
 		return err
 	}
-	r.wakeMirrorWorker() // the mirror's format depends on the cluster version
+	r.wakeMirrorWorker() // the mirror, a copy of the log on a second local drive, may now be converted to a newer format
 	r.log.Info("raised the cluster version", "version", v)
 	return nil
 }
@@ -117,8 +123,9 @@ func (r *Raft) askMinimumVersion(ctx context.Context, members []RaftMember, v Ve
 	})...)
 }
 
-// askNewcomer makes a joining node raise its minimum version to v, the leader's own. Version1 needs no request, so
-// a release that has no minimum versions can join only a cluster at Version1.
+// askNewcomer makes a joining node raise its minimum version to v, which is the leader's minimum version. It sends
+// no request if v is Version1. Old releases, which do not understand the request, can therefore join only while
+// the leader's minimum version is Version1.
 func (r *Raft) askNewcomer(ctx context.Context, node layout.NodeID, v Version) error {
 	if v == Version1 || node == r.cfg.Node {
 		return nil

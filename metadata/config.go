@@ -21,9 +21,9 @@ import (
 )
 
 // Generation numbers the copies of the registry that a node has had, starting at 1. It is part of the Raft server
-// ID. A node that discards its copy durably records the next generation before it opens an empty copy. A discarded
-// generation must never take part in Raft again, because it has lost its votes and the entries that it
-// acknowledged.
+// ID. A node that discards its copy durably records the next generation before it opens an empty copy. The old
+// generation must never take part in Raft again, because the node has forgotten the votes that it cast and the
+// entries that it acknowledged as that generation.
 type Generation = codec.Generation
 
 // Peers sends requests to the registries of other nodes. Requests and responses are opaque, versioned, and at most
@@ -59,16 +59,16 @@ type Config struct {
 	// does not exist. Required.
 	Dir string
 
-	// Node is the ID of this node. Raft's server ID and address consist of its hex form and the Generation.
-	// Required.
+	// Node is the ID of this node. Raft's server ID and address both consist of this ID in hexadecimal and the
+	// Generation. Required.
 	Node layout.NodeID
 
 	// Generation numbers the copies of the registry that the node has had. After a copy was lost or discarded, the
 	// next copy must have a higher generation. Default 1.
 	Generation Generation
 
-	// Existing states that Dir was formatted before. If the registry is missing from Dir, Open then returns
-	// ErrLost instead of creating an empty one.
+	// Existing states that a registry was created in Dir before. If that registry is missing, Open returns ErrLost
+	// instead of creating an empty one.
 	Existing bool
 
 	// Cluster is the cluster ID. Every message between nodes carries it, and messages from other clusters are
@@ -79,14 +79,15 @@ type Config struct {
 	Peers Peers
 	Raft  StreamLayer
 
-	// Pledges reads and raises the minimum versions of nodes. If it is nil, the cluster version never rises.
+	// Pledges reads and raises the minimum versions of nodes, which must rise before the cluster version can. If
+	// it is nil, the cluster version never rises.
 	Pledges Pledges
 
 	// Timeout limits how long one operation waits for its result, including any elections. Default DefaultTimeout.
 	Timeout time.Duration
 
-	// Busy, if set, reports whether the node is overloaded. While it is, an operation that times out gets another
-	// Timeout, up to six in total. Busy must not block.
+	// Busy, if set, reports whether the node is overloaded. While the node is overloaded, an operation that times
+	// out is retried, for up to about six times Timeout in total. Busy must not block.
 	Busy func() bool
 
 	// HeartbeatTimeout is the election timeout. It is roughly how long a follower waits for its leader, a leader
@@ -95,7 +96,8 @@ type Config struct {
 	HeartbeatTimeout time.Duration
 
 	// CommitTimeout is the longest that the leader waits before it tells followers about a commit, if no further
-	// entries carry that information. A follower that requests a read index is told immediately. Default 5ms.
+	// entries carry that information. A follower that requests a read index (the commit index that a linearizable
+	// read waits for) is told immediately. Default 5ms.
 	CommitTimeout time.Duration
 
 	// A snapshot is taken when the log has SnapshotEntries new entries, which is checked once per
@@ -113,16 +115,17 @@ type Config struct {
 	CacheBytes int64
 
 	// TickInterval is how often a leader appends an empty entry to advance registry time, the monotonic clock that
-	// the log records. The only member of a cluster does not do so while it is idle. Default 10s.
+	// the log records. In a single-node cluster, no such entries are appended while the registry is idle. Default
+	// 10s.
 	TickInterval time.Duration
 
 	// MembersInterval is how often the leader checks whether a member should be promoted, demoted or removed.
 	// Default 1s.
 	MembersInterval time.Duration
 
-	// MarksInterval is how often this node saves the progress of the other voters, which is used to detect stale
-	// copies (see marks.go). The saved marks cannot reveal the loss of entries that a voter acknowledged after the
-	// last save. Default 10s.
+	// MarksInterval is how often this node saves the applied index and term of each other voter. These values,
+	// called marks, reveal a voter whose directory was rolled back (see marks.go). They cannot reveal the loss of
+	// entries that the voter acknowledged after the last save. Default 10s.
 	MarksInterval time.Duration
 
 	// LowSpace is the free space in Dir, in bytes, below which the node counts as low on space; see freespace.go
@@ -135,12 +138,13 @@ type Config struct {
 	// compared. Default 10m.
 	DigestInterval time.Duration
 
-	// Mirrors lists the directories on other drives where the registry may keep a mirror. Default: no mirror.
+	// Mirrors lists the directories where the registry may keep a mirror, a second copy of its log, vote and
+	// snapshots on another local drive. Default: no mirror.
 	Mirrors Mirrors
 
-	// Archive keeps the whole registry in one additional file while this node is the only voter. With that file,
-	// Salvage can recover from a copy of the directory that was made while the node was running. Default: no
-	// archive.
+	// Archive keeps the whole registry in one additional file while this node is the only voter. If Dir is copied
+	// while the node is running, the copied files may be inconsistent with each other. Salvage can then recover
+	// the registry from the archive. Default: no archive.
 	Archive bool
 
 	// MirrorInterval is how often the mirror is checked and updated. Events such as a mirror failure trigger a
@@ -151,17 +155,18 @@ type Config struct {
 	// wait before a linearizable read, or "log" for an append to this node's log. Observe must not block.
 	Observe func(do string, took time.Duration)
 
-	// Displaced, if set, is called for each displaced chunk once this copy has applied the chunk's part record. A
-	// chunk is displaced if a new part lacks it, and its slot in the placement group moved to another drive during
-	// the upload. The function must not block.
+	// Displaced, if set, is called for each displaced chunk once this copy of the registry has applied the chunk's
+	// part record. A chunk is displaced if its slot moved to another drive while the part was being uploaded. The
+	// part record does not list such a chunk as durable, so the chunk needs healing. The function must not block.
 	Displaced func(Displaced)
 
-	// Now is the wall clock that dates versions and ends retention periods. Default: time.Now.
+	// Now is the wall clock. It provides the timestamps of object versions, and decides when their object lock
+	// retention ends. Default: time.Now.
 	Now func() time.Time
 
-	// TrustClock lets a compliance retention end as soon as Now reaches its date. It applies to commands that this
-	// node proposes, from Version8 on. By default, the whole retention period must also have passed in registry
-	// time, which a wrong wall clock cannot advance.
+	// TrustClock lets an object lock retention in compliance mode end as soon as Now reaches its end date. By
+	// default, the whole retention period must also have passed in registry time, which a wrong wall clock cannot
+	// advance. TrustClock applies to commands that this node proposes, from cluster version 8 on.
 	TrustClock bool
 
 	// Logger receives all logs of the registry and of Raft. Default: discard.
@@ -175,7 +180,7 @@ type Config struct {
 	fs      vfs.FS
 	openLog func(path string, create bool) (journal.File, error)
 
-	// mirrorFS and openMirrorLog replace fs and openLog for mirrors. Default: fs and openLog.
+	// mirrorFS and openMirrorLog replace fs and openLog for the mirror. Default: fs and openLog.
 	mirrorFS      vfs.FS
 	openMirrorLog func(path string, create bool) (journal.File, error)
 

@@ -16,12 +16,12 @@ import (
 // This file moves leadership away from a node that other nodes cannot call.
 //
 // Raft only needs the connections that the leader opens. To serve a client, a follower must also open connections
-// to the leader, for proposals and read indexes. If a firewall rule blocks only those connections, Raft keeps a
-// leader that no other node can use.
+// to the leader, to forward commands and to make linearizable reads. If a firewall rule blocks only those
+// connections, Raft keeps a leader that no other node can use.
 //
 // Two servers are connected if each can call the other. The leader checks its connections, and transfers
-// leadership to a voter that is connected to more servers. Each such transfer increases the leader's number of
-// connections, so leadership does not move back while the fault lasts.
+// leadership to a voter that is connected to more servers. The new leader always has more connections than the old
+// one, so leadership does not move back while the fault lasts.
 
 // connectivityIntervals is the time between two checks, in units of Config.MembersInterval. A connection must also
 // stay broken for that long before leadership moves.
@@ -54,8 +54,9 @@ func (r *Raft) watchConnectivity() {
 	})
 }
 
-// connectionsOfVoters returns, for each other voter, how many of the servers in all it is connected to. It omits
-// voters that are not connected to any server in lost.
+// connectionsOfVoters returns, for each other voter, the number of servers that the voter is connected to. The
+// parameter all lists every server, and lost lists the servers that this leader is not connected to. The result
+// omits voters that are not connected to any server in lost.
 func (r *Raft) connectionsOfVoters(all, lost []codec.Server) map[raft.ServerID]int {
 	voters, _ := r.otherVoters()
 	counts := map[raft.ServerID]int{}
@@ -97,8 +98,8 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 	return true
 }
 
-// withoutWorseConnected returns a copy of servers in which transferBlocked is set for voters that have fewer
-// connections than this leader. Such a voter would only transfer leadership back.
+// withoutWorseConnected returns a copy of servers in which voters with fewer connections than this leader are
+// excluded from leadership transfers (transferBlocked is set). Such a voter would only transfer leadership back.
 func (r *Raft) withoutWorseConnected(servers []serverState) []serverState {
 	if !r.Knows(Version7) {
 		return servers
@@ -146,8 +147,8 @@ func (r *Raft) disconnected(ctx context.Context, servers []codec.Server, bothWay
 	return lost
 }
 
-// askConnections asks a voter how many of the given servers it is connected to, counting itself. It returns 0 if
-// the voter does not respond.
+// askConnections asks a voter how many of the given servers it is connected to. If the voter is in the list, it
+// counts itself. askConnections returns 0 if the voter does not respond.
 func (r *Raft) askConnections(voter codec.Server, servers []codec.Server) int {
 	ctx, cancel := context.WithTimeout(r.ctx, r.probeTimeout()+callTimeout/2)
 	defer cancel()
@@ -170,10 +171,12 @@ func (r *Raft) allServers() (all []codec.Server) {
 	return all
 }
 
-// cutOffAfter is how long every call to the leader must have failed before Status.CutOff is set.
+// cutOffAfter is how long every call to the leader must have failed before this node reports that it is cut off
+// from the leader (Status.CutOff).
 const cutOffAfter = 2 * time.Second
 
-// noteCall records the outcome of a call that began at the given time, if it went to the leader.
+// noteCall records the outcome of a call that began at the given time. It ignores calls to servers other than the
+// leader.
 func (r *Raft) noteCall(to codec.Server, began time.Time, err error) {
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()

@@ -10,13 +10,15 @@ import (
 )
 
 var (
-	// ErrDamaged reports that bytes are wrong or missing in this node's copy of the registry: in the log, the
-	// vote, the rows or a snapshot. Waiting or restarting does not help. A damaged copy must never be used again,
-	// and the node must rejoin with a new Generation. An I/O error or a full disk does not count as damage.
+	// ErrDamaged reports that bytes are wrong or missing in this node's copy of the registry: in the Raft log, the
+	// stored vote, the state machine's database or a snapshot. Waiting or restarting does not help. A damaged copy
+	// must never be used again. The node must rejoin with an empty copy under a new Raft server ID (see
+	// Generation). An I/O error or a full disk does not count as damage.
 	ErrDamaged = disk.ErrDamaged
 
-	// ErrLost reports that a registry that must exist (see Config.Existing) is missing entirely. This is not
-	// treated as damage, because a failing drive does not remove a whole registry cleanly.
+	// ErrLost reports that a registry that must exist (see Config.Existing) is missing entirely. That does not
+	// count as damage: a failing drive corrupts files, but does not make a whole registry disappear without a
+	// trace.
 	ErrLost = disk.ErrLost
 
 	// ErrDiskFault reports that a disk operation failed. Unlike damage, a disk fault may be temporary: the copy
@@ -25,8 +27,8 @@ var (
 )
 
 // Renew prepares the registry in dir to be opened again after ErrDiskFault. It rewrites the Raft log and vote,
-// because after a failed sync, data that can be read may not be on the disk. The registry must be closed, and
-// nothing else may use dir during the call.
+// because after a failed sync, the kernel may return data from its cache that never reached the disk. The registry
+// must be closed, and nothing else may use dir during the call.
 //
 // If the error wraps ErrDamaged, the disk accepts writes but a file cannot be read. After any other error, try
 // again later.

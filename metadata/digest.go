@@ -20,17 +20,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// This file checks that copies with the same applied index have the same rows, the state machine's key-value pairs.
-// That follows from safety rule 5: the state machine is deterministic.
+// This file checks that copies of the registry with the same applied index have the same rows, the state machine's
+// key-value pairs. Safety rule 5, which makes the state machine deterministic, requires that they do.
 //
-// The leader periodically proposes a TakeDigest command (see audit.go). Each copy takes a Pebble snapshot of its
-// rows right after that log entry, hashes the rows in the background, and compares the digest with those of the
-// other members. A copy goes out of service if a majority of the members agree on a different digest. Without such
-// a majority, it is unknown which copy is wrong, so all copies stay in service.
+// The leader periodically proposes a TakeDigest command (see audit.go). Right after it applies that log entry,
+// each copy pins its rows, which means that it takes a Pebble snapshot of them. It hashes the pinned rows in the
+// background, and compares that hash, the digest, with the digests of the other members. A copy goes out of
+// service if a majority of the members agree on a different digest. Without such a majority, it is unknown which
+// copy is wrong, so all copies stay in service.
 //
-// If the differing copy has matched a majority at least once since Open, the others have everything that it had,
-// so it counts as damaged. Otherwise the others may have lost data that this copy has, so it reports diverged
-// metadata (ErrOtherHistory).
+// A copy that goes out of service reports one of two errors:
+//
+//   - If one of its earlier digests since Open matched the majority, it held nothing at that point that the others
+//     lacked. It has applied the same log as the others since then, so the difference is a local fault. The error
+//     is ErrDamaged, and the copy can be replaced.
+//   - If none did, the difference may be older than Open, and this copy may hold data that the others have lost.
+//     The error is ErrOtherHistory (diverged metadata), and an operator must decide which side to keep.
 
 // errDiffers reports that this copy's digest differs from the majority's.
 var errDiffers = errors.New("this copy of the registry differs from the majority")
@@ -42,7 +47,7 @@ type Digest struct {
 	Sum   [32]byte
 	Equal int             // the number of members with the same hash, including this node
 	Other []layout.NodeID // the members with a different hash
-	Asked int             // the total number of members
+	Asked int             // the total number of members, including this node and those that have not responded
 }
 
 // digests computes and keeps the digests of one node.
@@ -61,7 +66,8 @@ type digests struct {
 // digestsKept is how many digests a node remembers, for members that finish hashing later.
 const digestsKept = 8
 
-// pinnedRows is a Pebble snapshot of the rows at one index. Compactions keep its data until close is called.
+// pinnedRows is a Pebble snapshot of the rows at one log index. Pebble keeps the snapshot's data until close is
+// called.
 type pinnedRows struct {
 	index   uint64
 	rows    *pebble.Snapshot
@@ -133,7 +139,8 @@ func (d *digests) busy() bool {
 	return d.pending != nil
 }
 
-// compute hashes and audits the pinned rows.
+// compute hashes the pinned rows. In the same pass it runs the audit, which checks that the rows are consistent
+// with each other. It stores the digest and the audit's result in d.
 func (d *digests) compute(ctx context.Context) (Digest, error) {
 	d.mu.Lock()
 	pinned := d.pending
@@ -161,7 +168,7 @@ func (d *digests) compute(ctx context.Context) (Digest, error) {
 // digestShare limits hashing to 1/digestShare of one CPU core.
 const digestShare = 8
 
-// find returns the digest of an index.
+// find returns this node's digest for a log index, if it still has one.
 func (d *digests) find(index uint64) (Digest, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -182,7 +189,7 @@ func (d *digests) newest() Digest {
 	return d.known[len(d.known)-1]
 }
 
-// note replaces the digest of the same index.
+// note replaces the stored digest that has the same log index as the given one.
 func (d *digests) note(digest Digest) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -193,8 +200,9 @@ func (d *digests) note(digest Digest) {
 	}
 }
 
-// compareDigest asks the members for their digests until all have responded or the next digest is due. A member
-// that is slow or offline counts neither as equal nor as different.
+// compareDigest asks the members for their digests until all have responded or new rows are pinned. It takes this
+// copy out of service if a majority agrees on a different digest. A member that is slow or offline counts neither
+// as equal nor as different.
 func (r *Raft) compareDigest(mine Digest) {
 	found := map[layout.NodeID][32]byte{r.cfg.Node: mine.Sum}
 	ticker := time.NewTicker(r.cfg.MembersInterval)
@@ -234,8 +242,8 @@ func (d *digests) verdict(found Digest) error {
 	return fmt.Errorf("%w: %w", ErrOtherHistory, err)
 }
 
-// tally compares this node's digest with the hashes in found. The copy is wrong if a majority of all members, not
-// just of those that responded, agree on a different hash.
+// tally compares this node's digest with the hashes in found, which the members have reported so far. wrong is
+// true if a majority of all members, not just of those that responded, agree on a different hash.
 func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeID, self layout.NodeID) (d Digest, wrong bool) {
 	d = Digest{Index: mine.Index, Sum: mine.Sum, Equal: 1, Asked: 1}
 	votes := map[[32]byte]int{}
@@ -261,8 +269,8 @@ func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeI
 }
 
 // askDigests asks the members that are not in found yet, adds their hashes to found, and returns all members. Each
-// request carries this node's digest. The receiver needs it, because this node may find that it is wrong and go
-// out of service before the receiver asks.
+// request carries this node's digest. The receiver might otherwise never learn that digest, because this node may
+// go out of service before the receiver asks for it.
 func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (members []layout.NodeID) {
 	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
 	defer cancel()

@@ -13,9 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// ErrOtherHistory reports diverged metadata: the other members have continued without an entry that this copy has
-// applied, and that may have been acknowledged. Raft rules this out as long as voters keep what they have stored.
-// It can happen if a voter's directory was rolled back to a stale copy.
+// ErrOtherHistory reports diverged metadata: the other members have continued without an entry that this copy of
+// the registry has applied. A client may have been told that the entry was committed. Raft rules this out as long
+// as voters keep what they have stored. It can happen if a voter's directory was rolled back, for example to a VM
+// snapshot.
 //
 // This copy may be the only one that still has the entry, so it does not count as damaged. It goes out of service
 // and is not modified, and an operator decides which side to keep.
@@ -24,17 +25,19 @@ var ErrOtherHistory = journal.ErrOtherHistory
 // Divergence is detected through events that never happen in a correct Raft cluster:
 //
 //   - The leader overwrites an entry that this node has applied (detected in internal/journal).
-//   - A read index is lower than the index that this node had applied when it asked (checkReadIndex).
-//   - A snapshot from the leader lacks rows that it must have in common with the local rows (checkSnapshotRows).
+//   - The leader sends a read index (its commit index, for a linearizable read) that is lower than the index that
+//     this node had applied when it asked (checkReadIndex).
+//   - A snapshot from the leader lacks rows (the state machine's key-value pairs) that this node has, and that
+//     cannot have been deleted yet (checkSnapshotRows).
 //   - Two different entries have the same index and term (Raft.checkConflictingEntries).
 //
 // These checks use only data that every release writes, so they work whichever releases the other members run. See
 // DESIGN.md, "Diverged metadata".
 
-// catchUp applies the log entries that this node had applied before a crash, but whose changes to the rows (the
-// state machine's key-value pairs) were not flushed. Raft would wait until a leader confirms that they are
-// committed. If that leader sent a diverged snapshot instead, checkSnapshotRows could not notice that the snapshot
-// lacks those changes.
+// catchUp runs at startup. It applies again the log entries that this node had applied before a crash, but whose
+// changes to the rows had not reached the disk. Raft itself would apply them only after a leader confirmed that
+// they are committed. A diverged leader might send a snapshot instead. checkSnapshotRows compares that snapshot
+// with the local rows, so it can notice that the snapshot lacks those changes only if the local rows have them.
 func (f *fsm) catchUp(log *journal.Log) error {
 	const batch = 256
 	applied, err := log.Applied()
@@ -57,8 +60,9 @@ func (f *fsm) catchUp(log *journal.Log) error {
 	return nil
 }
 
-// checkReadIndex returns ErrOtherHistory if the read index is lower than had, the index that this node had applied
-// before it asked. DESIGN.md, "Why reads are linearizable", shows that this cannot happen in a correct cluster.
+// checkReadIndex returns ErrOtherHistory if the read index is lower than the parameter had, which is the index
+// that this node had applied before it requested the read index. DESIGN.md, "Why reads are linearizable", shows
+// that this cannot happen in a correct cluster.
 func checkReadIndex(index, had uint64) error {
 	if index >= had {
 		return nil
@@ -66,9 +70,12 @@ func checkReadIndex(index, had uint64) error {
 	return journal.Divergedf("the other members have committed entries up to %d, but this node had applied entry %d", index, had)
 }
 
-// checkSnapshotRows checks that next, the rows of a snapshot with the given index, may replace now, the current
-// rows. The snapshot must reach that index. It must also contain the recent command results and ended uploads of
-// the current rows, unless they have expired.
+// checkSnapshotRows checks that a snapshot may replace the local rows. The parameter now holds the local rows,
+// next holds the snapshot's rows, and index is the log index that the snapshot claims to cover. The snapshot's
+// rows must include the entries up to that index.
+//
+// Recent commands also leave rows that are deleted only when they expire, such as their stored results. If the
+// snapshot lacks such a local row that has not expired, it comes from a different log.
 func checkSnapshotRows(now, next pebble.Reader, index uint64) error {
 	at, err := txn.ReadPosition(next)
 	if err != nil {

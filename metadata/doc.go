@@ -11,8 +11,9 @@
 // The type Raft is one node's copy of the registry. It uses hashicorp/raft for the log, and Pebble for the rows,
 // which are the key-value pairs of the state machine. Commands are sent to the leader in batches, and each batch
 // becomes one log entry. The state machine (internal/catalog) applies the entry without reading a clock, the
-// configuration or anything else outside its rows. A read obtains a read index (readindex.go), waits until the
-// local rows have reached it, and then reads them.
+// configuration or anything else outside its rows. A read first obtains a read index, which is the leader's commit
+// index (see readindex.go). It waits until the node has applied the log up to that index, and then reads the local
+// rows.
 //
 // The package does not depend on chunk storage or HTTP. DESIGN.md gives the reasons for the design, and lists the
 // design notes of the internal packages.

@@ -9,18 +9,22 @@ import (
 
 // This file tunes the elections of hashicorp/raft.
 //
-// The library has two timeouts. The follower's timeout can be changed at run time. The leader's lease cannot: a
-// leader that has not heard from a majority for a fixed time steps down, however busy the machines are. Safety
-// does not depend on the lease, which only determines how soon a partitioned leader steps down. Both timeouts
-// therefore follow the node's adaptive timeout (see adaptivetimeout.go). This file reloads the follower's timeout,
-// and internal/link in effect extends the lease.
+// On a busy machine or network, fixed timeouts cause needless elections. Each node therefore has an adaptive
+// timeout, r.adaptive, which grows when messages are delayed (see adaptivetimeout.go). The library has two
+// timeouts that should follow it:
 //
-// One case remains. If the leader's own process stalls, its lease has expired when it resumes, and it steps down.
-// It then starts an election immediately (see campaignWhenDeposed).
+//   - A follower starts an election if it has not heard from the leader for a while. This timeout can be changed
+//     at run time, and reloadTimeouts does so.
+//   - A leader steps down if it has not heard from a majority within its lease. The lease is fixed, so the
+//     transport (internal/link) extends it indirectly, by reporting late heartbeats as answered. That is safe,
+//     because the lease only determines how soon a partitioned leader steps down.
+//
+// The transport cannot help if the leader's own process stalls. The lease has expired when the process resumes,
+// and the leader steps down. It then starts an election immediately (see campaignWhenDeposed).
 
 // watchElections runs until the registry closes. In each iteration, it lets r.adaptive measure stalls of this
-// process, updates the library's timeouts, and notifies campaignWhenDeposed if this node has stepped down in its
-// own term.
+// process, and updates the library's timeouts. It notifies campaignWhenDeposed if this node has stepped down and
+// no later term has begun.
 func (r *Raft) watchElections() {
 	led := uint64(0) // the last term in which this node was the leader
 	for r.adaptive.await(r.ctx) {
@@ -37,15 +41,18 @@ func (r *Raft) watchElections() {
 	}
 }
 
-// reloadTimeouts sets the library's heartbeat and election timeouts for this node's role:
+// reloadTimeouts sets the library's heartbeat and election timeouts for this node's role. The configured timeout
+// is Config.HeartbeatTimeout.
 //
 //   - A follower gets the adaptive timeout.
 //   - A candidate gets the configured timeout, after which it starts another election.
-//   - A leader that is transferring leadership also gets the configured timeout, which limits the transfer.
-//   - Any other leader gets twice the configured timeout. The library uses the value only to space heartbeats, at
-//     10% to 20% of it, so this halves their number.
+//   - A leader that is transferring leadership also gets the configured timeout, which limits the duration of the
+//     transfer.
+//   - Any other leader gets twice the configured timeout. On a leader, the library uses the timeout only to send
+//     heartbeats, at intervals of 10% to 20% of the timeout. Doubling the timeout halves the number of heartbeats.
 //
-// It also sets the number of trailing log entries, because the library reloads all these settings together.
+// reloadTimeouts also sets how many log entries are kept after a snapshot, because the library reloads all these
+// settings together.
 func (r *Raft) reloadTimeouts() {
 	r.lead.reloading.Lock()
 	defer r.lead.reloading.Unlock()
@@ -90,7 +97,7 @@ func (r *Raft) campaignIfOnlyVoter() {
 const campaignPause = 5 * time.Second
 
 // campaignWhenDeposed starts an election as soon as this node has stepped down, unless another node has become the
-// leader. Otherwise the cluster would have no leader until a follower times out.
+// leader. Without this election, the cluster would have no leader until a follower timed out.
 func (r *Raft) campaignWhenDeposed() {
 	for stood := (time.Time{}); ; {
 		select {
@@ -105,13 +112,16 @@ func (r *Raft) campaignWhenDeposed() {
 }
 
 // campaignAgain starts an election if term, which this node led, has no leader any more. It reports whether it
-// did. It first confirms that a majority is still in that term, so a partitioned node starts no election. The
-// other voters may still consider this node their leader and would refuse a normal vote request, so the election
-// is started like a leadership transfer to this node. A node without free space starts no election.
+// started one. It first confirms that a majority is still in that term, so a partitioned node starts no election.
+// A node without free disk space starts none either.
 //
-// A node that steps down because of a candidate with a later term appears as a follower in the old term until it
-// has stored the new term. The library's main loop handles no request during that time. The VerifyLeader call
-// below goes through that loop, so it waits until the new term is visible.
+// The other voters may still consider this node their leader, and would refuse a normal vote request. The election
+// is therefore started like a leadership transfer to this node, whose vote requests they accept.
+//
+// This node may also have stepped down because it heard from a candidate with a later term. Until it has stored
+// that term, it still appears as a follower in the old term. The library's main loop stores the term, and handles
+// no request meanwhile. The VerifyLeader call below goes through that loop, so it returns only when the new term
+// is visible.
 func (r *Raft) campaignAgain(term uint64) bool {
 	if r.lead.transferredTerm.Load() == term {
 		return false // this node transferred leadership, and the new leader may not have reached the other voters yet

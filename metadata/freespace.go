@@ -22,14 +22,14 @@ import (
 // spaceLevel classifies the free space in the registry's directory. Raft and Pebble cannot recover from every
 // failed write, so the registry reacts before the disk is full:
 //
-//   - spaceLow, below Config.LowSpace: the node reports the level to the leader. Unless a majority of voters has
-//     enough space, the leader refuses commands that grow the registry.
-//   - spaceNone, below the stop threshold (see reserves): the node stores no log entries, so it acknowledges none
-//     and cannot lead.
+//   - At spaceLow, below Config.LowSpace, the node reports the level to the leader. Unless a majority of voters
+//     has enough space, the leader refuses commands that grow the registry.
+//   - At spaceNone, below a lower threshold that the function reserves computes, the node stores no log entries.
+//     It therefore acknowledges none and cannot lead.
 //
-// Other programs may still fill the disk. For that case, the node reserves space in a ballast file. It deletes the
-// file when space runs out, so that commands that shrink the registry can continue. When space is freed, the node
-// returns to normal and creates the ballast again automatically.
+// Other programs may still fill the disk. For that case, the node reserves space in an otherwise unused file, the
+// ballast. It deletes the ballast when space runs out, so that commands that shrink the registry can continue.
+// When space is freed, the node returns to normal and creates the ballast again automatically.
 type spaceLevel int32
 
 const (
@@ -100,17 +100,19 @@ func (s *space) refresh() (before spaceLevel) {
 	return before
 }
 
-// reserves returns two sizes for a registry of size bytes: stop, the free space below which the node stores no
-// entries, and the size of the ballast. Shrinking the registry rewrites its rows (the state machine's key-value
-// pairs), so the ballast is twice the registry's size, within limits. stop is between a quarter and a half of the
-// ballast. Deleting the ballast therefore frees more than stop, even if the registry has grown since the ballast
-// was created.
+// reserves returns stop, the free space below which the node stores no entries, and the size of the ballast. size
+// is the size of the registry, and low is the threshold for spaceLow.
+//
+// Pebble must rewrite the registry's rows (its key-value pairs) before deletes free any space. The ballast is
+// therefore twice the registry's size, but at least minBallast and at most half of low. stop is between a quarter
+// and a half of the ballast. Deleting the ballast therefore frees more than stop, even if the registry has grown
+// somewhat since the ballast was created.
 func reserves(size, low uint64) (stop, ballast uint64) {
 	return min(max(size/2, minBallast/2), low/4), min(max(2*size, minBallast), low/2)
 }
 
-// size returns the bytes used by the log and the rows. Snapshots are not counted, because they share their tables
-// with the rows.
+// size returns the bytes used by the log and the rows. Snapshots are not counted, because they share Pebble's
+// table files with the rows.
 func (s *space) size() (total uint64) {
 	if info, err := s.fs.Stat(filepath.Join(s.dir, journal.LogName)); err == nil {
 		total = uint64(info.Size())
@@ -167,8 +169,9 @@ func (s *space) releaseBallast() (given bool) {
 	return s.fs.Remove(filepath.Join(s.dir, ballastName)) == nil // also removes a ballast file from an earlier run
 }
 
-// makeBallast allocates the ballast file. The first call replaces any file from an earlier run. Later calls
-// replace the file only if size has grown by at least a quarter. If the allocation fails, there is no ballast.
+// makeBallast allocates a ballast file of the given size. If this process has already created one, makeBallast
+// replaces it only if the new size is at least a quarter larger. A file from an earlier run is always replaced. If
+// the allocation fails, there is no ballast.
 func (s *space) makeBallast(size uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -255,10 +258,12 @@ func (f spareFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.F
 
 // guardedLog wraps the Raft log to enforce the free space level, measure appends and handle disk errors.
 //
-// At spaceNone it refuses new entries, so a follower does not acknowledge them and a leader steps down.
-// Configuration changes are stored even then. They are small, and a leader that fails to store one must go out of
-// service, because Raft adopts the configuration anyway (see journal.Log). Any disk error other than a lack of
-// space or file descriptors takes the registry out of service.
+// At spaceNone it refuses new entries, so a follower does not acknowledge them and a leader steps down. It makes
+// an exception for changes of the Raft configuration, which are small. The Raft library adopts a new configuration
+// even if storing it fails, so a leader that could not store one would have to go out of service (see
+// journal.Log).
+//
+// Any disk error other than a lack of space or file descriptors takes the registry out of service.
 type guardedLog struct {
 	raft.LogStore
 	space   *space

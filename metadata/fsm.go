@@ -23,8 +23,9 @@ import (
 )
 
 // fsm implements raft.FSM. It passes committed entries to the state machine, which stores its state as rows
-// (key-value pairs) in Pebble, and publishes the resulting index, time and topology. Raft calls it from one
-// goroutine. The published values may be read from any goroutine.
+// (key-value pairs) in Pebble. It then publishes the applied index, the registry time (the clock that log entries
+// carry) and the topology (nodes, drives and placement groups). Raft calls fsm from one goroutine. The published
+// values may be read from any goroutine.
 type fsm struct {
 	ctx       context.Context //nolint:containedctx // the registry's context; cancels a snapshot in progress
 	state     *snapshot.State
@@ -33,11 +34,11 @@ type fsm struct {
 	failed    bool
 	stopped   func() bool              // if set, reports whether the registry is out of service
 	note      func(index, term uint64) // if set, is called with the last applied entry before readers can see it
-	displaced func(Displaced)          // see Config.Displaced
-	hub       *objects.Hub             // if set, passes changes to listeners
-	archiver  *archiver                // nil if the registry keeps no archive
+	displaced func(Displaced)          // if set, is told about chunks of new parts whose slot moved during the upload; see Config.Displaced
+	hub       *objects.Hub             // if set, passes object changes to the callers that listen for them
+	archiver  *archiver                // copies the registry into one additional file (see Config.Archive); nil if that is disabled
 
-	changes   atomic.Uint64 // see Raft.Changes
+	changes   atomic.Uint64 // increases whenever commands were applied; see Raft.Changes
 	unflushed atomic.Int64  // an upper bound on the bytes of rows written since the last flush
 
 	generations txn.Generations
@@ -45,10 +46,11 @@ type fsm struct {
 	applied  progress
 	time     atomic.Uint64 // the registry time of the applied state
 	version  atomic.Uint32 // the cluster version of the applied state
-	expiring atomic.Bool   // see Machine.ExpiryBacklog
+	expiring atomic.Bool   // expired rows remain to be deleted; see Machine.ExpiryBacklog
 	topology topologyWatch
 	digests  digests
-	// membersChanged signals that the desired roles or the Raft configuration have changed.
+	// membersChanged signals a change of the Raft configuration, or of the roles that operators want members to
+	// have.
 	membersChanged chan struct{}
 	cluster        layout.ClusterID
 }
@@ -79,8 +81,8 @@ func (f *fsm) publish() {
 	at := f.machine.Position()
 	changed, membersChanged, displaced := f.machine.TakeChanges()
 	f.topology.set(f.cluster, f.machine)
-	// after the topology, so that a reader that sees this time also sees all earlier slot moves; see
-	// internal/catalog/topology/DESIGN.md, "Reassigned slots"
+	// Store the time after the topology. An upload attempt takes this time as its start, and must then see every
+	// slot move that happened before that time. See internal/catalog/topology/DESIGN.md, "Reassigned slots".
 	f.time.Store(uint64(at.Time))
 	f.version.Store(uint32(at.Version))
 	f.expiring.Store(f.machine.ExpiryBacklog())
@@ -90,7 +92,9 @@ func (f *fsm) publish() {
 	if changed {
 		f.changes.Add(1)
 	}
-	f.machine.Publish(&f.generations) // invalidate cached queries first, so that a read that waits for the index gets no stale result
+	// invalidate cached queries before the index advances, so that a read that waited for the index gets no stale
+	// result
+	f.machine.Publish(&f.generations)
 	f.applied.advance(at.Index)
 	if f.displaced != nil {
 		for _, d := range displaced {
@@ -105,9 +109,10 @@ func (f *fsm) publish() {
 // Apply implements raft.FSM; Raft uses ApplyBatch instead.
 func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies committed entries in order. It writes them to the rows atomically, except that a TakeDigest
-// command ends one atomic write and begins the next. It skips entries that the rows already include, because Raft
-// replays the log after a restart. The response for each entry is a []txn.Result or an error.
+// ApplyBatch applies committed entries in order, and normally writes all their changes to the rows in one atomic
+// write. An entry with a TakeDigest command ends that write early, because every copy must hash its rows at
+// exactly that entry (see digest.go). ApplyBatch skips entries that the rows already include, because Raft replays
+// the log after a restart. The response for each entry is a []txn.Result or an error.
 //
 // If an entry cannot be decoded or the rows cannot be written, the registry goes out of service. Continuing would
 // make this copy differ from the others.
@@ -169,7 +174,7 @@ func (f *fsm) applyAll(logs []*raft.Log, answers []any) error {
 		if err := f.commit(index, term); err != nil {
 			return err
 		}
-		f.pin() // every copy hashes the rows at exactly this index, however Raft grouped its entries
+		f.pin() // keep a view of the rows at exactly this index, for the digest
 		f.machine.Begin()
 	}
 	if index == f.machine.Position().Index {
@@ -214,9 +219,9 @@ func (f *fsm) applyOne(l *raft.Log) ([]txn.Result, error) {
 	return nil, fmt.Errorf("%w: log entry type %d", codec.ErrMalformed, l.Type)
 }
 
-// Snapshot implements raft.FSM. It only acquires the database, and Persist does the work. The snapshot may
-// therefore include entries that are applied after this call. That is safe, because applied entries are committed,
-// and a node that starts from the snapshot skips the entries that its rows include.
+// Snapshot implements raft.FSM. It only keeps the database open, and Persist later copies the rows. The snapshot
+// may therefore include entries that are applied after this call. That is safe, because applied entries are
+// committed, and a node that starts from the snapshot skips the entries that its rows include.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.failed {
 		return nil, ErrUnavailable
@@ -239,7 +244,7 @@ func (s *pinned) Persist(to raft.SnapshotSink) error {
 	sink := to.(*snapshot.Sink)
 	err := sink.Checkpoint(s.fsm.ctx, s.rows)
 	if errors.Is(err, ErrDamaged) {
-		s.fsm.fail(err) // a snapshot shares its tables with the live rows, so those are damaged too
+		s.fsm.fail(err) // a snapshot shares Pebble's table files with the live rows, so the live rows are damaged too
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("write snapshot: %w", err), sink.Cancel())
@@ -250,8 +255,8 @@ func (s *pinned) Persist(to raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (s *pinned) Release() { s.fsm.state.Release(s.rows) }
 
-// Restore implements raft.FSM. It ignores a snapshot that is not newer than the rows, because they already include
-// it.
+// Restore implements raft.FSM. It ignores a snapshot that is not newer than the rows, because the rows already
+// include all its entries.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	for {
@@ -275,7 +280,7 @@ func (f *fsm) restore(from *snapshot.Reader) error {
 			f.fail(err) // the snapshot needs a newer release, and a retry would bring the same format
 		}
 		if errors.Is(err, ErrOtherHistory) {
-			from.Forget() // otherwise the next start would restore this snapshot
+			from.Forget() // the snapshot has diverged from this copy; keep the next start from restoring it
 			f.failed = true
 			f.fail(err)
 		}

@@ -50,7 +50,7 @@ func (f *futures) drain(timeout time.Duration) {
 // stops. It makes no request if the registry has already stopped, because Raft may be shut down and would queue
 // some requests without ever completing them.
 func (r *Raft) await(ctx context.Context, request func() raft.Future) error {
-	r.futures.add(1) // before the check, so that drain cannot miss the request
+	r.futures.add(1) // count the request before checking r.ctx, so that drain cannot miss it
 	if r.ctx.Err() != nil {
 		r.futures.add(-1)
 		return context.Cause(r.ctx)

@@ -12,30 +12,34 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
+// Registry time is a monotonic clock that the leader records in each log entry. When there are no commands, the
+// leader normally records it once per Config.TickInterval with an empty entry, called a tick. This file decides
+// when to tick.
+
 const (
-	// expiryTicks is how many times more often the leader ticks while expired rows remain to be deleted. One log
-	// entry deletes at most 576 rows, so with the default TickInterval an idle cluster deletes about 5,000 rows a
-	// second instead of 58.
+	// expiryTicks is the factor by which the leader ticks more often while expired rows (key-value pairs of the
+	// state machine) remain to be deleted. One log entry deletes at most 576 rows. With the default TickInterval,
+	// a cluster without other writes therefore deletes about 5,000 rows a second instead of 58.
 	expiryTicks = 100
 
-	// maxIdleLag is how far the recorded time may lag before a write must wait for a tick first.
+	// maxIdleLag is how far the registry time in the log may be behind the leader's clock. If it is further
+	// behind, a write first waits for a tick.
 	maxIdleLag layout.RegistryTime = 60 * 1000 // milliseconds
 
 	// spinUpTimeout limits the wait for the first log entry on a drive that may be asleep.
 	spinUpTimeout = 30 * time.Second
 )
 
-// idleness lets the only member of a registry stop ticking, so that its drive can sleep.
-//
-// Registry time is a monotonic clock that the leader records in each log entry. When there are no commands, the
-// leader normally records it once per TickInterval with an empty entry, called a tick. See DESIGN.md, "An idle
-// single node".
+// idleness lets the only member of a registry stop ticking while nothing changes, so that its drive can sleep. See
+// DESIGN.md, "An idle single node".
 type idleness struct {
-	after  atomic.Uint64             // the value of Raft.Changes at the last regular tick, even if it was skipped; 0 if not idle
+	// the value of Raft.Changes when the last periodic tick was due, or 0 after a wake-up; Idle requires that it
+	// is still current
+	after  atomic.Uint64
 	wake   chan struct{}             // signals that a tick is needed now
 	waking atomic.Pointer[time.Time] // when a write began to wait for that tick, or nil
 
-	topology uint64 // the topology version at the last regular tick; used only by tickUnlessIdle
+	topology uint64 // the topology version at the last periodic tick; used only by tickUnlessIdle
 }
 
 // leadsAlone reports whether this node is the only member and is ready to act as the leader.
@@ -50,9 +54,9 @@ func (r *Raft) Idle() bool {
 	return r.idle.after.Load() == r.Changes() && !r.fsm.expiring.Load() && r.leadsAlone()
 }
 
-// RunningTime returns Now plus the time that an idle registry has not recorded yet. Use it to check whether a
-// period has passed. The value can decrease after a crash, so do not use it as the start time of an upload
-// attempt; use AttemptTime.
+// RunningTime returns the registry time of the last applied entry (Now), plus any time that an idle registry has
+// not recorded in the log yet. Use it to check whether a period has passed. The value can decrease after a crash,
+// because the unrecorded time is then lost. For the start time of an upload attempt, use AttemptTime instead.
 func (r *Raft) RunningTime() layout.RegistryTime {
 	if r.leadsAlone() {
 		return max(r.Now(), r.clock())
@@ -72,8 +76,8 @@ func (r *Raft) AttemptTime() layout.RegistryTime {
 // ignores failures, because the write that follows reports the same cause.
 func (r *Raft) wakeUp(ctx context.Context) { r.recordIdleTime(ctx, maxIdleLag) }
 
-// recordIdleTime requests a tick and waits for it, if this node is the only member and the recorded time is more
-// than lag behind.
+// recordIdleTime requests a tick and waits for it. It does so only if this node is the only member, and the
+// registry time in the log is more than lag behind the leader's clock.
 func (r *Raft) recordIdleTime(ctx context.Context, lag layout.RegistryTime) {
 	applied := r.fsm.applied.load()
 	if r.clock() <= r.Now()+lag || !r.leadsAlone() || r.space.now() == spaceNone {
@@ -100,9 +104,12 @@ func (r *Raft) Waking() bool {
 	return since != nil && time.Since(*since) < spinUpTimeout
 }
 
-// tickUnlessIdle is called once per TickInterval. It calls advanceTime unless the registry is idle. Even on a
-// single node, one tick follows every change of the topology, so that new upload attempts have a later start time
-// than any reassignment of a slot to another drive.
+// tickUnlessIdle is called once per TickInterval. It calls advanceTime and returns its result, unless the registry
+// is idle.
+//
+// Even on a single node, one tick follows every change of the topology (nodes, drives and placement groups). The
+// registry ignores a chunk if its slot moved after the upload attempt began. The tick gives new attempts a start
+// time that is later than the last move.
 func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	changes := r.Changes()
 	_, topology := r.LocalTopology()
@@ -121,8 +128,8 @@ func (r *Raft) tickUnlessIdle() <-chan time.Time {
 }
 
 // driveIsPresent checks the drive without waking it. It opens a file, which the kernel does from its cache unless
-// the file system has been shut down. If the open fails, the tick is not skipped, and so reveals whether the log
-// can still be written.
+// the file system has been shut down. If the open fails, tickUnlessIdle does not skip the tick. Writing the tick
+// then shows whether the log still works.
 func (r *Raft) driveIsPresent() bool {
 	f, err := r.cfg.fs.Open(filepath.Join(r.cfg.Dir, journal.VoteName))
 	return err == nil && f.Close() == nil

@@ -16,10 +16,13 @@ const (
 	indexStepPause = 40 * time.Millisecond
 )
 
-// keepIndex builds the registry index while this node leads. The index consists of rows that are derived from the
-// other (primary) rows to speed up lookups; it is unrelated to Raft's log index. It must be built after an
-// upgrade, after an old backup was restored, and after Reindex. The progress is stored in the rows, so a new
-// leader continues where the previous one stopped.
+// keepIndex builds the registry's secondary index while this node leads. This index is unrelated to Raft's log
+// index. It speeds up lookups, and consists of rows (key-value pairs of the state machine) that are derived from
+// the primary rows, which hold the objects and parts.
+//
+// The index must be built after an upgrade from a release without it, after a backup without it was restored, and
+// after Reindex has deleted it. The progress is stored in the rows, so a new leader continues where the previous
+// one stopped.
 func (r *Raft) keepIndex() {
 	tick.WhileLeading(r.ctx, indexCheckInterval, r.Leads, func(ctx context.Context) {
 		for ctx.Err() == nil && r.stepIndex() {
@@ -38,7 +41,7 @@ func (r *Raft) stepIndex() (more bool) {
 		return false
 	}
 	complete, err := r.BuildIndex(r.ctx)
-	if err != nil { // no quorum or a full registry; the health checks report both
+	if err != nil { // there is no quorum, or the registry is out of disk space; the health checks report both
 		r.log.Debug("cannot continue building the registry index", "rows", status.Rows, "err", err)
 		return false
 	}
@@ -50,8 +53,9 @@ func (r *Raft) stepIndex() (more bool) {
 	return !complete
 }
 
-// recount corrects the reference counts of uploads, if the audit (see audit.go) has stopped garbage collection
-// because primary rows are inconsistent. Garbage collection resumes only if the next audit passes.
+// recount corrects the reference counts, which say how many object versions share the parts of an upload. It runs
+// only if the last audit, the periodic consistency check in audit.go, found inconsistent primary rows and
+// therefore stopped garbage collection. Garbage collection resumes only if the next audit passes.
 func (r *Raft) recount() {
 	if audit := r.fsm.digests.audits.status(); !audit.Unsafe || len(audit.Problems) == 0 {
 		return

@@ -22,40 +22,43 @@ var (
 
 // leadership holds this node's state as a leader, and its knowledge of the current leader.
 type leadership struct {
-	// readyTerm is the last term in which this node, as the leader, applied its fence. The fence is an empty batch
-	// that a leader proposes after its election. Only when it is applied does the leader know the commit index and
-	// registry time that earlier leaders reached. Until then, the leader rejects commands and read index requests.
+	// readyTerm is the last term in which this node became ready as the leader. A new leader proposes an empty
+	// batch of commands, and is ready once it has applied that batch. Only then does it know the commit index and
+	// the registry time (see Raft.clock) that earlier leaders reached. Until it is ready, it rejects commands and
+	// linearizable reads.
 	readyTerm atomic.Uint64
 
-	// recent is the index that this node had applied one or two MembersIntervals ago. A member that has reached it
-	// counts as caught up. The current index would be too strict, because under load every follower is a few
-	// entries behind.
+	// recent is the index that this node had applied between one and two times Config.MembersInterval ago. A
+	// member that has reached that index counts as caught up. The current index would be too strict, because under
+	// load every follower is a few entries behind.
 	recent atomic.Uint64
 
 	// transferredTerm is the last term that this node ended, or is ending, with a leadership transfer.
 	transferredTerm atomic.Uint64
 
-	transfers  atomic.Bool // a leadership transfer is in progress
-	reloading  sync.Mutex  // serializes reloadTimeouts
-	full       atomic.Bool // commands that grow the registry are refused; see updateFull
-	handedOver time.Time   // the last automatic transfer attempt; used only by reconcileMembers
+	transfers atomic.Bool // a leadership transfer is in progress
+	reloading sync.Mutex  // serializes reloadTimeouts
+	full      atomic.Bool // commands that grow the registry are refused; see updateFull
+	// when this node last tried to transfer leadership to a faster voter or one with more space; used only by
+	// reconcileMembers
+	handedOver time.Time
 	better     betterLeader
 	allWell    bool // all members were healthy at the last check of reconcileMembers
 	secondCopy secondCopy
 
 	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
-	deposed  chan uint64   // receives the term in which this node led, after it has stepped down
+	deposed  chan uint64   // after this node has stepped down, tells campaignWhenDeposed the term that it led
 
 	mu              sync.Mutex
-	base            layout.RegistryTime // the registry time when the fence was applied
+	base            layout.RegistryTime // the registry time when this leader became ready
 	since           time.Duration       // the value of Config.elapsed at that moment
 	known           knownLeader
-	failedTransfers map[raft.ServerID]uint64 // the index that each server must reach after a failed transfer; see Raft.transfer
+	failedTransfers map[raft.ServerID]uint64 // after a failed leadership transfer to a server, the index that it must apply before the next try
 }
 
-// knownLeader is the server that this node believes to be the leader. ctx is cancelled when that belief changes,
-// which cancels all calls to that server. A frozen leader therefore delays callers only until the next election,
-// not until their calls time out.
+// knownLeader is the server that this node believes to be the leader. ctx is cancelled when this node learns of
+// another leader or of none, which cancels all calls to the previous leader. A frozen leader therefore delays
+// callers only until the next election, not until their calls time out.
 type knownLeader struct {
 	server codec.Server // zero if no leader is known
 	ctx    context.Context
@@ -96,7 +99,7 @@ func (r *Raft) leadWhileElected() {
 	ticker := time.NewTicker(r.cfg.TickInterval)
 	defer ticker.Stop()
 	var retry <-chan time.Time // set while this node leads but is not ready
-	var again <-chan time.Time // set while expired rows remain, which each tick deletes some of
+	var again <-chan time.Time // set while expired metadata remains to be deleted; each tick deletes some of it
 	for {
 		if _, ready := r.leads(); !ready && r.raft.State() == raft.Leader {
 			retry = time.After(r.cfg.HeartbeatTimeout)
@@ -119,8 +122,8 @@ func (r *Raft) leadWhileElected() {
 	}
 }
 
-// spreadCommits tells all servers about each commit within Config.CommitTimeout. This matters on an idle cluster;
-// under load, the next entries carry the commit index.
+// spreadCommits tells all servers about each commit within Config.CommitTimeout. That matters only on an idle
+// cluster, because under load the next entries carry the commit index.
 func (r *Raft) spreadCommits() {
 	for index := uint64(0); r.fsm.applied.wait(r.ctx, index+1) == nil; {
 		index = r.fsm.applied.load()
@@ -187,8 +190,8 @@ func (r *Raft) learnLeader() {
 }
 
 // otherLeader returns the leader, or an error if the leader is unknown or is this node. The returned context is
-// for one call to the leader. It ends when the leader changes, or after callTimeout, which is extended on a slow
-// drive or a busy node.
+// for one call to the leader, and ends when the leader changes or the call times out. The timeout is callTimeout,
+// or longer if this node's drive is slow or the node is overloaded.
 func (r *Raft) otherLeader() (codec.Server, context.Context, context.CancelFunc, error) {
 	r.learnLeader()
 	r.lead.mu.Lock()

@@ -13,22 +13,22 @@ import (
 )
 
 // This file transfers leadership, at an operator's request or automatically. Leadership moves away from a node
-// that is low on free space, or whose disk is much slower than another voter's. Every write waits for the leader's
-// disk, but only for the faster half of the followers.
+// that is low on free space, or whose disk is much slower than another voter's. A slow disk matters most on the
+// leader: every write waits for the leader's disk, but a commit need not wait for the slowest followers.
 
 const (
 	// handOverPause is the minimum time between two automatic transfer attempts.
 	handOverPause = 10 * time.Second
 
 	// A leader is slow if, in slowChecks consecutive checks, its log appends take at least slowAppend and at least
-	// slowFactor times as long as another voter's. Leadership moves back only if the ratio of the two latencies
-	// changes by slowFactor squared.
+	// slowFactor times as long as another voter's. The same test applies to the new leader, so small changes in
+	// latency do not move leadership back.
 	slowAppend = 50 * time.Millisecond
 	slowFactor = 4
 	slowChecks = 3
 
-	// busyChecks replaces slowChecks if the other voter is slow too. Under a saturating load, the latencies of
-	// identical drives can differ by slowFactor for several seconds.
+	// busyChecks replaces slowChecks if the other voter's appends also take longer than slowAppend. Under a
+	// saturating load, the latencies of identical drives can differ by slowFactor for several seconds.
 	busyChecks = 60
 
 	// stuckTimeouts is how many election timeouts an append may take before the disk counts as stuck. A leader
@@ -62,8 +62,8 @@ type betterLeader struct {
 	slow int // the number of consecutive checks in which this node was slow
 }
 
-// choose returns the index of the voter that should lead instead of servers[self], and the reason. The index is -1
-// if leadership should stay.
+// choose returns the position in servers of the voter that should lead instead of servers[self], and the reason.
+// The position is -1 if leadership should stay.
 func (b *betterLeader) choose(servers []serverState, self int) (to int, why string) {
 	own := servers[self]
 	to = bestCandidate(servers, self)
@@ -80,9 +80,9 @@ func (b *betterLeader) choose(servers []serverState, self int) (to int, why stri
 	return to, fmt.Sprintf("log appends take %s here and %s on the new leader", own.latency, servers[to].latency)
 }
 
-// bestCandidate returns the index of the best new leader, or -1 if there is none. It considers the other voters
-// that have caught up and have enough free space. It prefers the lowest known append latency, and then the highest
-// applied index.
+// bestCandidate returns the position in servers of the best new leader, or -1 if there is none. It considers the
+// other voters that have caught up and have enough free space. It prefers the lowest known append latency, and
+// then the highest applied index.
 func bestCandidate(servers []serverState, self int) (to int) {
 	to = -1
 	for i, s := range servers {
@@ -141,8 +141,8 @@ func (r *Raft) HandOverTo(ctx context.Context, node layout.NodeID) error {
 	return nil
 }
 
-// chooseTransferTarget returns the index of the server that HandOverTo should transfer leadership to, or the
-// reason why that server cannot lead.
+// chooseTransferTarget returns the position in servers of the server that HandOverTo should transfer leadership
+// to. If the transfer is not possible, obstacle gives the reason.
 func chooseTransferTarget(servers []serverState, self int, node layout.NodeID) (to int, obstacle string) {
 	if node.IsZero() {
 		if to = bestCandidate(servers, self); to < 0 {
@@ -163,12 +163,12 @@ func chooseTransferTarget(servers []serverState, self int, node layout.NodeID) (
 	return to, obstacle
 }
 
-// transfer transfers leadership to a voter, which takes at most an election timeout.
+// transfer transfers leadership to a voter. Raft gives up on a transfer after one election timeout.
 //
-// Raft first brings the voter's log up to date, and accepts no commands while it does. If a second transfer starts
-// while the entries of a failed transfer are still in flight, Raft waits for them without a time limit. After a
-// failure, transfer therefore records the last log index in r.lead.failedTransfers, and the voter is skipped until
-// it has applied that index.
+// Raft first sends the voter any entries that it lacks, and accepts no commands while it does. Those entries may
+// still be in flight after a transfer has failed. A second transfer to the same voter would then wait for them
+// without a time limit. After a failure, transfer therefore records the last log index in r.lead.failedTransfers,
+// and the voter is not chosen again until it has applied that index.
 func (r *Raft) transfer(ctx context.Context, s serverState) error {
 	r.lead.transfers.Store(true)
 	defer r.lead.transfers.Store(false)
@@ -200,8 +200,9 @@ func (r *Raft) transferBlocked(id raft.ServerID, applied uint64) bool {
 	return false
 }
 
-// slowness returns the latency that this node reports to the leader. That is the latency of its log appends or, if
-// the process stalls repeatedly and for longer, the length of those stalls. Both delay writes in the same way.
+// slowness returns the latency that this node reports to the leader. That is normally the latency of its log
+// appends. If the process has stalled repeatedly (see adaptiveTimeout.slow) and the stalls were longer than an
+// append, it is the length of a stall, because a stall delays writes just as a slow append does.
 func (r *Raft) slowness() time.Duration { return max(r.latency.now(), r.adaptive.slow()) }
 
 // stuck reports whether the current log append has taken so long that the disk counts as stuck.

@@ -14,10 +14,11 @@ import (
 const (
 	// resyncEntries is the maximum number of entries kept for such a follower.
 	resyncEntries = 1 << 20
-	// After a transfer, the follower has catchUpFactor times the transfer's duration to fetch the entries.
+	// After a snapshot transfer, the longer log is kept for catchUpFactor times the transfer's duration, so that
+	// the follower can fetch the entries.
 	catchUpFactor = 2
-	// After that time, the log shrinks gradually, because appends wait while entries are removed. Each snapshot
-	// removes about shrinkFactor times Config.SnapshotEntries entries.
+	// After that time, the log shrinks gradually, because appends wait while entries are removed. Each new
+	// snapshot removes about shrinkFactor times Config.SnapshotEntries entries.
 	shrinkFactor = 4
 )
 
@@ -50,8 +51,9 @@ func (s *resyncs) active() bool {
 	return s.sending > 0 || time.Now().Before(s.until)
 }
 
-// trailingEntries returns how many entries the next snapshot should leave in the log, given the current setting.
-// If disk space is low, no extra entries are kept, even if a follower needs them.
+// trailingEntries returns how many entries the next snapshot should leave in the log. The parameter current is the
+// number that Raft is configured with now. If disk space is low, no extra entries are kept, even if a follower
+// needs them.
 func (r *Raft) trailingEntries(current uint64) uint64 {
 	usual := r.cfg.TrailingEntries
 	switch {

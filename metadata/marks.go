@@ -21,10 +21,10 @@ import (
 // stale copy, a registry directory that was rolled back (see stalecopy.go).
 //
 // The server had stored the entries and the term on disk before it reported them. Neither value can decrease,
-// because no leader removes committed entries and terms only grow. A server that later has less than its mark has
-// therefore lost data.
+// because no leader removes committed entries and terms only grow. A server whose log or term is later found to be
+// behind its mark has therefore lost data.
 type mark struct {
-	generation Generation // the latest known generation of the node
+	generation Generation // which of the node's successive copies of the registry the mark describes; the latest one known
 	index      uint64
 	term       uint64
 }
@@ -35,8 +35,8 @@ func (m *mark) code(c *codec.Coder) {
 	c.Uint(&m.term)
 }
 
-// marks holds this node's marks of other servers. They are saved in the file "marks", which is a single sector
-// (see disk.Sector):
+// marks holds this node's marks of other servers. They are saved in the file "marks", which consists of one
+// 512-byte sector (see disk.Sector):
 //
 //	offset  size  field
 //	0       4     magic "PSRN"
@@ -45,8 +45,8 @@ func (m *mark) code(c *codec.Coder) {
 //	21      1     number of marks
 //	22      36    each: node (16), generation (4), index (8), term (8)
 //
-// Numbers are little-endian. A missing or damaged file is treated as empty. The file may be out of date, because
-// an old mark is still a valid lower bound.
+// Numbers are little-endian. A missing or damaged file is treated as empty. It is harmless if the file is out of
+// date, because an old mark is still a valid lower bound.
 type marks struct {
 	cluster layout.ClusterID
 	path    string
@@ -173,7 +173,7 @@ func (m *marks) close() error {
 func (r *Raft) keepMarks() {
 	r.every(r.cfg.MarksInterval, func() {
 		voters, _ := r.otherVoters()
-		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.termRounds(v).join(r.ctx) }) // askTerm records the response as a mark
+		fanout.Each(voters, func(_ int, v codec.Server) { _, _ = r.termRounds(v).join(r.ctx) }) // each response is recorded as a mark by askTerm, in termrequests.go
 		r.saveMarks(voters)
 	})
 }
@@ -189,8 +189,8 @@ func (r *Raft) saveMarks(voters []codec.Server) {
 	}
 }
 
-// markOf returns the mark of a node. If the Raft configuration has a later generation of that node, the result
-// contains only that generation.
+// markOf returns the mark of a node. If the Raft configuration has a later generation of that node than the mark,
+// the mark describes a discarded copy. markOf then returns the later generation, with index and term 0.
 func (r *Raft) markOf(node layout.NodeID) mark {
 	m := r.marks.get(node)
 	for _, s := range r.latestServers() {

@@ -24,16 +24,18 @@ const (
 	MembersPromote MembersVerb = 1 // Node becomes a voter
 	MembersDemote  MembersVerb = 2 // Node becomes a non-voter and is not promoted automatically
 	MembersRemove  MembersVerb = 3 // Node is removed and may not rejoin
-	MembersReplace MembersVerb = 4 // Node is removed, and By or any member that has caught up becomes a voter
-	MembersUnwish  MembersVerb = 5 // the desired role of Node is cleared; a removed node may then rejoin
+	MembersReplace MembersVerb = 4 // Node is removed, and By becomes a voter; if By is zero, any member that has caught up does
+	// the desired role of Node is cleared, so the leader chooses its role again; a removed node may then rejoin
+	MembersUnwish MembersVerb = 5
 )
 
 func (v MembersVerb) String() string {
 	return [...]string{"none", "promote", "demote", "remove", "replace", "unwish"}[min(v, MembersUnwish)]
 }
 
-// MembersChange is an operator's request to change the membership. It is stored as the desired roles (type Wish)
-// of the affected nodes, and the leader then changes the Raft configuration to match.
+// MembersChange is an operator's request to change the membership. The registry stores it as a desired role (type
+// Wish) for each affected node: voter, non-voter or removed. The leader then changes the Raft configuration to
+// match.
 type MembersChange struct {
 	Verb MembersVerb
 	Node layout.NodeID
@@ -143,8 +145,10 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 }
 
 // rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
-// After other members have been demoted or removed, more members may have the role WishVote than there should be
-// voters. The surplus members then remain non-voters.
+//
+// The target number of voters depends on how many members may vote (see wantVoters), so it can fall when members
+// are demoted or removed. More members may then have the desired role WishVote than the target allows. The surplus
+// members remain non-voters, and their roles still count as met.
 func rolesSatisfied(members []RaftMember) bool {
 	mayVote, voters, chosen, waits := 0, 0, 0, false
 	for _, m := range members {
@@ -166,9 +170,9 @@ func rolesSatisfied(members []RaftMember) bool {
 	return voters%2 == 1 && (!waits || chosen >= wantVoters(mayVote))
 }
 
-// Bootstrap creates a new registry whose voters are generation 1 of the given nodes. One of those nodes calls it
-// on an empty directory. The others open empty directories and wait to be contacted. A repeated call with the same
-// voters has no effect.
+// Bootstrap creates a new registry whose voters are the given nodes, each with its first copy of the registry
+// (Generation 1). One of those nodes calls Bootstrap on an empty directory. The others open empty directories and
+// wait to be contacted. A repeated call with the same voters has no effect.
 func (r *Raft) Bootstrap(voters []layout.NodeID) error {
 	var c raft.Configuration
 	for _, v := range voters {
@@ -196,8 +200,10 @@ func (r *Raft) hasServers(nodes []layout.NodeID) bool {
 	return len(nodes) > 0
 }
 
-// AddMember adds a generation of a node as a non-voter, unless it is already a member. The new member receives a
-// copy of the registry, and the leader promotes it when a voter is needed. AddMember may be called on any node.
+// AddMember adds a node as a non-voter, unless it is already a member with the given generation. The generation
+// numbers the node's successive copies of the registry, and each generation is a separate Raft server. The new
+// member receives a copy of the registry, and the leader promotes it when a voter is needed. AddMember may be
+// called on any node.
 //
 // An earlier generation of the same node is removed first. If a later generation is a member, or the earlier one
 // is still running, AddMember returns ErrInvalid. If an operator has removed the node, it returns ErrRemoved.
@@ -242,8 +248,8 @@ func (r *Raft) changeMembers(ctx context.Context, q membersRequest) error {
 	}
 }
 
-// membersRequest is the body of a messageMembers. It holds a MembersChange or, if verb is 0, the arguments of
-// AddMember.
+// membersRequest is a request to the leader to change the membership. It holds a MembersChange or, if verb is 0,
+// the arguments of AddMember. Other nodes send it as the body of a messageMembers (see wire.go).
 type membersRequest struct {
 	id      layout.RequestID
 	verb    MembersVerb
@@ -372,8 +378,9 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	return err
 }
 
-// refusal returns err, or ErrMembersChanged if the membership version has changed in the meantime. The concurrent
-// change may be the cause of err.
+// refusal returns the error for a refused request that was based on the given membership version. That is err,
+// unless the version has changed in the meantime. The concurrent change may then be the cause of err, so refusal
+// returns ErrMembersChanged.
 func (r *Raft) refusal(err error, version uint64) error {
 	var now topology.DesiredRoles
 	readErr := r.view(func(rows pebble.Reader) (err error) {
@@ -400,10 +407,14 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 	}
 	defer done()
 	if r.space.now() == spaceNone {
-		return ErrFull // a kind of ErrUnavailable, because a previous attempt may have changed the configuration
+		// ErrFull wraps ErrUnavailable and so leaves the outcome open: a previous attempt may have added the
+		// member
+		return ErrFull
 	}
 	if r.cfg.Pledges.Own() != minVersion {
-		return errNotLeader // the minimum version rose after askNewcomer; this error makes the caller retry
+		// this leader's minimum version rose after askNewcomer required it of the node; this error makes the
+		// caller retry
+		return errNotLeader
 	}
 	servers := r.servers()
 	at := slices.IndexFunc(servers, func(other raft.Server) bool { return codec.NodeOf(other.ID) == s.Node })
@@ -411,8 +422,8 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 	case s.Node.IsZero() || s.Generation == 0:
 		return fmt.Errorf("%w: no node named", ErrInvalid)
 	case at >= 0 && codec.ServerOf(servers[at].ID) == s:
-		// Another entry would raise the membership version, so add the member again only if the existing entry may
-		// not be committed.
+		// The server is already in the latest configuration. Adding it again would needlessly raise the membership
+		// version, so do that only if the first addition is not known to be committed.
 		if committed, err := r.hasCommittedServer(s); committed || err != nil {
 			return err
 		}

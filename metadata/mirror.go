@@ -19,9 +19,10 @@ import (
 // Mirrors configures where the registry may keep a mirror. A mirror is a second copy of the Raft log, vote and
 // snapshots on another drive of the same node. RestoreMirror rebuilds the registry from it.
 //
-// While the registry has one voter, every acknowledged entry is also in the mirror. If the mirror cannot be
-// written, the registry continues on one drive, and later updates the mirror or creates another. With three or
-// more voters the mirror is removed, because other nodes have the same entries. See DESIGN.md, "The mirror".
+// While the registry has one voter, an entry is acknowledged only when it is also in the mirror. If the mirror
+// cannot be written, the registry continues on one drive, and later updates the mirror or creates another. With
+// three or more voters the mirror is removed, because other nodes have the same entries. See DESIGN.md, "The
+// mirror".
 type Mirrors struct {
 	// Dirs returns one candidate directory on each other available drive, best first.
 	Dirs func() []string
@@ -31,7 +32,8 @@ type Mirrors struct {
 	// using the mirror.
 	Begun func(dir string, drop func(error)) error
 
-	// Stalled, if set, is called when a write stops waiting for the mirror in dir. It must not block.
+	// Stalled, if set, is called when the mirror in dir is so slow that a write to the registry stops waiting for
+	// it. Stalled must not block.
 	Stalled func(dir string, err error)
 }
 
@@ -54,7 +56,7 @@ type mirror struct {
 	journal   *journal.Journal
 	snapshots *snapshot.Store
 	end       func()      // stops mirroring, and returns when no write is in progress
-	verify    atomic.Bool // VerifyMirror was called
+	verify    atomic.Bool // VerifyMirror has requested a check of the mirror's contents
 }
 
 // openMirror opens the mirror in dir. If create is set and dir has no mirror, it creates an empty one.
@@ -72,7 +74,7 @@ func (r *Raft) openMirror(dir string, create bool) (m *mirror, err error) {
 	if m.snapshots, err = snapshot.OpenStore(cfg.snapshots()); err != nil {
 		return nil, err
 	}
-	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // write errors are also returned to the writer, which handles them
+	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // Fail has nothing to do, because each write also returns its error to the caller
 	m.journal, err = journal.Open(files)
 	return m, err
 }
@@ -114,8 +116,9 @@ func (r *Raft) isMirror(dir string) bool {
 	return err == nil
 }
 
-// learnFromMirrors runs before Raft starts. It copies into the registry any entries and vote that only a mirror
-// has, as after a crash between the two writes. It then resumes the first mirror that can catch up from the log.
+// learnFromMirrors runs before Raft starts. A crash between the write to a mirror and the write to the registry
+// can leave entries or a vote that only the mirror has. learnFromMirrors copies those into the registry. It then
+// puts the first mirror into use that can be brought up to date from the registry's log.
 func (r *Raft) learnFromMirrors() error {
 	for _, dir := range r.mirrorDirs() {
 		if !r.isMirror(dir) {
@@ -166,8 +169,11 @@ func (r *Raft) beginMirror(m *mirror) error {
 }
 
 // mirrorTimeout returns how long a write waits for the mirror before it continues on one drive. idle is the time
-// since the mirror was last written. A single node has no other copy, so it waits long enough for a sleeping drive
-// to spin up, but less than driveTimeout. A drive that was written in the last minute cannot be asleep.
+// since the mirror was last written.
+//
+// After more than a minute, the mirror's drive may be asleep. In a single-node cluster the mirror is the only
+// other copy, so the write then waits long enough for the drive to spin up. That wait is still shorter than
+// driveTimeout, which limits the whole write.
 func (r *Raft) mirrorTimeout(idle time.Duration) time.Duration {
 	if idle > time.Minute && r.isOnlyServer() {
 		return max((maxStretch-2)*r.cfg.Timeout, DefaultTimeout)
@@ -183,8 +189,8 @@ func (r *Raft) setMirror(m *mirror, fault error) {
 	r.mirroring.now, r.mirroring.fault = m, fault
 }
 
-// loseMirror records that m has failed, if it is the current mirror. It must not block, because a write to the log
-// may be waiting for it.
+// loseMirror records that m has failed, if m is the current mirror. loseMirror must not block, because it may be
+// called during a write to the log.
 func (r *Raft) loseMirror(m *mirror, err error) {
 	r.mirroring.mu.Lock()
 	defer r.mirroring.mu.Unlock()
@@ -306,7 +312,8 @@ func (r *Raft) makeMirror(dirs []string) error {
 
 func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
-	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) { // the mirror is damaged, or belongs to a previous registry
+	// the error is not caused by the drive or a lock, so the mirror is damaged or belongs to a previous registry
+	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) {
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
 			return err
@@ -320,7 +327,9 @@ func (r *Raft) mirrorTo(dir string) error {
 		r.closeOrAbandon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
-	for range 3 { // retry, because the log may be compacted again while the snapshot is copied
+	// a mirror that is behind the start of the log (ErrGap) needs a snapshot first, and the log may be compacted
+	// again meanwhile
+	for range 3 {
 		if err = r.beginMirror(m); !errors.Is(err, journal.ErrGap) {
 			break
 		}
@@ -334,8 +343,8 @@ func (r *Raft) mirrorTo(dir string) error {
 	return err
 }
 
-// upgradeMirror converts the mirror's log to the segment format, once the cluster version rules out a downgrade to
-// a release that cannot read it.
+// upgradeMirror converts the mirror's log to the newer format, which consists of segment files. It waits for
+// cluster version 8, because until then the node may be downgraded to a release that cannot read that format.
 func (r *Raft) upgradeMirror(m *mirror) error {
 	if !r.Knows(Version8) {
 		return nil

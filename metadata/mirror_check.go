@@ -39,8 +39,9 @@ func (r *Raft) CloseMirror(dir string) {
 // PlaceMirror makes the registry check now whether it needs to create a mirror. Call it when a drive is opened.
 func (r *Raft) PlaceMirror() { r.wakeMirrorWorker() }
 
-// RemoveStaleMirror deletes the mirror in dir, on a drive that is no longer used, so that a recovery cannot
-// mistake it for the current mirror. It does nothing unless a working mirror exists in another directory.
+// RemoveStaleMirror deletes the mirror in dir. Call it for a drive that is no longer used, so that a recovery
+// cannot mistake that mirror for the current one. It does nothing unless a working mirror exists in another
+// directory.
 func (r *Raft) RemoveStaleMirror(dir string) error {
 	if current, _ := r.mirrored(); current == "" || current == dir {
 		return nil

@@ -24,7 +24,8 @@ type MirrorInfo struct {
 	Written    time.Time // the time of the last write, by the node's wall clock
 }
 
-// LookAtMirror returns the owner and the log position of the mirror in dir. It modifies nothing.
+// LookAtMirror returns the cluster and node that the mirror in dir belongs to, and how far its log reaches. It
+// modifies nothing.
 func LookAtMirror(dir string) (MirrorInfo, error) {
 	fs := Config{}.withDefaults().fs
 	seen, err := journal.ReadSummary(fs, dir)
@@ -39,12 +40,12 @@ func LookAtMirror(dir string) (MirrorInfo, error) {
 	return MirrorInfo{of.Cluster, of.Server.Node, of.Server.Generation, seen.Term, seen.Last, info.ModTime()}, nil
 }
 
-// RestoreMirror rebuilds the registry in cfg.Dir from the mirror in dir. cfg.Dir must be absent or empty, and
-// neither directory may be in use. The mirror is not modified. The registry is durable on return, except that the
-// caller must sync the parent directory of cfg.Dir.
+// RestoreMirror rebuilds the registry in cfg.Dir from the mirror in dir, after the drive with the original
+// registry was lost. cfg.Dir must be absent or empty, and neither directory may be in use. The mirror is not
+// modified. The registry is durable on return, except that the caller must sync the parent directory of cfg.Dir.
 //
-// The restored registry is the same server of the same cluster, but starts with a much higher term than the lost
-// registry had. If the lost drive returns, the terms show that its registry is the older one.
+// The restored registry is the same Raft server of the same cluster, but starts with a much higher term than the
+// original had. If the lost drive returns, its lower term shows that the registry on it is the older one.
 func RestoreMirror(ctx context.Context, dir string, cfg Config) (report SurvivorReport, err error) {
 	cfg = cfg.withDefaults()
 	cfg.Mirrors = Mirrors{} // do not write to any mirror during the restore
@@ -67,9 +68,10 @@ func RestoreMirror(ctx context.Context, dir string, cfg Config) (report Survivor
 		return report, err
 	}
 	if s.r.fsm.machine.Position().Index > s.r.journal.Log.Last() {
-		// A snapshot's rows may include entries beyond the snapshot's index, and the mirror's log lacks those
-		// entries. Raft would assign their indexes to new entries, which would be skipped as already applied. A
-		// new snapshot at the rows' index prevents that.
+		// The state machine's data in a snapshot may include entries beyond the index that Raft recorded for that
+		// snapshot. Here the restored data includes entries that the mirror's log lacks. Raft would assign their
+		// indexes to new entries, and the state machine would skip those as already applied. To prevent that, take
+		// a new snapshot at the state machine's applied index, so that Raft continues after it.
 		err = s.r.snapshotRows()
 	}
 	return s.Report(), errors.Join(err, s.Close())

@@ -43,8 +43,8 @@ func (r *Raft) pause(ctx context.Context, last error) error {
 }
 
 // propose commits a command through the current leader and returns its result. If the outcome is unknown, it
-// proposes the command again. That is safe, because each command has a unique ID and the state machine applies it
-// only once.
+// proposes the command again. That is safe, because each command either is idempotent or carries an ID by which
+// the state machine recognizes a duplicate.
 func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 	p, err := catalog.EncodeCommand(cmd)
 	if err == nil {
@@ -73,8 +73,8 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 		if last == nil || !expired {
 			last = out.err // prefer an earlier, more informative error to a plain timeout
 		}
-		// ErrEnqueueTimeout means that the log is still writing an earlier entry. That is a wait for the drive, so
-		// the drive's timeout applies.
+		// ErrEnqueueTimeout means that the log is still writing an earlier entry. The command is then waiting for
+		// the drive, so it gets driveTimeout, which on a single node allows a sleeping drive to spin up.
 		timeout := r.stretch(r.cfg.Timeout, commitAppends)
 		if errors.Is(out.err, raft.ErrEnqueueTimeout) {
 			timeout = r.driveTimeout()
@@ -91,8 +91,11 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 }
 
 // flushToLog runs on the leader. It appends a batch of commands as one log entry, and sends each command its
-// outcome. If only this node's drive has the entry (ErrOneCopy), only the commands that an operator needs to
-// repair the cluster succeed; see secondcopy.go.
+// outcome.
+//
+// In a cluster with one voter and other members, flushToLog also waits until a second server has stored the entry
+// (see secondcopy.go). If none does, the commands fail with ErrOneCopy although they were applied. Commands that
+// an operator needs to repair the cluster succeed even then.
 func (r *Raft) flushToLog(commands []*waiting) {
 	if _, ok := r.leads(); !ok {
 		answerAll(commands, errNotLeader)
@@ -118,8 +121,9 @@ func (r *Raft) flushToLog(commands []*waiting) {
 	}
 }
 
-// proposeBatch appends p as one log entry and returns the results of its commands. It does not check the cluster
-// version, free space or second copy, so ordinary commands must go through flushToLog.
+// proposeBatch appends p as one log entry and returns the results of its commands. It checks neither the cluster
+// version nor the free space, and does not wait for a second server. Ordinary commands must therefore go through
+// flushToLog.
 func (r *Raft) proposeBatch(p txn.CommandBatch) ([]txn.Result, error) {
 	var future raft.ApplyFuture
 	apply := func() raft.Future {
@@ -138,8 +142,10 @@ func (r *Raft) proposeBatch(p txn.CommandBatch) ([]txn.Result, error) {
 
 // refuseNewer fails the commands that need a higher cluster version than the current one, and returns the others.
 // This is the last check that keeps such a command out of the log, where members with an older release could not
-// decode it. The sender either did not check the version, or has applied a version increase that this node has
-// not; in that case its retry succeeds.
+// decode it.
+//
+// Such a command arrives if its sender did not check the version. It also arrives if the sender has applied a
+// version increase that this node has not applied yet. In the second case, the sender's retry succeeds.
 func (r *Raft) refuseNewer(commands []*waiting) []*waiting {
 	version := r.Version()
 	return slices.DeleteFunc(commands, func(w *waiting) bool {

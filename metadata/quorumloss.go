@@ -25,9 +25,12 @@ import (
 // ErrQuorum reports that a majority of the voters is available, so the registry needs no recovery.
 var ErrQuorum = errors.New("the registry still has a quorum")
 
-// Survivor is a copy of a registry whose cluster has lost its quorum. It is opened without Raft, so it neither
-// votes nor accepts commands. Recover creates the registry of a new cluster from it, and leaves the copy's
+// Survivor is one node's copy of a registry whose cluster has lost its quorum. It is opened without Raft, so it
+// neither votes nor accepts commands. Recover creates the registry of a new cluster from it, and leaves the copy's
 // contents unchanged.
+//
+// The copy consists of rows, which are the state machine's key-value pairs, and of the log entries that have not
+// been applied to them yet.
 type Survivor struct {
 	r       *Raft
 	servers []raft.Server // the latest configuration in the log, committed or not
@@ -35,8 +38,8 @@ type Survivor struct {
 
 	rows    func(io.Writer) error                   // writes the state machine's rows in the backup format
 	rest    func(visit func(*raft.Log) error) error // visits the log entries that the rows do not include
-	salvage *salvage                                // nil unless Salvage opened the copy
-	damaged bool                                    // the node cannot vote with this copy
+	salvage *salvage                                // nil unless the copy was opened by Salvage, which accepts damaged files
+	damaged bool                                    // the node cannot start from this copy, and so cannot vote
 }
 
 // SurvivorReport describes the contents of a copy. The other voters may have acknowledged later entries, which the
@@ -48,12 +51,12 @@ type SurvivorReport struct {
 	Committed  uint64              // the last log entry known to be committed
 	Last       uint64              // the last log entry; entries after Committed may never have been acknowledged
 	LastTerm   uint64              // the term of entry Last
-	Time       layout.RegistryTime // the registry time of entry Committed
+	Time       layout.RegistryTime // the registry time (the clock that log entries carry) of the entry Committed
 	Written    time.Time           // when the log was last changed, by the node's wall clock
 	Members    []RaftMember
 
 	// Only Salvage sets the following fields.
-	Source   string   // where the rows come from
+	Source   string   // the database, snapshot, archive or backup that the rows come from
 	Damage   []string // what could not be read
 	Stored   uint64   // the last entry known to have been stored; those after Last are lost
 	Complete bool     // the copy provably has every entry that the node stored
@@ -106,8 +109,8 @@ func onlyVoter(servers []raft.Server, self codec.Server) bool {
 // Report describes the contents of the copy.
 func (s *Survivor) Report() SurvivorReport { return s.report }
 
-// fillReport fills in the report from the position and Raft configuration of the rows, and from the log entries
-// after them.
+// fillReport fills in s.report. rows is the position of the last log entry that the rows include, and c is the
+// Raft configuration at that entry. The log entries after it supply the rest.
 func (s *Survivor) fillReport(rows txn.Position, c raft.Configuration) error {
 	cfg := s.r.cfg
 	s.report = SurvivorReport{
@@ -149,8 +152,9 @@ func (s *Survivor) replay(index uint64, visit func(*raft.Log) error) error {
 }
 
 // AskOthers contacts every other member in the copy's configuration, and returns the error for each member that
-// did not respond. It also returns ErrQuorum if the voters that responded, together with this node, form a
-// majority. A member that has since replaced its copy with a new generation counts as not responding.
+// did not respond. It also returns ErrQuorum if the voters that responded form a majority. This node counts
+// towards that majority if it is a voter and its copy is not damaged. A member that has since discarded its copy
+// and started with a new one (a new Generation) counts as not responding.
 func (s *Survivor) AskOthers(ctx context.Context) (silent map[layout.NodeID]error, err error) {
 	errs := fanout.Map(s.servers, func(peer raft.Server) (err error) {
 		if server := codec.ServerOf(peer.ID); server != s.r.self {
@@ -209,14 +213,14 @@ func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader
 	return err
 }
 
-// applyRest applies the log entries that the copy's rows do not include to the database to.
+// applyRest takes the log entries that the copy's rows do not include, and applies them to the given database.
 func (s *Survivor) applyRest(cfg Config, to *snapshot.State) error {
 	var failure error
 	f, err := openFSM(s.r.ctx, to, cfg.Cluster, func(err error) { failure = err })
 	if err != nil {
 		return err
 	}
-	f.digests.stop() // there are no other members to compare digests with
+	f.digests.stop() // skip the hashes that members normally compare (see digest.go), because there are no other members
 	return s.rest(func(l *raft.Log) error {
 		if l.Type == raft.LogCommand || l.Type == raft.LogConfiguration {
 			f.Apply(l)

@@ -29,7 +29,8 @@ import (
 // write that fails in this way may still take effect.
 //
 // In this package, the rows are the key-value pairs of the state machine, and the journal is the Raft log together
-// with the term and vote.
+// with the term and vote. A read index is the commit index that a linearizable read waits for. Registry time is a
+// monotonic cluster-wide clock that the leader records in the log.
 type Raft struct {
 	*catalog.Catalog // commands and queries: buckets, objects, users, placement
 
@@ -63,7 +64,7 @@ type Raft struct {
 	admission  admission
 	callNumber atomic.Uint64
 	futures    futures
-	synced     atomic.Int64 // 1 + cfg.elapsed at the start of the latest completed sync, or 0; see noteSync
+	synced     atomic.Int64 // when the latest successful wait for a read index began, as cfg.elapsed plus 1; 0 if there was none
 
 	ctx     context.Context // ends when Close begins or the registry fails
 	cancel  context.CancelCauseFunc
@@ -225,7 +226,7 @@ func (r *Raft) raftConfig() *raft.Config {
 	c.HeartbeatTimeout = r.libraryTimeout(r.cfg.HeartbeatTimeout)
 	c.ElectionTimeout = c.HeartbeatTimeout
 	c.LeaderLeaseTimeout = c.HeartbeatTimeout
-	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond) // only paces retries and catch-up; spreadCommits announces commits sooner
+	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond) // the library uses this only to pace its retries and catch-up; spreadCommits announces commits sooner
 	c.MaxAppendEntries = link.MaxEntries
 	c.SnapshotThreshold = r.cfg.SnapshotEntries
 	c.SnapshotInterval = r.cfg.SnapshotInterval
@@ -239,9 +240,10 @@ func (r *Raft) raftConfig() *raft.Config {
 
 // work starts the background goroutines, which run until Close.
 func (r *Raft) work() {
-	// A single server keeps only one batch in flight. Elsewhere, a second batch is written while the first waits
-	// for the network. On a single server, it would only wait for the log, and later commands would have to wait
-	// for one more append.
+	// In a single-node cluster, r.local keeps only one batch in flight. With several nodes, a second batch is
+	// useful, because it can be written while the first waits for the network. On a single node, the second batch
+	// would only wait for the log. Commands that arrive meanwhile could not join it, and would have to wait for
+	// one more append.
 	r.local = newBatcher(r.ctx, &r.workers, r.isOnlyServer, &r.latency, r.flushToLog)
 	r.remote = newBatcher(r.ctx, &r.workers, func() bool { return false }, &r.latency, r.flushToLeader)
 	r.confirms = newRounds(r.ctx, &r.workers, r.confirmReadIndex)
@@ -267,8 +269,9 @@ func (r *Raft) work() {
 	r.workers.Go(r.replaceDamagedSnapshots)
 }
 
-// witnessRows applies again the entries whose changes to the rows were lost in a crash. From then on, it records
-// each applied index in the journal's witness file, which is used to detect diverged metadata and lost entries.
+// witnessRows applies again the entries whose changes to the rows were lost in a crash. It then arranges that each
+// new applied index is recorded in the witness file, a small file next to the log. That record reveals if an
+// applied entry later disappears from the log, or is overwritten by a leader with diverged metadata.
 func (r *Raft) witnessRows() error {
 	if err := r.fsm.catchUp(r.journal.Log); err != nil {
 		return err
@@ -285,9 +288,10 @@ func (r *Raft) witnessRows() error {
 // Run blocks until ctx ends or the registry is closed, and then returns nil. If the registry goes out of service
 // first, Run returns the reason:
 //
-//   - ErrDamaged or ErrEarlierCopy: replace the copy with an empty one of the next generation.
-//   - ErrDiskFault: see Renew.
-//   - ErrOtherHistory: an operator must decide which metadata to keep.
+//   - ErrDamaged, or ErrEarlierCopy if the directory was rolled back: replace the copy with an empty one that has
+//     the next Generation.
+//   - ErrDiskFault: a disk operation failed; see Renew.
+//   - ErrOtherHistory: the metadata has diverged, and an operator must decide which side to keep.
 //   - ErrNewer: the node needs a newer release.
 func (r *Raft) Run(ctx context.Context) error {
 	select {
@@ -320,7 +324,7 @@ func (r *Raft) leaveWhenFailed() {
 	}
 }
 
-// closeListeners ends all subscriptions to changes when the registry closes or fails.
+// closeListeners ends all subscriptions to object changes when the registry closes or fails.
 func (r *Raft) closeListeners() {
 	<-r.ctx.Done()
 	r.fsm.hub.Close()
@@ -344,7 +348,9 @@ func (r *Raft) Close() error { return r.close() }
 
 func (r *Raft) shutdown() error {
 	if r.hasStarted() {
-		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds()))) // record the idle time, because it counts towards compliance retention periods
+		// an idle single node stops recording registry time; record it now, because object lock retention is
+		// measured in it
+		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds())))
 	}
 	r.cancel(errClosed)
 	r.workers.Wait()
@@ -373,7 +379,9 @@ func (r *Raft) shutdown() error {
 		errs = append(errs, r.state.Close())
 	}
 	if r.space != nil {
-		r.space.releaseSpares() // keep the ballast file (reserved disk space) for the next start, unless the registry has failed
+		// close the reserve file descriptors; the file that reserves disk space (the ballast) stays unless the
+		// registry has failed
+		r.space.releaseSpares()
 		if r.failure() != nil {
 			r.space.releaseBallast()
 		}
@@ -403,8 +411,8 @@ func (r *Raft) endRaft() error {
 	}
 }
 
-// Now returns the registry time of the last applied entry. Registry time is a monotonic cluster-wide clock that
-// the leader records in the log. Every current or future leader has reached this time, so an upload attempt that
-// starts with it is never ahead of the registry. The value may lag by TickInterval, and by more on a node that is
-// partitioned or Idle; see AttemptTime and RunningTime.
+// Now returns the registry time of the last applied entry. No current or future leader has an earlier registry
+// time, so an upload attempt that takes this value as its start time never appears to start in the future. The
+// value may lag by Config.TickInterval. It lags by more on a node that is partitioned, or that has stopped writing
+// because it is Idle; see AttemptTime and RunningTime.
 func (r *Raft) Now() layout.RegistryTime { return layout.RegistryTime(r.fsm.time.Load()) }

@@ -30,8 +30,8 @@ func (r replica) Propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 func (r replica) Freeable(ctx context.Context) error { return r.freeable(ctx) }
 func (r replica) InService() error                   { return r.inService() }
 
-// AwaitCopy waits until a second server has stored the log up to index. A follower need not wait, because it
-// received its entries from the leader.
+// AwaitCopy waits until a second server has stored the log up to index. A follower need not wait: it received its
+// entries from the leader, so two servers already have them.
 func (r replica) AwaitCopy(ctx context.Context, index uint64) error {
 	if !r.Leads() {
 		return nil
@@ -82,10 +82,10 @@ func (r *Raft) inService() error {
 // revoked permission therefore stops working on every node within this time.
 const RightsAge = time.Second
 
-// noteSync records that the rows include every change that was acknowledged before began, a value of
-// Config.elapsed.
+// noteSync records that the rows include every change that was acknowledged before the time began, as measured by
+// Config.elapsed. Recent uses that time to decide whether the rows are within RightsAge.
 func (r *Raft) noteSync(began time.Duration) {
-	for at := int64(began) + 1; ; { // add 1, because 0 means that there was no sync yet
+	for at := int64(began) + 1; ; { // add 1, because 0 means that no time has been recorded yet
 		last := r.synced.Load()
 		if last >= at || r.synced.CompareAndSwap(last, at) {
 			return

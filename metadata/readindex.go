@@ -13,10 +13,10 @@ import (
 
 var errNoQuorum = errors.New("no majority of voters confirmed the term")
 
-// sync makes the next read linearizable. It obtains a read index and waits until this node's rows (the state
-// machine's key-value pairs) have reached it. The rows then include every change that any node acknowledged before
-// the call. A missing row proves that something does not exist only after a sync. See DESIGN.md, "The path of a
-// read".
+// sync makes the next read linearizable. It obtains a read index, which is the commit index of a confirmed leader,
+// and waits until this node has applied the log up to that index. The node's rows (the state machine's key-value
+// pairs) then include every change that any node acknowledged before the call. Without a sync, a missing row does
+// not prove that something does not exist. See DESIGN.md, "The path of a read".
 func (r *Raft) sync(ctx context.Context) error {
 	began := time.Now()
 	defer r.observe("read", began)
@@ -73,10 +73,12 @@ func (r *Raft) readIndex(ctx context.Context) (uint64, error) {
 // voter.
 //
 // The node checks that it leads the same term before and after it reads the index and the configuration, so both
-// belong to that term. No later term can have a leader yet. That leader would need a majority of this
-// configuration, or of the previous or next one. Each of those majorities includes this node, which stores a new
-// term before it votes in it. This also holds while a second voter is being added, because a majority of two needs
-// both. A third voter is added only after the second appears in the configuration that is read here.
+// belong to that term.
+//
+// No later term can have a leader yet. That leader would need the votes of a majority of this configuration, or of
+// the previous or next one. Raft changes one voter at a time, so those configurations have at most two voters, and
+// a majority of two needs both. Every such majority therefore includes this node. This node stores a new term
+// before it votes in that term, so the check of the term would have failed.
 //
 // The result is the commit index, not the applied index, because a non-voter may already have applied a committed
 // entry and shown it to a client.
@@ -93,9 +95,9 @@ func (r *Raft) readIndexAlone() (index uint64, ok bool) {
 	return index, ok && after == term
 }
 
-// confirmReadIndex obtains one read index on the leader; concurrent reads share a call (see rounds). It first
+// confirmReadIndex obtains one read index on the leader; concurrent reads share a call (see rounds.go). It first
 // notes the commit index, and then confirms with a majority of voters that no later term has begun. A voter stores
-// a new term before it votes in it, so no other leader can have committed anything before the call. The index
+// a new term before it votes in that term, so no later leader can have been elected before the call. The index
 // therefore covers every write that was acknowledged before the call. That remains true if the process pauses
 // between any two steps.
 func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
@@ -104,9 +106,10 @@ func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 		return 0, errNotLeader
 	}
 	index := r.raft.CommitIndex()
-	// The applied index always reaches this index, although Raft's no-op and barrier entries never reach the state
-	// machine. This package writes no barriers, and the no-op that begins a term is followed by an empty batch
-	// (see leadership.readyTerm).
+	// A read waits until the state machine has applied this index. Raft's no-op and barrier entries never reach
+	// the state machine, so the wait could hang if the last committed entry were one of those. It never is: this
+	// package writes no barriers, and a leader is ready only after it has committed an empty batch that follows
+	// its no-op (see leadership.readyTerm).
 	voters, self := r.otherVoters()
 	if !self {
 		return 0, errNotLeader
@@ -118,9 +121,9 @@ func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 // spareDelay is how long confirmTerm waits for the first voters that it asked, before it also asks the others.
 const spareDelay = 10 * time.Millisecond
 
-// confirmTerm returns nil once need voters have confirmed that they are in the given term. It first asks only need
-// voters, those that responded most recently. It asks the others if one of those fails to confirm, or after
-// spareDelay.
+// confirmTerm returns nil once enough voters have confirmed that they are in the given term. The parameter need is
+// the required number. confirmTerm first asks only that many voters, choosing those that responded most recently.
+// It asks the remaining voters as soon as one fails to confirm, or after spareDelay.
 func (r *Raft) confirmTerm(ctx context.Context, term uint64, voters []codec.Server, need int) error {
 	if need == 0 {
 		return nil

@@ -11,18 +11,22 @@ const (
 	// maxRounds is how many rounds may be in flight.
 	maxRounds = 8
 
-	// slowRound is the threshold for overlapping: rounds overlap if no recent round was faster than this.
+	// slowRound decides whether rounds overlap. If every recent round took at least this long, a new round starts
+	// before the previous one has ended.
 	slowRound = 4 * time.Millisecond
 
-	// lateRound is the longest that one round can delay the next, for example after a lost packet.
+	// lateRound is how long a round may be in flight before the next one starts anyway, for example after a lost
+	// packet.
 	lateRound = 50 * time.Millisecond
 )
 
-// rounds lets concurrent callers share one request, such as a request for a read index. One call of ask is a
-// round. A caller always joins the next round, never one that is in progress. The result that it gets was
-// therefore requested after it called join, which linearizable reads require.
+// rounds lets concurrent callers share one request to another node, such as a request for the leader's commit
+// index. The function ask makes the request, and one call of ask is a round. A caller always joins the next round,
+// never one that is in progress. The result that it gets was therefore requested after it called join, which
+// linearizable reads require.
 //
-// Fast rounds run one at a time, so that many callers share each. Slow rounds overlap, and may end in any order.
+// Fast rounds run one at a time, so that many callers share each. Slow rounds overlap, so that callers need not
+// wait for the previous round, and they may end in any order.
 type rounds[T any] struct {
 	ctx  context.Context //nolint:containedctx // limits the lifetime of the goroutines, not of one call
 	ask  func(ctx context.Context) (T, error)
@@ -65,7 +69,7 @@ func (r *rounds[T]) run() {
 	}
 }
 
-// overlap starts the rounds that are due while run is busy.
+// overlap starts additional rounds, whenever the timer r.due fires while other rounds are in flight.
 func (r *rounds[T]) overlap(wg *sync.WaitGroup) {
 	slots := make(chan struct{}, maxRounds-1)
 	for {
@@ -122,8 +126,9 @@ func (r *rounds[T]) schedule() {
 	}
 }
 
-// spacing returns the time between the starts of overlapping rounds. It is based on the fastest recent round,
-// because network latency slows every round, whereas a busy CPU slows only some. The caller holds r.mu.
+// spacing returns the time between the starts of overlapping rounds. Overlapping helps against network latency,
+// but not against a busy CPU. Network latency slows every round, whereas a busy CPU slows only some, so the
+// spacing is based on the fastest recent round. The caller holds r.mu.
 func (r *rounds[T]) spacing() time.Duration {
 	recent := r.took[:min(r.ended, uint64(len(r.took)))]
 	if len(recent) == 0 || slices.Min(recent) < slowRound {

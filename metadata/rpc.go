@@ -77,8 +77,8 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Reject requests of other terms. A request of an earlier term may have been delayed for any length of time,
-	// and its sender has since retried with another leader.
+	// Reject the request unless this node leads the sender's term. A request of an earlier term may have been
+	// delayed for any length of time, and its sender has since retried or given up.
 	if term, ok := r.leads(); !ok || q.term != term {
 		return r.reply(q, response{status: statusNotLeader})
 	}
@@ -87,7 +87,8 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	}
 	commands := make([]catalog.Proposal, len(q.commands))
 	for i, cmd := range q.commands {
-		// A command that cannot be decoded must not reach the log, because it would stop every copy.
+		// A command that cannot be decoded must not reach the log, because it would take every node's registry out
+		// of service.
 		_, needs, err := catalog.DecodeCommand(cmd)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -120,8 +121,9 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 }
 
 // HandleTerm handles a Peers.Term call from another node. It responds to a term request with this node's current
-// term, which Raft stores before it casts any vote in that term. Peers.Term also carries several other kinds of
-// request; see messageKind in wire.go. If the request is invalid, the error wraps ErrInvalid.
+// term, applied index, free space and write latency. The leader uses the term to confirm reads, and relies on Raft
+// storing a term before it votes in that term. Peers.Term also carries several other kinds of request; see
+// messageKind in wire.go. If the request is invalid, the error wraps ErrInvalid.
 func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach, messageLogEnd)
 	if err != nil {
@@ -137,7 +139,9 @@ func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	case q.kind == messageLogEnd:
 		return r.reply(q, r.answerLogEnd())
 	case !r.admission.granted():
-		return r.reply(q, response{status: statusNotLeader}) // until the check in stalecopy.go has passed, the stored term may be stale
+		// this server has not yet checked that its directory was not rolled back (see stalecopy.go), so its term
+		// may be too low
+		return r.reply(q, response{status: statusNotLeader})
 	case q.kind == messageReach:
 		return r.reply(q, r.answerReach(ctx, q))
 	}

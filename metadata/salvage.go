@@ -30,10 +30,14 @@ type SalvageSources struct {
 	Mirrors    []string
 }
 
-// Salvage is like OpenSurvivor, but accepts a copy that is damaged or whose files were copied while the node was
-// running. It looks for intact rows (the state machine's key-value pairs) in the live database, the snapshots, the
-// archive (see archive.go) and the backups. It chooses the source that reaches the highest index once the
-// surviving log entries are applied to it.
+// Salvage opens a node's copy of the registry for recovery, without starting Raft. Unlike OpenSurvivor, it accepts
+// a copy that is damaged, or whose files were copied while the node was running.
+//
+// It looks for intact rows (the state machine's key-value pairs) in the live database, the snapshots, the backups
+// and the archive. The archive is a single file with a backup of the rows and the log entries after it (see
+// archive.go). Salvage also takes log entries and snapshots from mirrors, which are copies on other local drives.
+// It chooses the source of rows that reaches the highest log index once the surviving log entries are applied to
+// it.
 //
 // Salvage modifies no files. If no source is intact, the error wraps ErrDamaged. See DESIGN.md, "Salvage".
 func Salvage(ctx context.Context, cfg Config, sources SalvageSources) (_ *Survivor, err error) {
@@ -76,21 +80,21 @@ type salvage struct {
 	log     *journal.Remains
 	archive *archiveFile // nil if there is no usable archive
 	bases   []*base
-	claim   uint64 // the highest index that the copy's rows, snapshots or archive mention
-	flushed uint64 // the highest index of the copy's readable rows and snapshots
+	claim   uint64 // the highest log index that the copy's rows, snapshots or archive show to have existed
+	flushed uint64 // the highest log index that the copy's readable rows or snapshots include
 	damage  []string
 }
 
 // base is a set of rows from which the registry can be rebuilt.
 type base struct {
 	name        string
-	index, term uint64                // the last entry that the rows include; term may be 0 until use has read them
+	index, term uint64                // the last entry that the rows include; term may be 0 until the method use has read the rows
 	reach       uint64                // the index reached by applying the surviving entries to the rows
 	write       func(io.Writer) error // writes the rows in the backup format
 }
 
-// note records err as damage in the named source. If err is not caused by the data, such as a permission error,
-// note returns it instead.
+// note records err as damage in the named source. If the error is not caused by the data, as with a permission
+// error, note returns it instead.
 func (v *salvage) note(name string, err error) error {
 	if disk.IsRefusal(err) {
 		return err
@@ -290,15 +294,16 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	r.DerivedProblems = report.DerivedProblems
 	r.Complete = r.Last == r.Stored && v.endProven()
 	// A clean stop flushes the rows, so rows that are behind the log mean that the node was not stopped cleanly.
-	// On a single node, the directory may then have been copied while the node was running. Such a copy might not
-	// start, so it counts as damaged.
+	// In a single-node cluster, the directory may then have been copied while the node was running. The node might
+	// not be able to start from such a copy, so the copy counts as damaged.
 	s.damaged = len(v.damage) > 0 || !r.Complete || len(s.servers) == 1 && v.flushed < r.Last
 	return nil
 }
 
-// endProven reports whether the log proves that the node stored no later entry. If the rows, snapshots or archive
-// go beyond the end of the log, the log file is older than they are and proves nothing. The exception is an empty
-// log, which is normal after a restore.
+// endProven reports whether the node provably stored no entry beyond those that were found. That requires an
+// intact end of the log file. If the rows, snapshots or archive go beyond that end, the log file is older than
+// they are and proves nothing. An empty log is accepted although the rows are ahead of it, because a restored
+// registry starts that way.
 func (v *salvage) endProven() bool {
 	if v.log.End == 0 {
 		return v.log.EndKnown && v.claim > 0
@@ -316,9 +321,9 @@ func (v *salvage) close() error {
 }
 
 // Rebuild creates a new registry in dir, which must not exist, to replace the one that Salvage read. The new
-// registry is the same server of the same cluster. That is safe only if the copy is complete and its node is the
-// only voter, because no other server then depends on its vote, which may be lost. The registry is durable on
-// return, except that the caller must sync the parent directory of dir.
+// registry is the same Raft server of the same cluster, but may have forgotten its last vote. That is safe only if
+// the copy has every entry that the node stored, and the node is the only voter, so that no other server depends
+// on its vote. The registry is durable on return, except that the caller must sync the parent directory of dir.
 func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if s.salvage == nil || !s.report.Complete || !s.OnlyVoter() {
 		return fmt.Errorf("%w: only a complete copy of the only voter can be rebuilt", ErrInvalid)

@@ -21,7 +21,7 @@ import (
 // secondCopy tracks how much of the leader's log at least one other server has stored.
 type secondCopy struct {
 	mu           sync.Mutex
-	term         uint64        // the leader's term in which index was acknowledged
+	term         uint64        // the term in which another server reported that it had stored the log up to index
 	index        uint64        // the highest index that another server has stored
 	changed      chan struct{} // created by the first waiter, closed when index grows
 	missingIndex uint64        // an entry whose wait timed out and that still has no second copy, or 0
@@ -77,11 +77,13 @@ func (e *secondCopy) missing() (time.Duration, bool) {
 	return time.Since(e.since), e.missingIndex != 0
 }
 
-// secondCopyServers returns the other servers that are expected to store acknowledged entries: those whose nodes
-// have a drive in the state "in". A new node registers its drives only after it has caught up, so its first sync
-// delays no write. A lost node stops counting as soon as its drives are marked out, automatically or by an
-// operator. With the erasure coding scheme 1+0 the list is empty, because the operator has chosen to store data
-// without redundancy.
+// secondCopyServers returns the other servers that are expected to store acknowledged entries. These are the
+// servers whose nodes have a drive in the state "in", the normal state.
+//
+// A new node registers its drives only after it has caught up with the log, so writes do not wait for it while it
+// catches up. A lost node stops counting as soon as its drives are marked out, automatically or by an operator.
+// With the erasure coding scheme 1+0 the list is empty, because the operator has chosen to store data without
+// redundancy.
 func (r *Raft) secondCopyServers() (secondCopyServers []codec.Server) {
 	top, _ := r.LocalTopology()
 	if top.Scheme() == layout.SingleCopy {
@@ -98,11 +100,11 @@ func (r *Raft) secondCopyServers() (secondCopyServers []codec.Server) {
 }
 
 // awaitSecondCopy waits until another server has stored everything that this leader has applied. It returns nil
-// immediately if no server is expected to.
+// immediately if secondCopyServers is empty.
 //
-// It stops waiting after half of Config.Timeout, and does not wait at all if an earlier wait has timed out and
-// that entry is still missing. It then returns nil if the registry has a mirror on another local drive, and
-// ErrOneCopy otherwise.
+// It gives up after half of Config.Timeout. It gives up immediately if an earlier wait has timed out and that
+// entry still has no second copy. After giving up, it returns nil if the registry has a mirror, which is a copy of
+// the log on another local drive. Without a mirror, it returns ErrOneCopy.
 func (r *Raft) awaitSecondCopy(ctx context.Context) error {
 	return r.awaitSecondCopyAt(ctx, r.fsm.applied.load())
 }
@@ -172,8 +174,9 @@ func (r *Raft) secondCopyOverdue() bool {
 }
 
 // freeable returns nil if chunks may be deleted on the basis of this copy's rows (the state machine's key-value
-// pairs). The rows must not have failed their audit (see audit.go). On the leader, another server must also have
-// the applied entries. Otherwise the leader's drive could be lost, and the surviving copy would still reference the
+// pairs). The last consistency check of the rows (see audit.go) must not have cast doubt on which chunks are
+// referenced. On the leader, another server must also have stored the applied entries. If only the leader had the
+// entry that removed a record, and the leader's drive were lost, the surviving copy would still reference the
 // deleted chunks.
 func (r *Raft) freeable(ctx context.Context) error {
 	if err := r.auditAllowsFreeing(); err != nil {

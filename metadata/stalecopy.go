@@ -17,20 +17,21 @@ import (
 // ErrEarlierCopy reports a stale copy: the registry's directory was rolled back to an older state, for example by
 // restoring a VM snapshot. The server has lost entries that it acknowledged and votes that it cast, so it must
 // never take part in Raft under the same server ID again. The files are not damaged, but the node must rejoin with
-// an empty copy, as a new generation (see Generation and NextGeneration).
+// an empty copy and a higher generation, the number that makes the server ID of each copy unique (see
+// NextGeneration).
 var ErrEarlierCopy = errors.New("the registry is a stale copy")
 
 // admission keeps a starting server out of Raft until it has checked that its directory is not a stale copy. A
-// stale copy is internally consistent, so only the other servers can detect it. They do so with marks, their
-// records of this server's highest applied index and term (see marks.go).
+// stale copy is internally consistent, so only the other servers can detect it. Each of them keeps a mark for this
+// server: the highest applied index and term that this server has reported (see marks.go).
 //
 // There are two checks:
 //
-//   - Before this server exchanges any Raft message with another server, it asks that server for its mark. It asks
+//   - Before this server exchanges any Raft message with another server, it asks that server for the mark. It asks
 //     each server once after Open (verifyWithPeer).
 //   - This server does not vote, acknowledge entries or announce a term until it has asked every reachable server,
-//     including non-voters (runAdmission). Otherwise two servers that both lack entries could form a majority
-//     before a third server could report the loss.
+//     including non-voters (runAdmission). Without this second check, two servers that both lack entries could
+//     form a majority before a third server could report the loss.
 //
 // Releases that support only Version1 neither send nor understand the request for a mark. See DESIGN.md, "Stale
 // copies".
@@ -74,9 +75,13 @@ func (r *Raft) runAdmission() {
 	}
 }
 
-// queryServer checks this server against the other server's mark, and records the other server's progress in
-// r.floor. It reports whether that progress is now known. A server that is itself starting refuses the term
-// request, but it reports its progress when it asks this server for a mark.
+// queryServer checks this server against the mark that the other server has for it. It also asks for the other
+// server's own progress, and records that in r.floor, which keeps candidates with too short a log from being
+// elected (see stalecopy_floor.go).
+//
+// queryServer reports whether the other server's progress is now known. A server that is itself starting refuses
+// to answer the term request that asks for its progress. Its progress still becomes known, because it includes the
+// progress in its own request for a mark.
 func (r *Raft) queryServer(ctx context.Context, other codec.Server) bool {
 	if r.verifyWithPeer(ctx, other) != nil || r.askLogEnd(ctx, other) != nil {
 		return false
@@ -118,11 +123,13 @@ func (r *Raft) verifyWithPeer(ctx context.Context, other codec.Server) error {
 	return nil
 }
 
-// askMark returns the other server's mark of this server, and tells it this server's current progress.
+// askMark returns the mark that the other server has for this server. The request carries this server's current
+// progress.
 //
-// A server of a release before Version2 always refuses the request, but it responds to a term request. If a server
-// responds to a term request and then refuses the mark request a second time, askMark treats it as such a release
-// and returns the zero mark.
+// A release that supports only Version1 always refuses that request, but it responds to a plain request for its
+// term. Below cluster version 2, askMark therefore follows a failed request with a term request. If the term
+// request succeeds and a second request for the mark fails too, askMark assumes such a release and returns the
+// zero mark.
 func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 	q := request{kind: messageMark, mark: mark{r.self.Generation, r.fsm.applied.load(), r.journal.Votes.Term()}}
 	a, err := r.exchange(ctx, other, q, r.cfg.Peers.Term)
@@ -138,13 +145,13 @@ func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 	return a.mark, nil
 }
 
-// checkNotStale returns ErrEarlierCopy if the mark known, which the server by has sent, is ahead of this server.
-// It compares the mark with the higher of the last log index and the applied index. Rows restored from a snapshot
-// may be ahead of the log, and after a crash the log is ahead of the rows.
+// checkNotStale returns ErrEarlierCopy if a mark is ahead of this server. The parameter known is the mark, and by
+// is the server that sent it. The mark's index is compared with the higher of the last log index and the applied
+// index. Either can be the higher one: the applied index after a snapshot was restored, and the log after a crash.
 //
-// The check always passes once a leader has been elected. If this server helped to elect a leader that lacks
-// entries, the metadata has already diverged (see diverged.go). Without this server, neither side might have a
-// majority.
+// The check always passes once a leader has been elected, because it is then too late. If this server helped to
+// elect a leader that lacks entries, the metadata has already diverged (see diverged.go). Taking this server out
+// of service could then leave the cluster without any majority.
 func (r *Raft) checkNotStale(by codec.Server, known mark) error {
 	index, term := max(r.journal.Log.Last(), r.fsm.applied.load()), r.journal.Votes.Term()
 	switch {

@@ -17,23 +17,24 @@ import (
 // floor is the minimum log position that a starting server requires of any candidate, including itself. It keeps a
 // stale copy (a registry directory that was rolled back) from being elected.
 //
-// The first check for stale copies uses the progress that other servers have saved about this server (see
-// marks.go). That is saved only periodically, so a recent stale copy can pass. The floor instead uses the other
-// servers' own current progress:
+// The first check for stale copies compares a server with its marks, the progress that other servers have saved
+// about it (see marks.go). Marks are saved only periodically, so a copy that was rolled back only slightly can
+// pass that check. The floor instead uses the current progress of the other servers themselves:
 //
-//   - An entry that any server has applied is committed. Raft elects no leader that lacks it, unless a voter has
-//     lost data. A starting server therefore neither grants nor requests a vote for a log that ends before such an
-//     entry, and a voter that has the entry is elected instead.
-//   - The last entries of a voter's log may be committed although no surviving server knows that. For a short
-//     time, a starting server therefore also refuses candidates whose log is behind the most recent log of any
-//     voter.
+//   - An entry that any server has applied is committed. Raft elects no leader that lacks such an entry, unless a
+//     voter has lost data. A starting server therefore neither grants nor requests a vote for a log that ends
+//     before that entry, and a voter that has the entry is elected instead.
+//   - The last entries of a voter's log may be committed although no running server knows that. For a short time,
+//     a starting server therefore also refuses candidates whose log is behind the most recent log of any voter.
 //   - If there is only one voter, every entry on any other server came from that voter's log. The voter is stale
 //     if it lacks one of them.
 type floor struct {
 	mu      sync.Mutex
 	applied map[codec.Server]mark // the progress that each server has reported since Open
 	latest  logEnd                // the most recent log end among the voters that were asked at startup
-	until   time.Time             // when latest stops applying, because that voter may be unable to win an election
+	// when latest stops applying; the limit is needed because the voter with that log may be unable to win an
+	// election
+	until time.Time
 }
 
 // latestTimeouts is for how many election timeouts a starting server refuses candidates that are behind
@@ -63,9 +64,11 @@ func (f *floor) heardFrom(s codec.Server) bool {
 	return ok
 }
 
-// above returns a server that has applied entries beyond a log that ends at the given index and term. It ignores
-// servers whose term is lower than the log's. Such a log was written by a later leader, which either had those
-// entries or has already diverged from them.
+// above looks for a server that has applied more entries than a candidate's log contains. index and term describe
+// the last entry of that log.
+//
+// above ignores servers whose term is lower than that entry's term. The entry then comes from a later leader than
+// any that the server has seen. That leader either had the server's entries, or the metadata has already diverged.
 func (f *floor) above(index, term uint64) (codec.Server, mark, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -114,8 +117,8 @@ func (r *Raft) answerLogEnd() response {
 	return response{index: last.Index, term: last.Term}
 }
 
-// expectedOf returns the progress that the starting server s must have at least. That is its saved mark. If s is
-// the only voter, it must also have every entry in this node's log.
+// expectedOf returns the minimum progress that the starting server s must have. That is the mark that this node
+// has for s. If s is the only voter, it must also have every entry in this node's log.
 func (r *Raft) expectedOf(s codec.Server) mark {
 	m := r.markOf(s.Node)
 	if voters, self := r.otherVoters(); !self && len(voters) == 1 && voters[0] == s && m.generation == s.Generation {
@@ -125,7 +128,8 @@ func (r *Raft) expectedOf(s codec.Server) mark {
 }
 
 // checkCandidate returns an error if a candidate's log ends below the floor. It accepts every candidate once a
-// leader has been elected, because any divergence has then already happened (see checkNotStale).
+// leader has been elected. If that leader lacked entries, the metadata has already diverged, and refusing votes
+// would not undo that (see checkNotStale).
 func (r *Raft) checkCandidate(lastIndex, lastTerm uint64) error {
 	if by, m, below := r.floor.above(lastIndex, lastTerm); below && !r.hadLeader() {
 		return fmt.Errorf("the candidate's log ends at entry %d, and server %s has applied entry %d", lastIndex, by, m.index)
@@ -159,14 +163,17 @@ type admittedVotes struct {
 	registry *Raft
 }
 
-// SetUint64 implements raft.StableStore. Raft stores the current term and the term of its last vote with it, so a
-// value above the stored term is always a new term.
+// SetUint64 implements raft.StableStore. It blocks a new term until the checks for a stale copy have passed. Raft
+// uses this method for only two values, the current term and the term of its last vote. A value above the stored
+// term is therefore always a new term.
 func (v admittedVotes) SetUint64(key []byte, value uint64) error {
 	if r := v.registry; value > r.journal.Votes.Term() && !r.admission.granted() {
 		select {
 		case <-r.admission.open:
 		case <-r.ctx.Done():
-			runtime.Goexit() // Raft would panic on an error; Goexit runs its deferred calls, so that Shutdown can finish
+			// the registry is closing, and Raft would panic on an error; end Raft's goroutine instead, so that
+			// Shutdown can finish
+			runtime.Goexit()
 		}
 	}
 	return v.StableStore.SetUint64(key, value)

@@ -11,13 +11,15 @@ import (
 
 // reconcileCopy makes the log, the snapshots and the rows (the state machine's database) consistent before Raft
 // starts. Raft starts from the newest snapshot and continues with the log entries after it. The rows must
-// therefore include that snapshot, and are restored from it if a crash has left them behind. There must also be no
+// therefore include that snapshot, and are restored from it if they lost changes in a crash. There must also be no
 // gap between the snapshot and the log.
 //
-// If the newest snapshot is damaged, an older one is used, provided that the log reaches back to it. Failing that,
-// a new snapshot is made from the rows, provided that the log reaches back to them. In every case, the node must
-// still reach the highest index of any snapshot, even a damaged one (Store.Claim), because it has acknowledged
-// those entries to the leader. If it cannot, the copy counts as damaged.
+// If the newest snapshot is damaged, an older one is used, provided that the log has all entries after the older
+// snapshot. If no snapshot is usable, a new one is made from the rows, provided that the log has all entries after
+// the rows.
+//
+// In every case, the log or the rows must reach the highest index of any snapshot, even a damaged one, because the
+// node has acknowledged those entries to the leader. If neither does, the copy counts as damaged.
 func (r *Raft) reconcileCopy() error {
 	for {
 		list, err := r.snapshots.List()
@@ -77,8 +79,9 @@ func (r *Raft) logFollows(index uint64) error {
 }
 
 // checkLogEnd returns ErrDamaged if this node is the only voter and its rows are ahead of both the log and the
-// snapshots. That happens when the files were copied at different times. No other leader could send the missing
-// entries, so new entries would get their indexes and be skipped as already applied.
+// snapshots. That happens if the directory is a copy whose files were copied at different times. No other server
+// can become the leader and send the missing entries. Raft would assign their indexes to new entries, which the
+// state machine would skip as already applied.
 func (r *Raft) checkLogEnd() error {
 	rows, last := r.fsm.machine.Position().Index, max(r.journal.Log.Last(), r.snapshots.Newest())
 	if rows <= last {
@@ -104,7 +107,7 @@ func (r *Raft) snapshotRows() error {
 	return r.snapshots.Make(r.ctx, r.state, rows.Index, rows.Term, servers)
 }
 
-// replaceDamagedSnapshots takes a new snapshot whenever one is found to be damaged. Otherwise a follower that
+// replaceDamagedSnapshots takes a new snapshot whenever one is found to be damaged. Without that, a follower that
 // needs a snapshot would have to wait for the next regular one.
 func (r *Raft) replaceDamagedSnapshots() {
 	for {

@@ -13,7 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Status describes one node's registry at one moment. It is for display only; do not base decisions on it.
+// Status describes one node's registry at one moment, from that node's own knowledge. The values may be out of
+// date, and are not read atomically.
 type Status struct {
 	Node       layout.NodeID
 	Generation Generation
@@ -31,15 +32,19 @@ type Status struct {
 	// there was no contact yet.
 	LastContact time.Duration
 
-	CutOff bool          // this node hears from the leader but cannot call it, so it cannot serve clients
-	Alone  bool          // this leader refuses client writes, because no other server has stored all its entries
-	Slow   time.Duration // the length of this process's repeated stalls, if they make it too slow to lead; otherwise 0
-	Room   string        // the free space for this node's registry: "enough", "low" or "none"
-	Digest Digest        // this node's latest hash of its rows; zero if there is none yet
+	CutOff bool // this node hears from the leader but cannot call it, so it cannot serve clients
+	// this node is the only voter and refuses client writes, because no other server has stored its latest entries
+	Alone bool
+	// if this process has been paused so often recently that it should not lead, the shortest of those pauses;
+	// otherwise 0
+	Slow   time.Duration
+	Room   string // the free space for this node's registry: "enough", "low" or "none"
+	Digest Digest // this node's latest hash of the registry's contents, which members compare; zero if there is none yet
 	Audit  Audit
 
-	Mirror      string // the directory of the registry's mirror on another local drive, or ""
-	MirrorFault error  // why there is no mirror, although a drive is available for one
+	// the directory of the mirror, a second copy of the registry on another local drive; "" if there is none
+	Mirror      string
+	MirrorFault error // why there is no mirror, although a drive is available for one
 
 	Servers []Server // the Raft configuration, sorted by node ID
 	Failed  error    // why this node's registry is out of service, or nil
@@ -52,9 +57,10 @@ type Server struct {
 	Voter      bool
 	Backs      bool // the leader expects this server to hold a second copy of acknowledged writes; see secondcopy.go
 
-	// LastContact and AppliedIndex come from the server's last response to the leader. They are -1 and 0 if this
-	// node is not the leader, or the server has never responded. This node's own entry has 0 and its applied
-	// index.
+	// LastContact is the time since the server last responded to a request for its term, and AppliedIndex is the
+	// highest applied index that it has reported. They are -1 and 0 if this node is not the leader, or if the
+	// server has never responded. In the entry for this node itself, LastContact is 0 and AppliedIndex is the
+	// node's own applied index.
 	LastContact  time.Duration
 	AppliedIndex uint64
 }
@@ -114,6 +120,7 @@ func since(t time.Time) time.Duration {
 	return time.Since(t)
 }
 
-// Changes returns a counter that increases whenever records in this copy may have changed. Entries that only
-// advance registry time do not increase it.
+// Changes returns a counter that increases whenever this node has applied commands or restored a snapshot. While
+// the counter stays the same, no bucket, object or other metadata has changed. The empty log entries that only
+// advance the registry's clock do not increase it.
 func (r *Raft) Changes() uint64 { return r.fsm.changes.Load() }

@@ -10,11 +10,12 @@ import (
 )
 
 // contacts tracks the term requests that this node sends to other servers. A term request returns a server's
-// current term, applied index, free space and append latency. The leader uses it to confirm reads and to check the
-// members, and every node uses it to record the progress of the voters (see marks.go).
+// current term, applied index, free disk space and log append latency. The leader uses it to confirm that it still
+// leads before a read, and to check the members. Every node uses it to record the progress of the voters (see
+// marks.go).
 //
-// Concurrent callers share requests (see rounds), and at most maxRounds requests to each server are in flight. A
-// frozen server therefore blocks a few calls instead of thousands. The latest responses are kept for Status.
+// Concurrent callers share requests (see rounds.go), and at most maxRounds requests to each server are in flight.
+// A frozen server therefore blocks a few calls instead of thousands. The latest responses are kept for Status.
 type contacts struct {
 	mu   sync.Mutex
 	peer map[codec.Server]*contact
@@ -26,8 +27,9 @@ type contact struct {
 	applied uint64    // the highest applied index in any response; guarded by contacts.mu
 }
 
-// termRounds returns the shared term requests for a server. The first call for a server adds goroutines to
-// r.workers, so termRounds must not be called once Close waits for r.workers, except by one of those workers.
+// termRounds returns the shared term requests for a server. The first call for a server adds goroutines to the
+// WaitGroup r.workers. Once Close has begun to wait for that group, only goroutines of the group may call
+// termRounds.
 func (r *Raft) termRounds(to codec.Server) *contact {
 	r.contacts.mu.Lock()
 	defer r.contacts.mu.Unlock()
@@ -58,8 +60,9 @@ func (r *Raft) askTerm(ctx context.Context, to codec.Server, p *contact) (respon
 	return a, err
 }
 
-// latestFirst sorts servers by their last response, most recent first. A server that has stopped responding moves
-// to the end, so it delays only one read index round.
+// latestFirst sorts servers by their last response, most recent first. To confirm a read, the leader first asks
+// only the servers at the front. A server that has stopped responding moves to the back, so it delays only one
+// confirmation.
 func (c *contacts) latestFirst(servers []codec.Server) []codec.Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()

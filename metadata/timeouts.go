@@ -13,8 +13,8 @@ const (
 	// and on a follower, for the command's own batch and for the batches queued before it.
 	commitAppends = 10
 
-	// stuckAppends is how many times longer than the slowest recent append an append must take before the disk
-	// counts as stuck.
+	// stuckAppends is used to detect a stuck disk (see Raft.stuck). On a slow disk, an append may take this many
+	// times as long as the slowest recent append before the disk counts as stuck.
 	stuckAppends = 4
 )
 
@@ -35,8 +35,9 @@ func (r *Raft) driveTimeout() time.Duration {
 
 func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
 
-// getsMoreTime reports whether an operation that started at began and has timed out should be retried. It should
-// if the node is overloaded (see Config.Busy), because the load may be the only cause.
+// getsMoreTime reports whether an operation that has timed out should be retried. began is the operation's start
+// time. It should be retried if the node is overloaded (see Config.Busy), because the load may be the only cause
+// of the timeout. Retries end after maxStretch times Config.Timeout.
 func (r *Raft) getsMoreTime(ctx context.Context, began time.Time) bool {
 	took := time.Since(began)
 	return ctx.Err() == nil && r.ctx.Err() == nil && took >= r.cfg.Timeout && took < maxStretch*r.cfg.Timeout && r.busy()

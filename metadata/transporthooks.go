@@ -9,7 +9,8 @@ import (
 // The Raft library starts to use its transport before raft.NewRaft returns, and so before r.raft is set. The
 // transport's callbacks in this file are safe to call during that time, and return zero values.
 
-// replicatesTo reports whether this node is the leader of term and the server id is in its configuration.
+// replicatesTo reports whether this node is the leader of the given term, and has the server with the given ID in
+// its configuration.
 func (r *Raft) replicatesTo(term uint64, id raft.ServerID) bool {
 	return r.hasStarted() && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term &&
 		slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == id })

@@ -11,17 +11,18 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// This file decides which members should be voters. Its inputs are the Raft configuration, the desired roles that
-// operators have set (type Wish), and the state of each server. A member is eligible to vote unless its desired
-// role is WishNoVote or WishGone. Its functions have no side effects; voters_reconcile.go carries out the
-// decisions.
+// This file decides which members should be voters. Its inputs are the Raft configuration, the state of each
+// server, and the desired roles that operators have set (type Wish). The desired role is WishVote (voter),
+// WishNoVote (non-voter), WishGone (removed) or WishNone (the leader chooses). A member is eligible to vote if its
+// desired role is WishVote or WishNone. The functions in this file have no side effects; voters_reconcile.go
+// carries out the decisions.
 //
 // The leader calls nextStep again after every step and keeps no plan. A change that one leader began is therefore
 // finished or undone by the next. See DESIGN.md, "Choosing voters".
 
-// wantVoters returns the target number of voters, given the number of members that may vote. The number is odd,
-// because one more voter would tolerate no additional failure. It is at most five, because every voter adds to the
-// cost of a commit.
+// wantVoters returns the target number of voters, given the number of eligible members. The number is odd, because
+// one more voter would tolerate no additional failure. It is at most five, because every voter adds to the cost of
+// a commit.
 func wantVoters(members int) int {
 	switch {
 	case members >= 5:
@@ -32,30 +33,32 @@ func wantVoters(members int) int {
 	return 1
 }
 
-// serverState is the leader's view of one server in the Raft configuration. Raft.serverStates collects it with a
-// term request to each server (see termrequests.go).
+// serverState is the leader's view of one server in the Raft configuration. Raft.serverStates collects it by
+// sending each server a term request, which returns the server's term and status (see termrequests.go).
 type serverState struct {
-	server          raft.Server
-	node            layout.NodeID
-	votes           bool
-	role            Wish
-	leaving         bool          // the node has drives, but all of them are draining, out or dead
-	responsive      bool          // the server responded to the term request
-	applied         uint64        // the applied index in the response
-	caughtUp        bool          // the server has applied everything that the leader had applied shortly before
-	transferBlocked bool          // leadership must not be transferred to the server; see Raft.transfer
+	server     raft.Server
+	node       layout.NodeID
+	votes      bool
+	role       Wish
+	leaving    bool   // the node has drives, but all of them are draining, out or dead
+	responsive bool   // the server responded to the term request
+	applied    uint64 // the applied index in the response
+	// the server has applied everything that the leader had applied a second or two ago (see leadership.recent)
+	caughtUp        bool
+	transferBlocked bool          // leadership must not be transferred to the server, for example because a transfer has just failed
 	freeSpace       spaceLevel    // the free space for the server's copy of the registry
 	latency         time.Duration // the latency of the server's log appends, or 0 if unknown
 }
 
 func (s serverState) mayVote() bool { return s.role == WishNone || s.role == WishVote }
 
-// nextStep returns the next change towards the target set of voters, and the index of the server that it affects.
-// It returns changeNone if no change is needed, or if the responsive voters could not commit the change.
+// nextStep returns the next change towards the target set of voters, and the position in servers of the server
+// that the change affects. It returns changeNone if no change is needed, or if the responsive voters could not
+// commit the change.
 //
 // Promotions come before demotions, and unresponsive voters are demoted first, so that each step keeps the largest
 // possible responsive majority. The leader (self) is demoted last. It must first transfer leadership, so nextStep
-// returns changeHandOver with the index of the new leader. While an eligible member is catching up, no demotion
+// returns changeHandOver with the position of the new leader. While an eligible member is catching up, no demotion
 // may leave fewer voters than the target.
 func nextStep(servers []serverState, self layout.NodeID) (memberChange, int) {
 	wanted := wantedVoters(servers, self)
@@ -100,12 +103,14 @@ func replacementCatchingUp(servers []serverState) bool {
 	return coming && voters <= wantVoters(members)
 }
 
-// wantedVoters reports for each server whether it should be a voter. It chooses among the eligible servers that
-// are voters or have caught up. It chooses the largest odd number of them that does not exceed the target, except
-// that it chooses two instead of one if the target is higher.
+// wantedVoters reports for each server whether it should be a voter. The candidates are the eligible servers that
+// are voters or have caught up. The number of voters is the target from wantVoters or, if there are too few
+// candidates, the largest odd number that they can fill. As an exception, if there are exactly two candidates and
+// the target is three or more, both are chosen.
 //
-// It prefers servers with the desired role WishVote, then servers that are not leaving, then current voters. An
-// offline voter therefore keeps its vote until its drives are marked out or an operator removes it.
+// wantedVoters prefers servers with the desired role WishVote, then servers that are not leaving (see
+// serverState), then current voters. An offline voter therefore keeps its vote until its drives are marked out or
+// an operator removes it.
 func wantedVoters(servers []serverState, self layout.NodeID) []bool {
 	members, able := 0, 0
 	for _, s := range servers {
@@ -176,8 +181,9 @@ func countVotes(servers []serverState) (voters, answering int) {
 	return voters, answering
 }
 
-// transferTarget returns the index of the voter that should receive leadership, or -1 if there is none. Of the
-// wanted, responsive voters that are not blocked, it chooses the one with the highest applied index.
+// transferTarget returns the position of the voter that should receive leadership, or -1 if there is none. It
+// considers the responsive voters for which wanted is true and transferBlocked is false, and chooses the one with
+// the highest applied index.
 func transferTarget(servers []serverState, wanted []bool) int {
 	best := -1
 	for i, s := range servers {

@@ -35,7 +35,8 @@ func (m memberChange) String() string {
 const quietIntervals = 5
 
 // reconcileMembers runs until the registry closes. While this node leads, it moves the Raft configuration towards
-// the target, periodically and whenever the desired roles or the configuration change.
+// the target set of voters. It does so periodically, and whenever the configuration changes or an operator sets
+// the desired role of a member.
 func (r *Raft) reconcileMembers() {
 	next := tick.EndOf(r.cfg.MembersInterval)
 	last := uint64(0) // the applied index at the previous interval
@@ -48,7 +49,7 @@ func (r *Raft) reconcileMembers() {
 		case <-next:
 			next = tick.EndOf(r.cfg.MembersInterval)
 			applied := r.fsm.applied.load()
-			quiet := r.lead.allWell && applied <= last+1 // allow for one empty entry that only advances registry time
+			quiet := r.lead.allWell && applied <= last+1 // allow for one of the empty entries that the leader appends to advance the registry's clock
 			r.lead.recent.Store(last)
 			last = applied
 			if skipped++; quiet && skipped < quietIntervals {
@@ -68,8 +69,9 @@ func (r *Raft) moveMembers() {
 	}
 }
 
-// moveOneMember takes the next step, if there is one, and reports whether another step may follow. It also uses
-// the collected server states to check the voters' free space, and to look for a better leader.
+// moveOneMember takes the next step, if there is one, and reports whether another step may follow. The server
+// states that it collects serve two more purposes. They show whether enough voters have free disk space for the
+// registry to grow, and whether a voter with a faster or emptier disk should lead.
 func (r *Raft) moveOneMember() bool {
 	r.lead.allWell = false
 	done, err := r.changeServers(r.ctx)
@@ -109,7 +111,8 @@ func (r *Raft) changeServers(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// takeStep makes one change. Without free space, it starts no change that needs a log entry.
+// takeStep makes one change. If this node's disk is full, it refuses every change except a leadership transfer,
+// because the others need a log entry.
 func (r *Raft) takeStep(change memberChange, s serverState) error {
 	if change != changeHandOver && r.space.now() == spaceNone {
 		return ErrFull
@@ -129,8 +132,8 @@ func (r *Raft) takeStep(change memberChange, s serverState) error {
 	return r.transfer(r.ctx, s)
 }
 
-// serverStates returns the current state of every server in the configuration. It sends term requests to all other
-// servers concurrently.
+// serverStates returns the current state of every server in the configuration. It asks all other servers for their
+// state concurrently (see termrequests.go).
 func (r *Raft) serverStates(ctx context.Context) ([]serverState, error) {
 	var roles topology.DesiredRoles
 	err := r.view(func(rows pebble.Reader) (err error) {

@@ -14,8 +14,9 @@ import (
 // wireVersion is the version of the messages that registries exchange through Peers.
 //
 // Every request names the cluster, the sender and the receiver. Every response repeats the request's number and
-// names the responder, so a misdirected response is never accepted. A server is identified by node and generation,
-// because each generation of a node is a separate Raft server with its own log and votes.
+// names the responder, so a misdirected response is never accepted. A server is identified by its node and its
+// generation. The generation increases whenever the node replaces its copy of the registry, and each generation is
+// a separate Raft server with its own log and votes.
 //
 //	request   version, kind, cluster (16 bytes), from, to, number, term, body
 //	response  version, kind, from, number, status, body
@@ -31,9 +32,9 @@ const (
 	messageReadIndex messageKind = 2
 	messageTerm      messageKind = 3
 	messageMembers   messageKind = 4 // changes the membership; sent through Peers.Propose
-	messageDigest    messageKind = 5 // exchanges the hashes of the rows at an index; sent through Peers.Term
-	// reports the sender's progress and asks for the receiver's record of it (see marks.go); sent through
-	// Peers.Term
+	messageDigest    messageKind = 5 // exchanges hashes of the registry's contents at a log index; sent through Peers.Term
+	// messageMark reports the sender's applied index and term. It asks for the values that the receiver has
+	// recorded for the sender earlier, called the mark (see marks.go). It is sent through Peers.Term.
 	messageMark   messageKind = 6
 	messageReach  messageKind = 7 // asks how many of the listed servers the receiver can call; sent through Peers.Term; since Version7
 	messageLogEnd messageKind = 8 // asks for the last entry of the receiver's log; sent through Peers.Term; since Version7
@@ -46,7 +47,7 @@ type status uint8
 
 const (
 	statusOK        status = 0
-	statusNotLeader status = 1 // the receiver is not the leader, is not ready, or is in another term; retry
+	statusNotLeader status = 1 // the receiver is not the leader, is still starting, or is in another term; the sender should retry
 	statusRefused   status = 2 // ErrInvalid; a retry will not help
 
 	statusMembersChanged status = 3 // this status and the next two are only for messageMembers
@@ -62,12 +63,12 @@ type request struct {
 	number  uint64
 	term    uint64 // the sender's term
 
-	commands [][]byte       // messagePropose
-	members  membersRequest // messageMembers
-	index    uint64         // messageDigest: the log index of the digest
+	commands [][]byte       // messagePropose: the encoded commands
+	members  membersRequest // messageMembers: the requested change
+	index    uint64         // messageDigest: the log index at which the hash was taken
 	digest   [32]byte       // messageDigest: the sender's hash at that index
-	mark     mark           // messageMark: the sender's current progress
-	servers  []codec.Server // messageReach
+	mark     mark           // messageMark: the sender's current applied index and term
+	servers  []codec.Server // messageReach: the servers that the receiver should call
 	bothWays bool           // messageReach: count only servers that can also call the receiver
 }
 
@@ -104,17 +105,21 @@ type response struct {
 	number uint64
 	status status
 
-	results []txn.Result // messagePropose
-	// the read index (messageReadIndex), applied index (messageTerm), digest's index or 0 (messageDigest), or last
-	// log index (messageLogEnd)
+	results []txn.Result // messagePropose: one result for each command
+	// index is a log index whose meaning depends on the kind:
+	//
+	//   - messageReadIndex: the commit index that a linearizable read must wait for.
+	//   - messageTerm: the responder's applied index.
+	//   - messageDigest: the index at which the hash was taken, or 0 if the responder has no such hash.
+	//   - messageLogEnd: the index of the responder's last log entry.
 	index     uint64
-	term      uint64        // messageTerm, messageLogEnd
-	freeSpace spaceLevel    // messageTerm
+	term      uint64        // messageTerm: the current term; messageLogEnd: the term of the last log entry
+	freeSpace spaceLevel    // messageTerm: the free disk space for the responder's registry
 	latency   time.Duration // messageTerm: the latency of log appends, or 0 if unknown
-	reason    string        // messageMembers, if refused
-	digest    [32]byte      // messageDigest
-	mark      mark          // messageMark
-	reached   int           // messageReach
+	reason    string        // messageMembers: why the change was refused, or ""
+	digest    [32]byte      // messageDigest: the responder's hash
+	mark      mark          // messageMark: the responder's record of the sender's progress
+	reached   int           // messageReach: how many of the listed servers were reached
 }
 
 func (a *response) code(c *codec.Coder) {
