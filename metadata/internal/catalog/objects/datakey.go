@@ -12,12 +12,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A row is a key-value pair in the registry's Pebble database. The current version of an object and its noncurrent
+// versions are stored in different kinds of rows. Each bucket numbers its changes with an increasing counter. A
+// version stores the change number of the write that created it in Seq, so change numbers order the versions of a
+// key.
+
 // HeldKey is the data key of an object version or an open upload, with the location of the row that holds it. A
 // data key encrypts the object's data, and is itself stored encrypted ("sealed") with a key-encryption key. To
-// rotate that key, a node lists all data keys with DataKeys, encrypts them again, and stores them with
-// ResealDataKeys.
+// rotate the key-encryption key, a node lists all data keys with DataKeys, encrypts them with the new key, and
+// stores them with ResealDataKeys.
 type HeldKey struct {
-	UploadRef // for an object, ID is the upload that it came from
+	UploadRef // for an object, ID is the upload that created the object
 	Object    bool
 	DataKey   []byte
 	Seq       uint64 // for an object, the change number that identifies its version
@@ -73,10 +78,10 @@ func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte
 	})
 }
 
-// walkVersionKeys visits current and noncurrent versions in a single order. The position of a version is its
-// VersionKey, even while it is current and is stored under another key. The position therefore does not change
-// when the version becomes current or noncurrent. Two separate passes would miss a version that made that change
-// between two pages.
+// walkVersionKeys visits current and noncurrent versions in one merged pass. It orders them by VersionKey, the row
+// key that a version has while it is noncurrent. It uses that position for a current version too, so a version
+// keeps its position when it becomes current or noncurrent. Two separate passes could miss a version that moved
+// from one kind of row to the other between two pages.
 func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) (err error) {
 	old, err := rows.NewIter(&pebble.IterOptions{LowerBound: append(bytes.Clone(after), 0), UpperBound: []byte{txn.RowVersion + 1}})
 	if err != nil {
@@ -126,8 +131,8 @@ func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byt
 	return err
 }
 
-// firstCurrentRow returns the lowest key of a current version (txn.RowObject) that can follow position in the
-// order of walkVersionKeys. valid is false if position is not a position in that order.
+// firstCurrentRow converts a position of walkVersionKeys to the row key at which the scan of current versions
+// (txn.RowObject) must resume. valid is false if position is not a valid position of walkVersionKeys.
 func firstCurrentRow(position []byte) (key []byte, valid bool) {
 	if len(position) == 1 {
 		return []byte{txn.RowObject}, position[0] == txn.RowVersion
@@ -152,8 +157,8 @@ func (r *Catalog) ResealDataKeys(ctx context.Context, keys []ResealedKey) error 
 	return r.db.Do(ctx, &ResealKeys{keys})
 }
 
-// ResealKeys is the command for ResealDataKeys. It needs no request ID to be idempotent: encryption never produces
-// the same value twice, so a duplicate finds no row with the old value.
+// ResealKeys is the command for ResealDataKeys. It is harmless to apply it twice. Encryption never produces the
+// same value twice, so a row never returns to the old value, and the second application finds nothing to replace.
 type ResealKeys struct {
 	Keys []ResealedKey
 }
@@ -168,11 +173,11 @@ func (x *ResealKeys) Code(c *codec.Coder) {
 	})
 }
 
-// The encoded values for the kind of row that holds a data key. Before cluster version 7, this byte was a boolean
-// with the first two values.
+// These are the values of the byte that encodes which kind of row holds a data key. Before cluster version 7, the
+// byte was a boolean, so only 0 and 1 existed.
 const (
 	heldByUpload  = 0
-	heldByObject  = 1 // an object whose Seq is 0
+	heldByObject  = 1 // an object whose Seq is 0, because it was written before its bucket was versioned
 	heldByVersion = 2 // an object version; its Seq is encoded next
 )
 

@@ -12,14 +12,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Deleted is the delete marker that a delete created, or the version that it removed by ID.
+// This file has the commands that delete objects and versions. Some deletes are conditional: the caller passes the
+// version as it read it ("seen"), and the command deletes the version only if it is still the same. The command
+// carries a digest of that version instead of the whole version.
+
+// Deleted describes the effect of a delete: either the delete marker that it created, or the version that it
+// removed by ID.
 type Deleted struct {
 	VersionID    VersionID // "" in an unversioned bucket
 	DeleteMarker bool
 }
 
-// CodeMarker encodes or decodes the ID of the delete marker that a delete created. If it created none, as in an
-// unversioned bucket, the encoding is empty.
+// CodeMarker encodes or decodes the ID of the delete marker that a delete created. If the delete created no
+// marker, as in an unversioned bucket, the encoding is empty.
 func (d *Deleted) CodeMarker(c *codec.Coder) {
 	if c.Decoding {
 		d.DeleteMarker = len(c.Buf) > 0
@@ -33,7 +38,8 @@ func (b *BucketState) marker(key string) *Object {
 	return &Object{Bucket: b.Name, Key: key, DeleteMarker: true}
 }
 
-// deleteCurrent hides a key behind a new delete marker, or removes it from an unversioned bucket.
+// deleteCurrent adds a delete marker as the current version of a key. In an unversioned bucket, it removes the
+// object instead. command is the request ID, from which the marker's version ID is derived.
 func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.Result, error) {
 	marker := b.marker(key)
 	if key == "" && b.keeps(marker) {
@@ -52,8 +58,8 @@ func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.
 	return Deleted{marker.Version(), true}, txn.Result{}, nil
 }
 
-// deleteKey opens the bucket, calls deleteCurrent, saves the bucket's counters, and returns the encoded result of
-// the command.
+// deleteKey reads the bucket's state, calls deleteCurrent, saves the bucket's usage counters, and returns the
+// encoded result of the command.
 func (m *Machine) deleteKey(bucket, key string, command [16]byte) (txn.Result, error) {
 	b, r, err := m.writableBucket(bucket)
 	if access.Refused(r, err) {
@@ -119,7 +125,7 @@ func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
 }
 
 // DeleteCurrent adds a delete marker to a key, or removes the object if the bucket is unversioned. If seen is not
-// nil, the current version must still equal seen. Otherwise DeleteCurrent returns ErrObjectNotFound.
+// nil and the current version no longer equals seen, DeleteCurrent changes nothing and returns ErrObjectNotFound.
 func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *Object) (d Deleted, err error) {
 	var cmd txn.Command = &DeleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key}
 	if seen != nil {
@@ -142,7 +148,7 @@ const (
 	DeleteAlways        DeleteWhen = iota
 	DeleteIfNoncurrent             // the version is not the current one
 	DeleteIfLoneMarker             // the version is a delete marker and the only version of its key
-	DeleteCurrentIfSeen            // like ExpireObject: ID is ignored, and Seen is required
+	DeleteCurrentIfSeen            // like ExpireObject; VersionDelete.ID is ignored, and VersionDelete.Seen is required
 )
 
 // VersionDelete is one entry of DeleteVersions.
@@ -198,8 +204,8 @@ func (x *DeleteVersions) Code(c *codec.Coder) {
 	txn.CodeEnd(c, &x.Retained, txn.CodeFlag8)
 }
 
-// DeleteResult is the encoded form of a DeleteOutcome. To keep the stored result small, it omits the version ID if
-// the command already contains that ID.
+// DeleteResult is the encoded form of a DeleteOutcome. The state machine stores each result for a time, to answer
+// duplicates of the command. To keep the result small, VersionID is empty if the command already contains that ID.
 type DeleteResult struct {
 	txn.Result
 	Deleted
@@ -279,7 +285,7 @@ func (x *DeleteVersions) delete(b *BucketState, d VersionDeleteEntry) (res Delet
 	return res, errors.Join(b.TraceEnd(v.Key, v.Version(), v, true), b.Destroy(v))
 }
 
-// holds reports whether the version v meets the conditions Seen and When. v may be nil only if d has no
+// holds reports whether the version v meets the conditions d.Seen and d.When. v may be nil only if d has no
 // conditions.
 func (d *VersionDeleteEntry) holds(b *BucketState, v *VersionRow) (bool, error) {
 	if d.Seen != nil {
@@ -300,16 +306,17 @@ func (d *VersionDeleteEntry) holds(b *BucketState, v *VersionRow) (bool, error) 
 	return true, nil
 }
 
-// DeleteVersions deletes versions in order and returns an outcome for each. bypass overrides governance retention.
-// A long list is split into several commands. If one of them fails, DeleteVersions returns the error together with
-// the outcomes of the earlier commands.
+// DeleteVersions deletes versions in order and returns an outcome for each. bypass overrides an S3 Object Lock
+// retention in governance mode. A long list is split into several commands. If one of the commands fails,
+// DeleteVersions returns the error together with the outcomes of the earlier commands.
 func (r *Catalog) DeleteVersions(ctx context.Context, bucket string, list []VersionDelete, bypass bool) ([]DeleteOutcome, error) {
 	return r.deleteVersions(ctx, DeleteVersions{Bucket: bucket, Bypass: bypass}, list)
 }
 
-// DeleteRetained is DeleteVersions for the lifecycle rules of a replica bucket, which is otherwise read-only. It
-// deletes only by version ID, and only versions that the replica has retained after its source bucket deleted
-// them. It needs cluster version 8.
+// DeleteRetained is like DeleteVersions, but works on a replica, a read-only bucket that replication fills from a
+// source bucket in another cluster. A replica can keep ("retain") versions that the source has deleted, and its
+// lifecycle rules use DeleteRetained to remove them later. Every entry must give the version ID of such a retained
+// version. DeleteRetained needs cluster version 8.
 func (r *Catalog) DeleteRetained(ctx context.Context, bucket string, list []VersionDelete) ([]DeleteOutcome, error) {
 	return r.deleteVersions(ctx, DeleteVersions{Bucket: bucket, Retained: true}, list)
 }
@@ -348,7 +355,8 @@ func nextDeletes(list []VersionDelete) (batch []VersionDeleteEntry, err error) {
 			break
 		}
 		next := VersionDeleteEntry{Key: d.Key, ID: d.ID, When: d.When}
-		if len(d.ID) > txn.MaxNameSize { // the truncated ID is still invalid, but fails only this entry instead of the whole command
+		// truncate it to one that can be encoded, so that a bad ID fails only this entry and not the whole command
+		if len(d.ID) > txn.MaxNameSize {
 			next.ID = d.ID[:txn.MaxNameSize]
 		}
 		if d.Seen != nil {

@@ -17,6 +17,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A change feed is the ordered list of a bucket's changes that its consumers (notifications and replication) have
+// yet to deliver. Each change has a change number, which comes from an increasing counter in the bucket. The
+// feed's state and each of its entries is a row, a key-value pair in Pebble. The first byte of a row's key is its
+// kind, such as txn.RowFeed. See ../feeds/DESIGN.md.
+
 // ChangeNumber returns the number of a bucket's last change. Every later change gets a higher number. Changes are
 // numbered only if the bucket is versioned or has a feed, so the result may be 0.
 func (r *Catalog) ChangeNumber(ctx context.Context, bucket string) (uint64, error) {
@@ -25,9 +30,8 @@ func (r *Catalog) ChangeNumber(ctx context.Context, bucket string) (uint64, erro
 	return u.Seq, err
 }
 
-// FeedRef identifies a change feed: the ordered list of a bucket's changes that its consumers (notifications and
-// replication) have yet to deliver. A feed can outlive its bucket, so the bucket may no longer exist. See
-// ../feeds/DESIGN.md.
+// FeedRef identifies a change feed. A feed is kept for a time after its bucket is deleted, so the bucket may no
+// longer exist.
 type FeedRef struct {
 	Bucket string
 	ID     FeedID
@@ -69,8 +73,9 @@ func SplitFeedKey(key []byte) (f FeedRef, rest []byte, err error) {
 	return f, nil, codec.ErrMalformed
 }
 
-// FeedOffset counts entries and their bytes from the start of a feed. The size of any range is the
-// difference of two offsets, so nothing has to scan a backlog.
+// FeedOffset is a position in a feed, given as the number of entries and bytes that were ever appended before that
+// position. The size of any range of entries is the difference of two offsets, so it can be computed without a
+// scan.
 type FeedOffset struct{ Entries, Bytes int64 }
 
 func (o *FeedOffset) Code(c *codec.Coder) {
@@ -84,7 +89,7 @@ type FeedRow struct {
 	Owner         string // the owner of the bucket
 	Trimmed, Head uint64
 	Start, End    FeedOffset // the offsets of the first entry and of the end of the feed
-	Time          time.Time  // the time of the last entry; reused if a command carries no wall clock
+	Time          time.Time  // the time of the last entry; the next entry gets it too if its command carries no wall-clock time
 
 	Deleted time.Time           // when the bucket was deleted
 	Expires layout.RegistryTime // when the entries of the deleted bucket are dropped; 0 while the bucket exists
@@ -102,8 +107,8 @@ func (f *FeedRow) Code(c *codec.Coder) {
 	}
 }
 
-// ReadFeed returns the state of a feed that must exist because another row refers to it. A missing feed is
-// reported as damage.
+// ReadFeed returns the state of a feed that must exist because another row refers to it. If the feed is missing,
+// the registry is corrupt, and the error wraps codec.ErrMalformed.
 func ReadFeed(rows pebble.Reader, ref FeedRef) (f FeedRow, err error) {
 	found, err := txn.GetRow(rows, ref.Key(txn.RowFeed), f.Code)
 	if err == nil && !found {
@@ -142,11 +147,12 @@ func (b *BucketState) nextChange() uint64 {
 	return b.takeSeq()
 }
 
-// takeSeq assigns the next change number.
+// takeSeq assigns the next change number. In two cases, it raises the number to the wall clock (see FollowClock):
 //
-// In a replicated bucket, the numbers follow the wall clock. If the bucket is restored to an earlier state, it
-// then does not reuse numbers that its destinations already have. They also follow the clock in a former replica
-// that was made writable (promoted), so that its versions and those of its former source sort by time.
+//   - The bucket is replicated. If the registry is later restored from a backup, the bucket then does not reuse
+//     numbers that its replication destinations already have.
+//   - The bucket was a read-only replica of another bucket and has been made writable (promoted). The versions of
+//     the two buckets then sort by the time of their writes.
 func (b *BucketState) takeSeq() uint64 {
 	if b.Seq++; b.Replicated || b.Promoted() {
 		b.FollowClock()
@@ -162,9 +168,10 @@ func (b *BucketState) FollowClock() {
 	}
 }
 
-// record reports a change to the bucket's feed and to this node's listeners. It fills in the entry's bucket, time
-// and origin. It also assigns a change number, unless the caller has put a new one in e.Seq. The caller must save
-// b afterwards.
+// record appends a change to the bucket's feed, and queues it for the in-memory subscribers on this node (see
+// Listener). It fills in the entry's bucket, time and origin (the request that caused the change). It also assigns
+// a change number, unless the caller has already put a new number in e.Seq. The caller must call b.Save
+// afterwards.
 func (b *BucketState) record(e FeedEntry) error {
 	m := b.M
 	e.Bucket, e.Time, e.Origin = b.Name, m.Now, m.Origin
@@ -195,8 +202,8 @@ func (b *BucketState) record(e FeedEntry) error {
 	return errors.Join(m.Set(key, value), m.Put(ref.Key(txn.RowFeed), feed.Code))
 }
 
-// RecordChange records a change after which o still exists. It may set o.Changed, so it must be called before o is
-// written.
+// RecordChange records a change to the version o, other than its removal. In a replicated bucket it stores the
+// change number in o.Changed, so the caller must write the row of o afterwards.
 func (b *BucketState) RecordChange(change ChangeType, o *Object) error {
 	e := entryOf(change, o)
 	if e.Seq = b.nextChange(); b.Replicated {
@@ -229,8 +236,8 @@ func (b *BucketState) Rewrite(v *VersionRow, before *Optional) error {
 	return errors.Join(err, b.M.PutVersion(v), b.Save())
 }
 
-// eachEntry visits the entries whose change number is greater than after. Callers start at a consumer's position
-// or at Trimmed, so the scan never has to skip the Pebble tombstones of deleted entries.
+// eachEntry visits the entries whose change number is greater than after. Callers pass at least FeedRow.Trimmed,
+// so the scan does not have to step over the tombstones that Pebble keeps for deleted entries.
 func eachEntry(rows pebble.Reader, ref FeedRef, after uint64, visit func(*EntryRow) error) error {
 	if after == math.MaxUint64 {
 		return nil
@@ -258,8 +265,9 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 }
 
 // FeedEntries returns, in order, up to limit entries whose change number is greater than after. It reads this
-// node's copy of the registry, and waits until a second node has the entries too, so that they survive the loss of
-// this node. It returns ErrConsumerChanged if the feed no longer exists.
+// node's copy of the registry. If the cluster has a second node, it then waits until a second node has stored the
+// entries too, so that they survive the loss of this node. It returns ErrConsumerChanged if the feed no longer
+// exists.
 func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, limit int) (entries []FeedEntry, err error) {
 	var at txn.Position
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
@@ -320,9 +328,9 @@ func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, e
 	return low, nil
 }
 
-// EndOfMove helps callers keep the two entries of a moved object together: the copy to the new key, and the delete
-// of the old key. If seq is the number of the first entry, it returns the number of the second. Otherwise it
-// returns seq.
+// EndOfMove helps callers keep the two entries of a renamed (moved) object together. The first entry is the copy
+// to the new key, and the second is the delete of the old key. If seq is the change number of such a first entry,
+// EndOfMove returns the number of the second entry. For any other entry, it returns seq.
 func (f *FeedRow) EndOfMove(rows pebble.Reader, ref FeedRef, seq uint64) (uint64, error) {
 	if seq == 0 {
 		return 0, nil

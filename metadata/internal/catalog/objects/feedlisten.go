@@ -13,9 +13,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// EntryHeaders returns the headers of the version that a feed entry (the record of one change in a bucket)
-// describes. It reads this node's rows. It returns nil if the version was deleted or replaced, or if the bucket's
-// name now belongs to another owner.
+// This file passes changes to subscribers on this node, in memory. There are two kinds of subscriber. A Listener
+// receives each change on a channel. A Watcher (see feedwatch.go) takes changes in groups from a queue. A change
+// is described by a FeedEntry, whose Seq is an increasing number that orders the changes of a bucket.
+
+// EntryHeaders returns the stored HTTP headers of the object version that e describes. It reads this node's copy
+// of the registry. owner is the user who owned the bucket when the change was made. EntryHeaders returns nil if
+// the version was deleted or replaced, or if the bucket's name now belongs to another owner.
 func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err error) {
 	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
 		var b Bucket
@@ -31,8 +35,9 @@ func (r *Catalog) EntryHeaders(e FeedEntry, owner string) (headers Headers, err 
 		}
 		return nil
 	})
-	// These errors all mean that the version is gone. The last three can come from a new bucket with the same
-	// name, which may be unversioned, or may be in a restore or migration.
+	// These errors all mean that the version is gone. The last three occur if the bucket was deleted and a new
+	// bucket has its name. The new bucket may be unversioned, or may be closed to reads by a restore or a
+	// migration.
 	for _, gone := range []error{txn.ErrBucketNotFound, txn.ErrObjectNotFound, txn.ErrVersionNotFound, txn.ErrInvalidVersionID, txn.ErrBucketRestoring, txn.ErrBucketIndexing} {
 		if errors.Is(err, gone) {
 			return nil, nil
@@ -48,9 +53,9 @@ const ListenerBuffer = 4096
 // A Listener receives changes as this node applies them. Unlike a consumer of a change feed, it stores nothing in
 // the registry, and also works for a bucket that has no feed.
 type Listener struct {
-	// C delivers the changes. It is closed when entries would be missed: the buffer is full, the node installs a
-	// snapshot, or the registry closes. For a bucket without a feed, the Hub assigns increasing Seq values that
-	// are valid only on this node.
+	// C delivers the changes. It is closed as soon as a change would be missed, which happens when the buffer is
+	// full, the node installs a Raft snapshot, or the registry closes. Changes in a bucket without a feed have no
+	// stored Seq, so the Hub assigns increasing values that are valid only on this node.
 	C <-chan FeedEntry
 
 	c      chan FeedEntry
@@ -69,7 +74,7 @@ func (l *Listener) Close() {
 // goroutine that delivers change feeds (see FeedSignal). It never blocks on any of them.
 type Hub struct {
 	Signal    chan struct{}
-	listening atomic.Bool // true if there are listeners or watchers; otherwise the machine collects no entries
+	listening atomic.Bool // true if there are listeners or watchers; while it is false, Machine.announce does nothing
 
 	mu        sync.Mutex
 	Listeners map[string]map[*Listener]struct{} // by bucket
@@ -83,8 +88,8 @@ type Hub struct {
 // HubOf returns the Hub that serves r's Listen and FeedSignal.
 func HubOf(r *Catalog) *Hub { return &r.hub }
 
-// Attach makes m.Publish pass the changes of m to h. It closes the current listeners and watchers, because the
-// rows of m may include changes that they have not seen.
+// Attach connects m to h, so that m.Publish passes the changes of m to h. It closes the existing listeners and
+// watchers, because m may have been loaded from a Raft snapshot with changes that they have not seen.
 func (h *Hub) Attach(m *Machine) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -139,7 +144,8 @@ func (m *Machine) announce(b *Bucket, e FeedEntry) {
 	last.Entries = append(last.Entries, e)
 }
 
-// publishFeeds delivers the entries that announce has buffered. If wake is true, it also signals FeedSignal.
+// publishFeeds delivers the entries that announce has buffered. If wake is true, it also signals the channel that
+// Catalog.FeedSignal returns.
 func (m *Machine) publishFeeds(wake bool) {
 	announced := m.announced
 	m.announced, m.committed = nil, 0

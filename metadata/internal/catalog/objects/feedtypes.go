@@ -8,11 +8,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// FeedID identifies the change feed of a bucket: the ordered list of its changes, which consumers read to send
-// notifications or to replicate the bucket. See ../feeds/DESIGN.md.
+// This file defines the types of change feeds. A change feed is the ordered list of a bucket's changes. Each
+// change has a change number, which comes from an increasing counter in the bucket. Consumers read the feed,
+// either to send notifications or to replicate the bucket. See ../feeds/DESIGN.md.
 //
-// The ID stays the same for the life of the bucket, and differs from the ID that a deleted bucket with the same
-// name had. Zero means no feed.
+// A replication consumer copies from the source bucket, which has the feed, to a destination. The destination is
+// either an ordinary bucket in any S3 store, or a replica: a read-only bucket in another Partstore cluster.
+
+// FeedID identifies the change feed of a bucket. The ID stays the same for the life of the bucket, and differs
+// from the ID that a deleted bucket with the same name had. Zero means no feed.
 type FeedID uint64
 
 // ChangeType says what a feed entry reports. The values are stored and must not change.
@@ -37,15 +41,15 @@ type FeedEntry struct {
 	Type      ChangeType
 	Bucket    string
 	Key       string
-	VersionID VersionID // "" for the null version
+	VersionID VersionID // "" if the version was written while versioning was not enabled
 	Size      int64
 	ETag      string
 	Time      time.Time
 	Origin    txn.Origin
 }
 
-// CompletesMove reports whether before and e are the two entries of one move: the copy to the new key, and the
-// delete of the old key.
+// CompletesMove reports whether e completes a move (a rename) that the entry before began. In a move, before is
+// the copy to the new key, and e is the delete of the old key.
 func (e FeedEntry) CompletesMove(before *FeedEntry) bool {
 	return before.Type == ChangeCopy && (e.Type == ChangeDelete || e.Type == ChangeMarker) &&
 		e.Key != before.Key && e.Time.Equal(before.Time) && e.Origin == before.Origin
@@ -80,15 +84,15 @@ type Consumer struct {
 	Kind   ConsumerKind
 	Owner  string // the owner of the bucket
 	Rules  []byte
-	Cursor uint64 // every entry up to this change number is delivered, dropped, or left to a Retry or the Scan
-	Paused bool   // set by a registry restore, until an operator resumes the consumer
+	Cursor uint64 // each entry up to this change number was delivered, dropped, or handed over to a Retry or to Scan
+	Paused bool   // set when the registry is restored from a backup, until an operator resumes the consumer
 	Lost   uint64 // the number of notifications that were dropped
 	Error  string // the last failure, or "" after a success
 	Scan   Scan
 
 	Receipt Receipt // used only by a replication consumer
 
-	Epoch    uint64    // changes when new rules, a feed overflow or a pause make work in progress obsolete
+	Epoch    uint64    // changes when new rules, dropped entries or a pause make the deliveries in progress obsolete
 	LostSeen uint64    // the value of Lost when an operator last acknowledged it
 	Deleted  time.Time // when the bucket was deleted, or zero; a later bucket with the same name is unrelated
 }
@@ -97,8 +101,8 @@ type Consumer struct {
 type Scan struct {
 	Running  bool
 	CatchUp  bool      // the feed lacks changes that only this scan will deliver
-	Since    uint64    // versions whose ObjectSync.Changed is greater than this may not have been sent
-	After    string    // the scan is complete up to this key
+	Since    uint64    // a version may not have been sent if the change number of its last change is greater than this
+	After    string    // all keys up to this one have been compared
 	Began    time.Time // if CatchUp is set, the time of the oldest change that the scan covers
 	Finished time.Time // when the last complete scan ended
 }
@@ -106,11 +110,12 @@ type Scan struct {
 // Retry is a key whose replication is postponed, so that the consumer's cursor can advance past its entries.
 type Retry struct {
 	Key   string
-	Seq   uint64    // the change number of the oldest undelivered change; 0 if a scan found the key
+	Seq   uint64    // the change number of the key's oldest undelivered change; 0 if a Scan found the key
 	Since time.Time // the time of that change
-	Error string    // the last failure; "" during a long transfer, or while the key waits for a rename
+	Error string    // the last failure; "" if the key was postponed because of a long transfer or a Rename
 
-	Deleted uint64 // if not 0, a client has deleted the data written before this change number; since Version8
+	// if not 0, a client has deleted the key's data from before this change number; needs cluster version 8
+	Deleted uint64
 
 	Rename Rename // stored since cluster version 9
 }
@@ -121,7 +126,8 @@ type Rename struct {
 	To  string // the key that this key's object was renamed to
 	Seq uint64 // the change number of the entry that wrote To
 
-	// If To is empty, Size and ETag describe the object that this key had. It may have moved to another bucket.
+	// If To is empty, Size and ETag describe the object that this key had. That object may have been moved to
+	// another bucket.
 	Size int64
 	ETag string
 
@@ -186,8 +192,9 @@ func (s *Scan) Code(c *codec.Coder) {
 	c.Time(&s.Finished)
 }
 
-// BeginCatchUp restarts the scan, so that it also covers the changes whose number is greater than since. began is
-// the time of the oldest of those changes.
+// BeginCatchUp restarts the scan from the first key, to deliver changes that the feed lacks. These are the changes
+// whose number is greater than since, and began is the time of the oldest of them. If a catch-up is already
+// pending, the new scan covers its changes too.
 func (s *Scan) BeginCatchUp(since uint64, began time.Time) {
 	if s.CatchUp {
 		since, began = min(since, s.Since), txn.Earlier(began, s.Began)
@@ -202,18 +209,21 @@ type Receipt struct {
 	Address uint64 // a digest of the destination's URL and bucket; 0 before the first contact
 	Replica bool
 
-	// If the destination is a replica bucket, these repeat the fields of its transfer.ReplicaState.
+	// If the destination is a replica, these are the last known values from its transfer.ReplicaState. Copy is a
+	// random ID of the replica's contents, Writes counts the writes that it has received, and Damaged counts the
+	// versions that it has found unreadable.
 	Copy            layout.RequestID
 	Writes, Damaged uint64
-	Diverged        bool // the replica refuses this source because their histories have diverged
+	Diverged        bool // the replica refuses this source, because the source seems to have lost changes that it had sent
 
-	// If the destination is an ordinary bucket, these describe the last change that was replicated to it.
+	// If the destination is an ordinary bucket, these describe the last change that was replicated to it: the
+	// object key, the change number, and whether the change was a delete.
 	Key     string
 	Change  uint64
 	Deleted bool
 
-	// If that change was a delete, these describe the last object that was replicated and not deleted since, if
-	// one is known.
+	// If Deleted is set, these are the key and change number of the last object that was replicated and has not
+	// been deleted since. They are zero if no such object is known.
 	CopyKey    string
 	CopyChange uint64
 }

@@ -33,14 +33,15 @@ func (c *Changes) Bucket() Bucket {
 	return Bucket{Name: c.Identity.Name, Owner: c.Identity.Owner, Created: c.Identity.Created}
 }
 
-// Pin returns a context in which the bucket of the changes is pinned. Commands and queries with that context fail
-// if the bucket was deleted and created again; see txn.PinBuckets.
+// Pin returns a context that is bound to the bucket in which the changes were made. Commands and queries with that
+// context fail if the bucket has been deleted and another bucket was created with its name; see txn.PinBuckets.
 func (c *Changes) Pin(ctx context.Context) context.Context {
 	return context.WithValue(ctx, txn.PinsKey{}, &txn.Pins{Buckets: []txn.BucketIdentity{c.Identity}})
 }
 
-// A Watcher receives the changes of a bucket as this node applies them. It is like a Listener, but does not copy
-// each entry into a channel: all watchers of a bucket share the same Changes values.
+// A Watcher receives the changes of a bucket as this node applies them. The node's Hub, which distributes
+// committed changes, appends them to the watcher's queue. The changes are not copied: all watchers of a bucket
+// share the same Changes values.
 type Watcher struct {
 	hub    *Hub
 	bucket string
@@ -73,8 +74,9 @@ func (r *Catalog) Watch(bucket string) *Watcher {
 // Ready returns a channel that receives a value when Take has something to report.
 func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 
-// Take returns the changes since the last call. ok is false once changes would be missed: the watcher
-// fell too far behind, the node installed a snapshot, or the registry or the watcher was closed.
+// Take returns the changes since the last call. ok is false if the watcher is closed, in which case changes may
+// have been missed. Besides Close, a watcher is closed when it falls too far behind, when the node installs a Raft
+// snapshot, and when the registry closes.
 func (w *Watcher) Take() (changes []*Changes, ok bool) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()

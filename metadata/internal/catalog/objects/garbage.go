@@ -13,12 +13,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The garbage queue lists chunks (the pieces of a part that are stored on drives) that are no longer needed. The
-// state machine adds entries to it. The garbage collector in node/repair deletes their chunks, and then proposes
-// FreeGarbage to remove the entries.
+// The garbage queue lists chunks that are no longer needed. The state machine adds entries to the queue. The
+// garbage collector in node/repair deletes their chunks, and then proposes FreeGarbage to remove the entries.
 //
-// An entry for a single part contains the part record. For an entry that covers several parts, the part rows
-// remain until FreeGarbage removes them, because they record where the chunks are.
+// Each part record is stored in a part row, a key-value pair under the upload ID and part number. The record says
+// where the part's chunks are, so it must be kept until they are deleted. An entry for a single part contains a
+// copy of the record. An entry for several parts does not, so their part rows remain until FreeGarbage removes
+// them.
 
 // Garbage is one entry of the garbage queue. It covers a single part, all parts of an upload, or all parts of an
 // upload except those in Kept.
@@ -27,7 +28,7 @@ type Garbage struct {
 	Sequence uint64 // Since and Sequence together identify the entry
 	Upload   layout.UploadID
 	Part     *Part   // the single part; nil if the entry covers several parts
-	Kept     PartSet // the parts that the upload's object uses, and that are therefore not garbage
+	Kept     PartSet // if not nil, the upload was completed with only these parts, and its other parts are garbage
 
 	Left int // if Kept is set, the number of part rows that remain to be freed
 }
@@ -90,8 +91,9 @@ func GarbageKey(t layout.RegistryTime, seq uint64) []byte {
 func RestKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRest, id[:]) }
 
 // DiscardPart adds a single part to the garbage queue. The caller must delete or overwrite the part's row.
-// DiscardPart also records that the part's attempt ID was committed, so that a delayed duplicate of that commit
-// cannot restore the part.
+//
+// DiscardPart also stores the part's attempt ID, which identifies the try that uploaded the part. If a delayed
+// duplicate of the part's CommitPart command arrives, it finds that ID and does not write the part record again.
 func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	g := Garbage{Upload: id, Part: &p}
 	return errors.Join(
@@ -100,15 +102,16 @@ func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	)
 }
 
-// DiscardUpload adds all parts of an upload to the garbage queue, as one entry. That entry replaces any entry that
-// discardRest wrote for the upload.
+// DiscardUpload adds all parts of an upload to the garbage queue, as one entry. If discardRest has already written
+// an entry for some of the parts, DiscardUpload deletes that entry.
 func (m *Machine) DiscardUpload(id layout.UploadID) error {
 	g := Garbage{Upload: id}
 	return errors.Join(m.forgetRest(id), m.Put(GarbageKey(m.Meta.Time, m.NextSequence()), g.Code))
 }
 
-// discardRest adds the parts of a completed upload that its object does not use to the garbage queue, as one
-// entry. named holds the parts that the object uses, and left is the number of the others.
+// discardRest is called when an upload is completed with only some of its parts. It adds the unused parts to the
+// garbage queue, as one entry. named holds the parts that the new object uses, and left is the number of unused
+// parts.
 func (m *Machine) discardRest(id layout.UploadID, named PartSet, left int) error {
 	m.Meta.Format = max(m.Meta.Format, txn.RestFormat)
 	g := Garbage{Upload: id, Kept: named, Left: left}
@@ -155,8 +158,8 @@ const (
 	MaxFreedParts   = 1024 // for each entry
 )
 
-// FreeGarbage is the command that removes garbage entries and part rows whose chunks have been deleted. It needs
-// no request ID to be idempotent, because it ignores entries that no longer exist.
+// FreeGarbage is the command that removes garbage entries and part rows whose chunks have been deleted. It is
+// idempotent, because it ignores entries and rows that no longer exist.
 type FreeGarbage struct {
 	Freed []FreedGarbage
 }
@@ -192,9 +195,9 @@ func (x *FreeGarbage) Apply(m *Machine) (txn.Result, error) {
 	return txn.Result{}, nil
 }
 
-// matchesQueue reports whether f is consistent with the garbage queue. The entry must belong to the same upload.
-// If it covers several parts, it must cover all of f.Parts, and the upload must not be open. An entry that no
-// longer exists is accepted.
+// matchesQueue reports whether f is consistent with the queue entry that it identifies. That entry must belong to
+// f.Upload. If the entry covers a single part, f.Parts must be empty. If it covers several parts, none of f.Parts
+// may be in Kept, and the upload must not be open. matchesQueue also returns true if the entry no longer exists.
 func (f *FreedGarbage) matchesQueue(m *Machine) (bool, error) {
 	var g Garbage
 	found, err := m.Get(GarbageKey(f.Since, f.Sequence), g.Code)

@@ -16,15 +16,25 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Content is stored data that no object references yet: either a single part, or all parts of a hidden upload (see
-// below). Migration and replication use it to attach data to a version whose ETag, time and ID come from another
-// object store. PutParts uses it for a large PUT.
+// A hidden upload is a multipart upload for internal use. It collects parts for an object version, its
+// destination, which takes over ("adopts") the parts later. The upload belongs to no bucket, so clients cannot
+// list or address it, and no change feed reports it. Its Bucket is "", and its Key is the "bucket/key" of its
+// destination.
+//
+// A hidden upload counts toward quotas only if its destination is in a replica, a read-only bucket that
+// replication fills from another cluster. The hidden uploads of a migration need not count, because a migration
+// counts each version before it copies the data.
+
+// Content is stored data that no object references yet: either a single part, or all parts of a hidden upload.
+// Migration and replication use it to attach data to a version whose ETag, time and ID come from another object
+// store. The PutParts command uses it for a PUT that is too large for one part.
 type Content struct {
-	ID layout.UploadID // a new ID for a single part; otherwise the ID of the hidden upload
+	ID layout.UploadID // for a single part, a new ID to store its part record under; for a hidden upload, that upload's ID
 
 	Parts int // how many parts the hidden upload must have; 0 for a single part
 
-	// These fields are used only for a single part. A hidden upload has its own parts and data key.
+	// These fields are used only for a single part. DataKey is the encrypted form of the key that encrypts the
+	// data. A hidden upload stores its own parts and data key.
 	Part    Part // Number is ignored; Checksum becomes the checksum of the version
 	DataKey []byte
 }
@@ -46,13 +56,6 @@ func CodeOptionalChecksum(c *codec.Coder, sum *Checksum) {
 	}
 }
 
-// A hidden upload is a multipart upload for internal use. It belongs to no bucket, so clients cannot list or
-// address it, and no change feed reports it. Its Bucket is "", and its Key is the "bucket/key" of the version that
-// will receive its parts.
-//
-// A hidden upload counts toward quotas only if its destination is a replica bucket. A migration's versions are
-// already counted before their data is copied.
-
 // HiddenUpload returns the UploadRef of a hidden upload whose destination is the given bucket and key.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
 	name := bucket + "/" + key
@@ -67,7 +70,8 @@ func (r UploadRef) Destination() (bucket, key string) {
 	return bucket, key
 }
 
-// ChargedBucket returns the bucket whose usage includes the upload, if the upload is counted at all.
+// ChargedBucket returns the bucket whose usage the upload counts toward. For a hidden upload this is the
+// destination bucket, even if the upload is one that does not count.
 func (r UploadRef) ChargedBucket() string {
 	if r.Hidden() {
 		r.Bucket, _ = r.Destination()
@@ -76,8 +80,10 @@ func (r UploadRef) ChargedBucket() string {
 }
 
 // CheckContent checks that x can become the data of o. It sets the ID, size, part count and data key of o, and
-// also its checksum if x has one. It writes no rows. The calling command must store its result (see
-// txn.Machine.Once), and must call AdoptContent after its last check.
+// also the checksum of o if x has a checksum. It writes nothing to the registry.
+//
+// The calling command must call AdoptContent once all of its own checks have passed. CheckContent does not
+// recognize a duplicate of that command, so the command must also be wrapped in txn.Machine.Once.
 func (m *Machine) CheckContent(x *Content, o *Object) (txn.Result, error) {
 	if x.Parts > 0 {
 		return m.checkHiddenUpload(x, o)
@@ -130,8 +136,9 @@ func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey 
 	}
 }
 
-// AdoptContent hands the content that CheckContent accepted over to its version. It writes the row of a single
-// part, or ends the hidden upload and keeps its part rows.
+// AdoptContent makes the content that CheckContent accepted belong to its version. For a single part, it writes
+// the part record. For a hidden upload, it ends the upload and keeps the part records, which the version
+// references by the upload's ID.
 func (b *BucketState) AdoptContent(x *Content) error {
 	m := b.M
 	if x.Parts == 0 {
@@ -182,8 +189,9 @@ func eachHiddenUpload(rows pebble.Reader, prefix string, visit func(UploadRow) e
 	})
 }
 
-// ImportLock validates a lock that a version has in another object store, and sets l.NotBefore. Unlike acceptLock,
-// it accepts a retain-until date in the past.
+// ImportLock validates the S3 Object Lock state that a version has in another object store. It also sets
+// l.NotBefore, the end of the retention on the state machine's monotonic clock. Unlike acceptLock, which validates
+// the locks that clients request, it accepts a retain-until date in the past.
 func (b *BucketState) ImportLock(l *Lock) txn.Result {
 	if l.NotBefore = 0; *l != (Lock{}) && !b.ObjectLock {
 		return txn.Refuse(txn.ErrLockNotEnabled)
@@ -239,9 +247,10 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 	})
 }
 
-// IdleHiddenUploads returns the hidden uploads that appear to be abandoned, because they have not been created or
-// received a part since the time before. It also returns the hidden uploads of large PUTs whose node has since
-// restarted or left the cluster.
+// IdleHiddenUploads returns the hidden uploads that appear to be abandoned. These are:
+//
+//   - uploads whose last activity (their creation or their newest part) is earlier than the time before;
+//   - uploads of a large PUT whose last part came from a node that has since restarted or left the cluster.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {
 		fence, err := topology.ReadFence(rows)

@@ -15,14 +15,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// The index consists of rows (key-value pairs in Pebble) that the state machine derives from objects, parts and
+// the garbage queue, so that queries need not scan those. This file defines the counters in the index. The index
+// is built in the background, and is "complete" once it covers all existing data; see IndexComplete.
+
 // ErrIndexDamaged means that a counter in the index has an impossible value, such as a negative one. A query that
-// gets this error scans the counted rows instead.
+// gets this error computes its result by scanning the parts or the garbage queue instead.
 var ErrIndexDamaged = errors.New("the registry index has an impossible counter")
 
 // Shape holds the properties of a part's layout that determine its redundancy and the space that it uses in each
-// slot. (A slot is one position in a placement group, and is assigned to a drive.) The index keeps one counter, a
-// Tally, for all parts of the same shape, so that statistics need not scan the parts. A shape omits the order of
-// the chunks, which keeps the number of shapes small.
+// slot of its placement group. The index keeps one counter, a Tally, for all parts of the same shape, so that
+// statistics need not scan the parts. A shape says which slots hold chunks, but not which chunk is in which slot.
+// This keeps the number of shapes small.
 type Shape struct {
 	Group   layout.GroupID // the group in the part record, even if it was split since; 0 for an empty part
 	Scheme  layout.Scheme
@@ -79,9 +83,10 @@ func GarbageCountKey() []byte { return []byte{txn.RowTally} }
 // Tally is a counter in the index (a txn.RowTally), or a change to a counter. A counter whose fields are all zero
 // is deleted.
 //
-// The fields are signed, and in a damaged index they may become negative. The state machine must neither fail on
-// that nor clamp them to zero. Counters are written once for each Pebble batch, and nodes end their batches at
-// different log entries, so either reaction would make the nodes diverge.
+// The fields are signed, and in a damaged index they may become negative. The state machine must neither fail on a
+// negative value nor clamp it to zero. It sums the changes of several log entries and writes a counter once for
+// each Pebble batch. Nodes end their batches at different log entries, so one node may see a negative intermediate
+// value that another node never sees. Reacting to that value would make the nodes diverge.
 type Tally struct {
 	Count      int64 // the number of parts, or of garbage entries
 	Bytes      int64 // the sum of Layout.Size
@@ -114,7 +119,7 @@ func (t *Tally) Code(c *codec.Coder) {
 }
 
 // EachShape visits the counter of each shape, in order of placement group. The index must be complete. If
-// EachShape returns ErrIndexDamaged, the caller must discard what it has visited.
+// EachShape returns ErrIndexDamaged, the caller must discard the counters that were passed to visit.
 func EachShape(rows pebble.Reader, visit func(Shape, Tally)) error {
 	return txn.ScanRange(rows, []byte{txn.RowTally, 0}, []byte{txn.RowTally + 1}, func(key, value []byte) error {
 		s, err := DecodeShape(key)
@@ -160,7 +165,8 @@ func (c TallySet) at(key []byte) *Tally {
 	return t
 }
 
-// List returns the tallies of parts with chunks, in the order of their keys.
+// List returns the tallies in the order of their keys. It omits tallies without parts, and the tally of empty
+// parts, which have no chunks.
 func (c TallySet) List() (tallies []layout.Tally, err error) {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		s, err := DecodeShape([]byte(key))

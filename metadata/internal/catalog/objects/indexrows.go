@@ -12,10 +12,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Derived is what one primary row contributes to the index. It shares no memory with that row.
+// A row is a key-value pair in the registry's Pebble database. The index is a set of rows that lets background
+// tasks find their work without scanning all objects. It is computed from the primary rows: garbage entries,
+// current objects, noncurrent versions and part records. See "The index" in DESIGN.md. The index has three kinds
+// of rows:
 //
-// The index lets background tasks find their work without scanning all objects. It is computed from the primary
-// rows: garbage entries, objects, noncurrent versions and parts. See "The index" in DESIGN.md.
+// A RowReference leads from an upload ID back to an object, version or garbage entry that references the parts of
+// that upload. A RowPending lists a part that needs healing or re-encoding. A RowTally is a counter of parts or of
+// garbage entries.
+
+// Derived is what one primary row contributes to the index. It shares no memory with that row.
 type Derived struct {
 	Rows    []derivedRow // of the kinds RowReference and RowPending; no other primary row derives the same keys
 	Counter []byte       // the key of the RowTally that counts the primary row, or nil
@@ -24,9 +30,9 @@ type Derived struct {
 
 type derivedRow struct{ Key, Value []byte }
 
-// Derive returns the contribution of a row to the index. purposeOf returns the purpose of a placement group.
-// Derive may depend only on its fields Scheme and BySize, which never change. It must not use any other property
-// of a group, because rows are not derived again when a group changes.
+// Derive returns the contribution of a row to the index. purposeOf returns the settings (layout.Purpose) of a
+// placement group. Derive may use only the fields Scheme and BySize of those settings, which never change. It must
+// not use any other property of a group, because rows are not derived again when a group changes.
 func Derive(key, value []byte, purposeOf func(layout.GroupID) layout.Purpose) (d Derived, err error) {
 	switch key[0] {
 	case txn.RowGarbage:
@@ -54,7 +60,7 @@ func deriveGarbage(key, value []byte) (Derived, error) {
 	return d, err
 }
 
-// deriveObject decodes only the first fields of the object, because it runs for every write.
+// deriveObject runs for every object write, so for speed it normally decodes only the first fields of the object.
 func deriveObject(key, value []byte) (Derived, error) {
 	var id layout.UploadID
 	var ref Reference
@@ -68,7 +74,7 @@ func deriveObject(key, value []byte) (Derived, error) {
 	if c.Err != nil {
 		return Derived{}, c.Err
 	}
-	if ref.Parts == 0 && id == (layout.UploadID{}) { // only such an object can be a stub: a version that a migration has not copied yet
+	if ref.Parts == 0 && id == (layout.UploadID{}) { // the object may be a stub, which a migration has not copied yet and which references no upload
 		var o Object
 		if err := codec.Decode(value, o.Code); err != nil || o.Stub != NoStub {
 			return Derived{}, err

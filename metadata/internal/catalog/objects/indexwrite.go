@@ -13,9 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The index consists of rows that Derive computes from the primary rows (garbage entries, objects, noncurrent
-// versions and parts). This file updates it whenever a primary row changes. The index of existing rows is built in
-// steps, in key order, by the command maintenance.BuildIndex.
+// The index consists of rows (key-value pairs in Pebble) that Derive computes from the primary rows: garbage
+// entries, objects, noncurrent versions and parts. This file updates the index whenever a primary row changes.
+// Primary rows that existed before the index are added to it in steps, in key order, by the command
+// maintenance.BuildIndex.
 //
 // These constants limit one such step. Every node must use the same values, because they affect the rows that a
 // command writes.
@@ -24,15 +25,15 @@ const (
 	IndexStepBytes = 1 << 20 // the total size of the primary rows that a step reads
 )
 
-// MaxCursorSize limits IndexState.Cursor. It exceeds the longest key of a primary row, which is that of a
-// noncurrent version whose object key consists of escaped bytes.
+// MaxCursorSize limits IndexState.Cursor, and exceeds the longest key of a primary row. That is the row key of a
+// noncurrent version, in which escaping can double the length of the object key.
 const MaxCursorSize = 3 * txn.MaxKeySize
 
 // IndexState says how far the index is built. It is stored in txn.RowIndex. Without that row, the index covers
 // nothing.
 type IndexState struct {
 	Complete bool
-	Cursor   []byte // the last key that is covered; empty if Complete
+	Cursor   []byte // the key of the last primary row that is indexed; empty if Complete
 	Rows     uint64 // how many primary rows the steps have read
 }
 
@@ -54,8 +55,8 @@ func ReadIndexState(rows pebble.Reader) (s IndexState, err error) {
 	return s, err
 }
 
-// IndexComplete reports whether a query may use the index. Pass the same snapshot that the query reads, because a
-// reindex can clear the index at any time.
+// IndexComplete reports whether a query may use the index. Pass the same snapshot that the query reads, because
+// the index can be cleared at any time in order to rebuild it.
 func IndexComplete(rows pebble.Reader) (bool, error) {
 	s, err := ReadIndexState(rows)
 	return s.Complete, err
@@ -89,7 +90,8 @@ func (m *Machine) BeforeDelete(key []byte) error {
 	return m.ChangeIndex(before, Derived{})
 }
 
-// deriveStored returns what a row contributes to the index now: nothing if it does not exist.
+// deriveStored returns what the stored row with this key contributes to the index. The result is empty if the row
+// does not exist.
 func (m *Machine) deriveStored(key []byte) (Derived, error) {
 	if m.KnownAbsent(key) {
 		return Derived{}, nil
@@ -136,9 +138,9 @@ func (m *Machine) ChangeIndex(before, after Derived) (err error) {
 	return err
 }
 
-// flushTallies writes each counter that the open Pebble batch has changed. Different nodes commit their batches at
-// different log entries. They still end up with the same rows, because no command reads the counters, and sums do
-// not depend on order.
+// flushTallies writes each counter of the index that the commands in the open Pebble batch have changed. Different
+// nodes commit their batches at different log entries. The nodes still end up with the same rows, because no
+// command reads the counters, and a sum does not depend on how its terms are grouped.
 func (m *Machine) flushTallies() error {
 	defer clear(m.Tallies)
 	for name, change := range m.Tallies {

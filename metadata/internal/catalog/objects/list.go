@@ -13,6 +13,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file lists the objects and open multipart uploads of a bucket, as in S3. Each object or upload is a row, a
+// key-value pair in Pebble. The row key consists of a prefix for the bucket, followed by the object key.
+
 // ListQuery selects the keys of a listing of objects or uploads. Limit counts keys and common prefixes together.
 type ListQuery struct {
 	Prefix    string
@@ -45,8 +48,8 @@ type listing struct {
 	after  []byte                                 // the row key at which the page starts; nil for the beginning
 }
 
-// walk reads one page. It calls row for each row, and returns the common prefixes. next is the last
-// key or prefix of the page if more follows.
+// walk reads one page. It calls the function row with the value of each listed row, and returns the common
+// prefixes. If more results follow the page, next is the last object key or common prefix of the page.
 func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) error) (prefixes []string, next string, err error) {
 	first := l.encode(bytes.Clone(l.base), q.Prefix)
 	upper := txn.Successor(first)
@@ -75,7 +78,9 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 			if err := row(it.Value()); err != nil {
 				return nil, "", err
 			}
-			// Unlike Next, NextPrefix seeks past Pebble's obsolete values of a row that is overwritten often.
+			// Pebble may hold many obsolete values for a row that is overwritten often. NextPrefix seeks past
+			// them, whereas Next steps over each one. Its "prefix" is the whole row key, and is unrelated to the
+			// query's prefix.
 			count, last, ok = count+1, key, it.NextPrefix()
 			continue
 		}
@@ -111,7 +116,7 @@ func ListObjects(rows pebble.Reader, bucket string, q ListQuery) (page ObjectPag
 	if err != nil || q.Limit <= 0 {
 		return page, err
 	}
-	if b.Versioning != Unversioned { // return early if all keys are deleted, because the scan would only skip Pebble tombstones
+	if b.Versioning != Unversioned { // return early if no key has a current object, because the scan would only step over deleted rows
 		var u UsageRow
 		if _, err := txn.GetRow(rows, UsageKey(bucket), u.Code); err != nil || u.Objects == 0 {
 			return page, err
@@ -141,8 +146,8 @@ func (r *Catalog) Uploads(ctx context.Context, bucket string, q ListQuery, after
 	})
 }
 
-// OpenUploads counts the open uploads of a bucket, but stops counting at most. It reads this node's copy, which
-// may lag.
+// OpenUploads counts the open uploads of a bucket, up to the limit given in the parameter most. It reads this
+// node's copy of the registry, which may lag.
 func (r *Catalog) OpenUploads(_ context.Context, bucket string, most int) (n int, err error) {
 	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
 		n, err = CountUploads(rows, bucket, most)
@@ -183,15 +188,17 @@ func ListUploads(rows pebble.Reader, bucket string, q ListQuery, afterID string)
 		page.Uploads = append(page.Uploads, u.Upload)
 		return err
 	})
-	// A key that equals a common prefix is listed as that prefix, so the two cannot be confused.
+	// Set NextID only if the page ends in an upload. If it ends in a common prefix, NextKey cannot equal the key
+	// of a listed upload, because an upload with that key would have been grouped under the prefix.
 	if n := len(page.Uploads); n > 0 && page.Uploads[n-1].Key == page.NextKey {
 		page.NextID = page.Uploads[n-1].ID.String()
 	}
 	return page, err
 }
 
-// afterUpload returns the row key at which a listing of uploads continues. That is just after the upload afterID,
-// even if that upload has ended in the meantime. If afterID is empty or unknown, it is after all uploads of key.
+// afterUpload returns the row key at which a listing of uploads continues. The listing continues just after the
+// upload afterID, even if that upload has ended in the meantime. If afterID is empty or unknown, the listing
+// continues after all uploads of the object key.
 func afterUpload(rows pebble.Reader, bucket, key, afterID string) ([]byte, error) {
 	behindKey := append(appendEscaped(ListingsPrefix(bucket), key), 0, 2)
 	id, err := layout.ParseUploadID(afterID)

@@ -11,8 +11,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
+// The state machine is built in layers. Each catalog package has a Machine type that embeds the Machine of the
+// layer below. Commands write rows (key-value pairs) to an open Pebble batch, which Commit then commits.
+
 // Machine is the layer of the state machine that applies commands on buckets and objects. It also maintains the
-// index (see Derive) and reports changes to listeners. See txn.Machine for the rules that all layers follow.
+// index, the derived rows and counters that spare background tasks a scan (see Derive). Through a Hub, it reports
+// changes to subscribers on this node. See txn.Machine for the rules that all layers follow.
 type Machine struct {
 	*access.Machine
 
@@ -20,17 +24,20 @@ type Machine struct {
 	announced []*Changes // the changes that the next Publish passes to hub
 	committed int        // how many elements of announced belong to committed batches
 
-	limitedUsers map[string]bool // the users that have a quota, so that other users' writes need not read a RowQuota
+	limitedUsers map[string]bool // the users that have a quota; for all other users, a write skips reading the quota
 
-	IndexState    IndexState  // an in-memory copy of the RowIndex
-	IndexStepRows int         // equals the constant IndexStepRows, except in tests
-	Tallies       TallySet    // what the open batch adds to each counter of the index
-	Displaced     []Displaced // collected until catalog.Machine.TakeChanges is called
+	IndexState    IndexState // how far the index is built; an in-memory copy of the stored value
+	IndexStepRows int        // how many rows one step of building the index reads; only tests change it
+	Tallies       TallySet   // what the open batch adds to each counter of the index
+	// chunks of new parts that must be rebuilt because their slot moved; catalog.Machine.TakeChanges clears it
+	Displaced []Displaced
 }
 
-// Publish invalidates the cached queries whose rows have changed since the last call, and passes the changes to
-// the attached Hub. Call it after OpenMachine and after Commit. It must run before any Sync or Propose that waits
-// for the new rows returns, or their callers could read outdated results from the cache.
+// Publish invalidates the cached query results whose rows have changed since the last call, and passes the changes
+// to the attached Hub. Call it after OpenMachine and after Commit.
+//
+// Reads and proposals wait until the state machine has reached a given log index. Publish must run before they are
+// woken. If it ran later, their callers could still get outdated results from the cache.
 func (m *Machine) Publish(g *txn.Generations) {
 	wake := m.FeedsTouched || m.Touched[txn.BucketTable]
 	m.RaiseGenerations(g)

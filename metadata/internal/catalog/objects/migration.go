@@ -13,9 +13,10 @@ import (
 
 // MigrationState is the phase of a migration, which copies a bucket from another object store, the source.
 //
-// A migration first indexes the source: it lists it, and creates a stub for each version. A stub is a version
-// whose data has not been copied yet. The migration then copies the data while clients use the bucket. The
-// commands are in package transfer; see "Migration" in its DESIGN.md.
+// A migration first indexes the source: it lists the source in steps, and creates a stub for each version. A stub
+// is a version whose data has not been copied yet. The migration then copies the data while clients use the
+// bucket. It also compares the bucket with new listings of the source, to find versions that the first listing
+// missed. The commands are in package transfer; see "Migration" in its DESIGN.md.
 type MigrationState uint8
 
 // The states. The values are stored and must not change.
@@ -23,7 +24,7 @@ const (
 	MigrationIndexing  MigrationState = iota // stubs are being created; clients cannot use the bucket
 	MigrationCopying                         // all stubs exist, and their data is being copied
 	MigrationFinished                        // no stub is left
-	MigrationCanceling                       // an incomplete set of stubs is being deleted; clients cannot use the bucket
+	MigrationCanceling                       // canceled during indexing, and the stubs are being deleted; clients cannot use the bucket
 )
 
 // Amount counts versions, without delete markers, and their bytes.
@@ -33,11 +34,11 @@ func (a *Amount) Add(versions, size int64) {
 	a.Versions, a.Bytes = a.Versions+versions, a.Bytes+versions*size
 }
 
-// ListPosition is where the listing of a source continues. The registry only stores it.
+// ListPosition is where the listing of a source continues. The registry stores it without interpreting it.
 type ListPosition struct{ Key, Version string }
 
 func (p *ListPosition) Code(c *codec.Coder) {
-	c.String(&p.Key, 2*txn.MaxKeySize) // some object stores append their own data to the key in a listing marker
+	c.String(&p.Key, 2*txn.MaxKeySize) // twice the key size, because some object stores append their own data to the key in a listing marker
 	c.String(&p.Version, txn.MaxKeySize)
 }
 
@@ -87,15 +88,15 @@ type Migration struct {
 	Left     Amount // stubs that remain to be copied
 	Copied   Amount
 	Replaced Amount // overwritten or deleted by clients before they were copied
-	Dropped  Amount // stubs that Catalog.DropStub removed without copying them
+	Dropped  Amount // stubs that the migration deleted without copying their data
 	Markers  int64  // delete markers that were indexed
-	SizeOnly int64  // how many versions in Copied had an ETag that could not be verified
+	SizeOnly int64  // how many versions in Copied were verified only by their size, not by their ETag
 	Failed   int64  // how many stubs in Left have a recorded failure
 
 	MigrationOutcome
 
 	Step    uint64 // the number of indexing steps so far
-	Partial bool   // the page at Position is partly indexed
+	Partial bool   // only some versions of the page at Position have been indexed so far
 	Last    IndexedVersion
 }
 
@@ -141,9 +142,9 @@ func SourceVersionOf(o *Object) *SourceVersion {
 // Version returns the ID as clients see it.
 func (s SourceVersion) Version() VersionID { return cmp.Or(s.VersionID, NullVersion) }
 
-// MayHaveIndexed reports whether the migration may have indexed the source's version s at a time when changes by
-// clients were not being recorded (see Tracked). If such a version is missing from the bucket, a client may have
-// deleted it.
+// MayHaveIndexed helps to explain why the source's version s is missing from the bucket. It reports whether the
+// migration may have indexed s, and a client may then have deleted s without leaving a record. That is possible
+// only if the migration is not Tracked. If the result is false, the migration has simply missed s.
 func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	if until := j.Reopening.IndexedUntil; !until.IsZero() {
 		return s.Modified.Before(until.Add(MaxClockStep))
@@ -151,19 +152,19 @@ func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	return !j.Tracked && j.State != MigrationIndexing && s.Key <= j.Last.Key && s.Modified.Before(j.Indexed.Add(MaxClockStep))
 }
 
-// MigrationOutcome records whether a migration is known to be complete. It needs cluster version 8.
+// MigrationOutcome holds the evidence for whether a migration has copied everything. It needs cluster version 8.
 type MigrationOutcome struct {
-	Tracked bool // every change by a client has been recorded in a VersionTrace
+	Tracked bool // clients' overwrites and deletes of migrated versions were all recorded; see VersionTrace
 
 	Compared    time.Time // when the bucket was last compared with the source
 	Differences int64     // how many differences remained after that comparison
 
-	Added int64 // versions and delete markers that the first listing missed and ImportVersion added
+	Added int64 // versions and delete markers that the first listing missed, and that were added after a comparison
 
 	Canceled  bool
 	Unchecked bool // the migration was finished without a comparison
 
-	Reopening Reopening // zero unless the migration had ended and was reopened
+	Reopening Reopening // zero unless the migration had finished and was then started again to copy missed versions
 }
 
 func (o *MigrationOutcome) Code(c *codec.Coder) {
@@ -181,7 +182,7 @@ func (o *MigrationOutcome) Code(c *codec.Coder) {
 // SourceVersion is one entry in the listing of a migration's source.
 type SourceVersion struct {
 	Key          string
-	VersionID    VersionID // "" or NullVersion for the null version
+	VersionID    VersionID // "" or NullVersion if the version was written while versioning was not enabled
 	DeleteMarker bool
 	Size         int64
 	ETag         string // without quotes
@@ -197,12 +198,13 @@ func (s *SourceVersion) Code(c *codec.Coder) {
 	c.Time(&s.Modified)
 }
 
-// A stub is stored like any other version, but has no upload ID and no parts. Each stub also has a txn.RowStub.
-// That row holds its last failure, and lets the migration find the stubs without reading the other versions.
+// A stub is stored like any other version, but has no upload ID and no parts. Each stub also has an extra row (a
+// key-value pair in Pebble) of the kind txn.RowStub. That row holds the error from the last try to copy the stub,
+// and lets the migration find the stubs without reading the other versions.
 
 func StubsPrefix(bucket string) []byte { return append(txn.RowKey(txn.RowStub, []byte(bucket)), 0) }
 
-// StubKey returns the key of a stub's txn.RowStub. It does not change when the version becomes current or
+// StubKey returns the key of a stub's txn.RowStub. The key does not change when the version becomes current or
 // noncurrent.
 func StubKey(o *Object) []byte {
 	key := VersionKey(o.Bucket, o.Key, o.Seq)
@@ -214,8 +216,8 @@ func CodeFailure(text *string) func(*codec.Coder) {
 	return func(c *codec.Coder) { c.String(text, MaxMigrationError) }
 }
 
-// EndStub deletes the txn.RowStub of a stub, and moves the stub from j.Left to the counter outcome. It does
-// nothing if that row does not exist. The caller must save j.
+// EndStub deletes the txn.RowStub of a stub. It subtracts the stub from j.Left and adds it to outcome, which is a
+// counter such as &j.Copied. It does nothing if the txn.RowStub does not exist. The caller must save j.
 func (m *Machine) EndStub(j *Migration, stub *Object, outcome *Amount) error {
 	var failure string
 	if found, err := m.Get(StubKey(stub), CodeFailure(&failure)); err != nil || !found {

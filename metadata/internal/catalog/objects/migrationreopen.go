@@ -7,14 +7,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A migration lists a bucket in another object store, the source, and copies the listed versions. It later
+// compares the bucket with the source, and adds any versions that the first listing missed. If a version is in the
+// source but not in the bucket, the comparison must decide whether the migration missed it or a client has deleted
+// it since.
+
 // Reopening describes a migration that had finished and was then reopened, to copy versions that it had missed. It
 // needs cluster version 9.
 type Reopening struct {
 	Reopened bool
-	// IndexedUntil is the time at which the migration last finished. It is set only if a comparison with the
-	// source had added versions that the first listing missed. In that case, any version of the source that is
-	// older than IndexedUntil may once have been in the bucket, even if its key sorts after the end of the first
-	// listing.
+	// IndexedUntil is the time at which the migration last finished after adding versions that the first listing
+	// had missed. It is zero if the migration never added any. Added versions can have any key, so any source
+	// version that is older than IndexedUntil may have been copied and then deleted by a client.
 	IndexedUntil time.Time
 }
 
@@ -24,9 +28,9 @@ func (r *Reopening) Code(c *codec.Coder) {
 	c.Time(&r.IndexedUntil)
 }
 
-// AsReopened returns the state of a finished migration after it is reopened. The result is not Tracked, because
-// changes by clients were not recorded while the migration was finished. Versions that the migration had dropped
-// are subtracted from Total, as if it had never listed them.
+// AsReopened returns the state that a finished migration has after it is reopened. The result has Tracked set to
+// false, because clients' writes and deletes were not recorded while the migration was finished. Versions that the
+// migration had given up copying (j.Dropped) are subtracted from Total, as if it had never listed them.
 func (j Migration) AsReopened() Migration {
 	r := Reopening{Reopened: true, IndexedUntil: j.Reopening.IndexedUntil}
 	if j.Added > 0 {

@@ -10,9 +10,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A migration copies the versions of a bucket from another object store, the source. Trace rows (txn.RowTrace)
-// record events during the migration that cannot be derived from the bucket's versions, such as a delete by a
-// client. They need cluster version 8.
+// A migration copies the versions of a bucket from another object store, the source. It first creates a stub, a
+// version without data, for each version of the source. It then either copies the stub's data, or drops the stub,
+// which deletes it without copying.
+//
+// A trace is a row (txn.RowTrace) that records something about the migration that the bucket's versions do not
+// show, such as a delete by a client. Traces need cluster version 8.
 //
 // These are the kinds of trace. The kind follows the bucket's name in the row's key.
 const (
@@ -30,12 +33,13 @@ func TraceKey(bucket string, kind byte, key string, id VersionID) []byte {
 }
 
 // VersionTrace records what has happened in this cluster to one version ID of a key. Without it, a comparison with
-// the source could not distinguish a version that the migration missed from one that a client has deleted. An
-// empty trace means that the version came from the source.
+// the source could not distinguish a version that the migration missed from one that a client has deleted. If a
+// stored trace has only zero fields, the migration added the version after the first listing, and no client has
+// changed it.
 type VersionTrace struct {
 	ByClient bool      // a client has written or deleted the version
 	At       time.Time // the time of the last write, delete or drop
-	Locked   bool      // a client has changed the object lock of a stub (a version whose data is not copied yet)
+	Locked   bool      // a client has changed the object lock of the version while it was a stub
 
 	// Ended is true if a version from the source was overwritten, deleted or dropped. ETag and Modified then
 	// describe that version.
@@ -62,14 +66,16 @@ func TraceOf(rows pebble.Reader, bucket, key string, id VersionID) (*VersionTrac
 	return t, nil
 }
 
-// Owns reports whether a version came from the source. t is its trace, or nil.
+// Owns reports whether the version o came from the source, rather than from a client. t is the trace of o, or nil
+// if it has none.
 func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 	switch {
 	case o.Seq != 0:
 		return o.Imported()
 	case t != nil:
 		return !t.ByClient
-	case j.Reopening.Reopened: // clients may have renamed or appended to any object, so its time proves nothing
+	// clients may have renamed or appended to any object, so an old modification time does not prove the origin
+	case j.Reopening.Reopened:
 		return false
 	}
 	return j.Tracked || o.Stub != NoStub || o.Modified.Before(j.Indexed)
@@ -77,8 +83,9 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 
 func (b *BucketState) keepsTraces() bool { return b.Migrating && b.M.Meta.Version() >= txn.Version8 }
 
-// TraceEnd records that a client has written or deleted a version ID, or that the migration has dropped it
-// (byClient is false). old is the version that had the ID until now, or nil.
+// TraceEnd records that the version with the given ID is being written, replaced or removed. byClient is true for
+// a client's write or delete, and false if the migration drops a stub. old is the version that had the ID until
+// now, or nil if there was none.
 func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClient bool) error {
 	if !b.keepsTraces() || id != NullVersion && !old.Imported() {
 		return nil
@@ -104,8 +111,8 @@ func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClie
 	return b.M.Put(TraceKey(b.Name, TraceChange, key, id), t.Code)
 }
 
-// tracePush records a client's write or delete if it replaces the null version, which it does unless versioning is
-// enabled.
+// tracePush records a client's write or delete of a key, unless versioning is enabled. Without versioning, such a
+// change replaces the version with the ID NullVersion, which may have come from the source.
 func (b *BucketState) tracePush(p pushPlan, key string) error {
 	if b.Versioning == VersioningEnabled {
 		return nil
@@ -132,8 +139,8 @@ func (b *BucketState) MayDropStub(v *VersionRow) (txn.Result, error) {
 	return b.CheckLock(v.Lock, false)
 }
 
-// TraceUnverifiedCopy records that o was copied without verification. The caller must already have counted o in
-// j.SizeOnly.
+// TraceUnverifiedCopy records that o was copied without verifying an ETag or checksum. The caller must already
+// have added o to j.SizeOnly, the number of such copies.
 func (b *BucketState) TraceUnverifiedCopy(j *Migration, o *Object) error {
 	if !b.keepsTraces() || j.SizeOnly > maxUnverified {
 		return nil

@@ -11,9 +11,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NextPart returns the part number to use in an AppendObject with AnyObject. It returns ErrNotAppendable if a part
-// cannot be added to the object, in which case the caller must rewrite the object. The append command checks this
-// again.
+// An append extends an object by adding a part to it. The part records of an object are stored under the ID of the
+// upload that created the object, one row for each part. Objects that an append created have Appendable set. Other
+// objects can be extended only under the conditions in nextPart.
+
+// NextPart returns the number that a part must have to be appended to o. It is meant for an AppendObject command
+// with the option AnyObject, which also extends objects that are not Appendable. NextPart returns ErrNotAppendable
+// if no part can be added, in which case the caller must rewrite the whole object. The command repeats this check
+// when it is applied.
 func (r *Catalog) NextPart(ctx context.Context, o Object) (layout.PartNumber, error) {
 	var next int
 	var ok bool
@@ -33,18 +38,18 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if o.Appendable {
 		return o.Parts, true, nil
 	}
-	// Migration and replication detect that a client has changed an object they wrote only if the object is
-	// replaced, so such an object must not be extended.
+	// Do not extend an object in a bucket that is being migrated, or an object that replication wrote. Migration
+	// and replication notice a client's change only if it replaces the object.
 	var b Bucket
 	if _, err := txn.GetRow(rows, txn.BucketKey(o.Bucket), b.Code); err != nil || b.Migrating || o.ObjectSync != (ObjectSync{Changed: o.Changed}) {
 		return 0, false, err
 	}
-	// Copies share the object's part rows, so a new part would change every copy too.
+	// A copy of an object references the same part records, so a new part would change every copy too.
 	if shared, err := txn.GetRow(rows, RefCountKey(o.ID), func(c *codec.Coder) { c.Uint(new(uint64)) }); shared || err != nil {
 		return 0, false, err
 	}
-	// If the upload has unused parts in the garbage queue, the garbage collector would treat a new part as one of
-	// them and delete it.
+	// If the upload was completed with only some of its parts, a garbage entry covers all of its other part
+	// numbers. The garbage collector would therefore delete a new part.
 	if kept, err := keptParts(rows, o.ID); kept != nil || err != nil {
 		return 0, false, err
 	}
@@ -56,10 +61,12 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if it.Last() {
 		err = codec.Decode(it.Value(), last.Code)
 	}
-	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // an empty part must remain the last part
+	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // only the last part may be empty, so nothing can follow an empty part
 }
 
-// CheckNextPart checks that p can be appended to o, a version in a replica bucket. It writes no rows.
+// CheckNextPart checks that replication can append p to o, a version in a replica bucket. nextPart refuses objects
+// that replication wrote, but that rule is meant for clients, so CheckNextPart clears o.ObjectSync in its copy of
+// o. It writes nothing to the registry.
 func (m *Machine) CheckNextPart(o Object, p *Part) (txn.Result, error) {
 	o.ObjectSync = ObjectSync{}
 	next, grows, err := nextPart(m.Batch, &o)

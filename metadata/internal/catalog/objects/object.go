@@ -15,23 +15,30 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A row is a key-value pair in the registry's Pebble database. The part records of an object are stored under the
+// ID of the upload that created the object, one row for each part.
+//
+// A node proposes a command again if the outcome is unknown, so the log may contain duplicates of a command. When
+// a PUT succeeds or an upload ends, the state machine stores a DoneRow under the upload ID for a day. It answers
+// duplicates from that row.
+
 // Object is one version of an object. It results from a PUT, a completed multipart upload, a copy or an append.
 type Object struct {
 	Bucket   string
 	Key      string
-	ID       layout.UploadID // the upload that it came from; its part rows are stored under this ID
+	ID       layout.UploadID // the upload that created it; a plain PUT gets an upload ID too
 	Size     int64
 	ETag     string // without quotes: the hex MD5, "md5-n" for n parts, or the value passed to CompleteUpload
 	Parts    int    // number of part records
 	Modified time.Time
 	Headers  Headers
-	// Appendable objects can be extended with AppendObject. Each append adds a part. No other object may reference
-	// those parts.
+	// Appendable is true if AppendObject can extend the object. Each append adds a part. No other object may
+	// reference the parts of an appendable object.
 	Appendable bool
 	Optional
 
-	VersionID    VersionID // "" for the null version; see Version
-	Seq          uint64    // the bucket's change number; 0 if written before the bucket was versioned
+	VersionID    VersionID // "" if written while versioning was not enabled; the method Version then returns "null"
+	Seq          uint64    // orders the versions of a key, the newest highest; 0 if written before the bucket was versioned
 	DeleteMarker bool      // the version has no data, and hides the older versions of its key
 	ObjectSync
 }
@@ -178,7 +185,7 @@ func (x *PutObjectCommand) put(m *Machine) (txn.Result, error) {
 		return r, err
 	}
 	err = errors.Join(m.putNewPart(x.ID, &part), b.Push(plan, &o, x.ID, ChangePut), b.Save())
-	done := m.donePut(digest, &o) // after Push, so that the stored result includes the version ID
+	done := m.donePut(digest, &o) // must follow Push, which assigns the version ID that the DoneRow stores
 	return ObjectResult(&o, err, m.PutFor(txn.AttemptLifetime, DoneKey(x.ID), done.Code))
 }
 
@@ -190,9 +197,12 @@ func (x *PutObjectCommand) object() Object {
 	}
 }
 
-// repeated handles a command whose upload has already ended. If digest matches that of the command that created
-// the object, repeated returns the object again. Otherwise it refuses with the error refusal. ended is false if
-// the upload has not ended. put is the command if it is a PUT, and nil otherwise.
+// repeated looks for a DoneRow of the upload id. If there is none, ended is false and the caller must apply its
+// command. If there is one, r is the result that the caller must return.
+//
+// digest is the digest of the caller's command. If it matches the digest in the DoneRow, the command is a
+// duplicate, and r holds the object that it created before. If the digests differ or the upload was aborted, r
+// holds the error given in refusal. put is the caller's command if that is a PUT, and nil for other commands.
 func (m *Machine) repeated(id layout.UploadID, digest [16]byte, put *PutObjectCommand, refusal error) (r txn.Result, ended bool, err error) {
 	var done DoneRow
 	ended, err = m.Get(DoneKey(id), done.Code)
@@ -209,13 +219,14 @@ func (m *Machine) repeated(id layout.UploadID, digest [16]byte, put *PutObjectCo
 	return r, true, err
 }
 
-// ObjectResult returns the result of a command that wrote o, and the errors of its writes.
+// ObjectResult returns a command result that contains o. The returned error joins errs, which are the errors from
+// the command's writes.
 func ObjectResult(o *Object, errs ...error) (txn.Result, error) {
 	payload, err := codec.Encode(o.Code)
 	return txn.Result{Payload: payload}, errors.Join(err, errors.Join(errs...))
 }
 
-// PutObject creates or replaces an object from one payload.
+// PutObject creates or replaces an object that has a single part.
 func (r *Catalog) PutObject(ctx context.Context, p PutObject) (Object, error) {
 	p.Optional = r.dropUnsupported(p.Optional)
 	return ProposeObject(ctx, r.db, &PutObjectCommand{p})
@@ -227,7 +238,8 @@ func ProposeObject(ctx context.Context, db *txn.Client, cmd txn.Command) (o Obje
 	return o, err
 }
 
-// Object returns the current version of an object. A delete marker is ErrObjectNotFound.
+// Object returns the current version of an object. If that version is a delete marker, it returns
+// ErrObjectNotFound.
 func (r *Catalog) Object(ctx context.Context, bucket, key string) (Object, error) {
 	o, err := r.ObjectVersion(ctx, bucket, key, "")
 	if err == nil && o.DeleteMarker {
@@ -259,14 +271,14 @@ func ObjectParts(rows pebble.Reader, o *Object) ([]Part, error) {
 	return parts, err
 }
 
-// putOutcome holds the fields that the state machine assigned to the object of a PUT. A duplicate of the command
-// contains all the other fields. The DoneRow, which is kept for a day, therefore need not store the key and the
-// headers.
+// putOutcome holds the fields that the state machine assigned to the object of a PUT. A DoneRow stores it instead
+// of the whole object, to save space. That is enough to answer a duplicate of the command, because the duplicate
+// itself contains all the other fields.
 type putOutcome struct {
-	seq      uint64 // 0 in an unversioned bucket, and then modified and hasID are not set
+	seq      uint64 // Object.Seq; if it is 0 (an unversioned bucket), modified and hasID are not set
 	modified time.Time
-	hasID    bool   // false for the null version
-	changed  uint64 // 0 unless the bucket is replicated
+	hasID    bool   // whether Object.VersionID is set
+	changed  uint64 // Object.Changed; 0 unless the bucket is replicated
 }
 
 func (p *putOutcome) Code(c *codec.Coder) {

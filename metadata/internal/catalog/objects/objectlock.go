@@ -10,6 +10,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file implements S3 Object Lock. A retention protects a version until a date. In governance mode, a request
+// with special permission can bypass the retention. In compliance mode, no request can. The wall clock in this
+// file is that of the node that proposed the command, and is carried in the command.
+
 // LegalHold protects a version until it is turned off. The zero value means that it was never set.
 type LegalHold uint8
 
@@ -24,8 +28,9 @@ const (
 type Lock struct {
 	txn.Retention
 	// NotBefore is the end of the retention in registry time, the state machine's monotonic clock. A compliance
-	// retention lasts until both Until and NotBefore have passed, so setting the wall clock forward cannot end it.
-	// See endsAtDate for the exceptions. The state machine computes NotBefore, and ignores the value in a command.
+	// retention lasts until both Retention.Until and NotBefore have passed, so setting the wall clock forward
+	// cannot end it. See endsAtDate for the exceptions. The state machine computes NotBefore, and ignores the
+	// value in a command.
 	NotBefore layout.RegistryTime
 	Hold      LegalHold
 }
@@ -81,7 +86,7 @@ func (b *BucketState) timeLeft(l Lock) time.Duration {
 	if l.Mode == 0 {
 		return 0
 	}
-	left := max(0, l.Until.Sub(b.Now())) // Sub saturates
+	left := max(0, l.Until.Sub(b.Now())) // Sub returns the maximum Duration instead of overflowing
 	if b.M.endsAtDate(l.Mode) {
 		return left
 	}
@@ -94,15 +99,19 @@ func (b *BucketState) timeLeft(l Lock) time.Duration {
 	return left
 }
 
-// endsAtDate reports whether the wall clock alone ends a retention. From cluster version 8 on, that is the case in
-// governance mode, and if the proposing node has the setting trust_clock.
+// endsAtDate reports whether a retention ends at its date on the wall clock, regardless of Lock.NotBefore. That
+// needs cluster version 8. It then applies to every governance retention. It also applies to a compliance
+// retention if the proposing node has the setting trust_clock.
 func (m *Machine) endsAtDate(mode txn.LockMode) bool {
 	return m.Meta.Version() >= txn.Version8 && (mode == txn.Governance || m.ClockTrusted)
 }
 
-// lateEnd returns the value for LockedError.Ends: the time at which a retention really ends, if that is later than
-// its date until. Otherwise it returns the zero time. The wall clock and registry time always differ a little, so
-// it ignores a delay of under a minute while the date is still in the future.
+// lateEnd returns the time at which a retention really ends, for the error that a client gets (LockedError.Ends).
+// until is the retention's date, and left is the result of timeLeft. The real end can be later than until because
+// of Lock.NotBefore.
+//
+// lateEnd returns the zero time if there is no delay to report. The wall clock and registry time always differ a
+// little, so it ignores a delay of under a minute while until is still in the future.
 func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
 	ends := b.Now().Add(left)
 	onTime := b.Now().Before(until) && ends.Sub(until) < time.Minute
@@ -132,7 +141,7 @@ func (m *Machine) notBefore(from, until time.Time) layout.RegistryTime {
 	return m.Meta.Time + layout.RegistryTime((micros+999)/1000)
 }
 
-// acceptLock validates the lock that a write requests, and starts its retention period.
+// acceptLock validates the lock that a write requests. If the lock has a retention, acceptLock sets l.NotBefore.
 func (b *BucketState) acceptLock(l *Lock) txn.Result {
 	l.NotBefore = 0
 	switch {
@@ -160,7 +169,7 @@ func (b *BucketState) applyDefaultRetention(o *Object) {
 }
 
 // changeRetention replaces the retention in l. A retention that is in force can only be extended, and must keep
-// its mode. The exception is a governance retention if bypass is set.
+// its mode. As an exception, bypass allows any change to a governance retention.
 func (b *BucketState) changeRetention(l *Lock, to txn.Retention, bypass bool) (txn.Result, error) {
 	next := Lock{Retention: to, Hold: l.Hold}
 	if r := b.acceptLock(&next); r.Code != txn.CodeOK {

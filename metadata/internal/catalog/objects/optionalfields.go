@@ -8,12 +8,13 @@ import (
 
 // Optional holds the optional fields of an object or an upload. Empty fields are not encoded.
 //
-// Each field needs a minimum cluster version. Below that version, the field is either dropped from the command, or
-// the command is refused with ErrNotYet. The comment of each field says which.
+// Each field needs a minimum cluster version. Below that version, a field is either "dropped" or "refused", as its
+// comment says. A dropped field is silently cleared before the command is proposed. A refused field makes the
+// command fail with ErrNotYet. All version numbers in this file are cluster versions.
 type Optional struct {
-	// Checksum is the checksum of the data. In an upload it has no Sum, and only selects the algorithm. The
-	// object's checksum is then computed from those of the parts, if every part has one with that algorithm. It is
-	// dropped below version 2.
+	// Checksum is the checksum of the data. In an upload it has no Sum, and only selects the algorithm. When the
+	// upload is completed, the object's checksum is computed from the checksums of the parts, provided that every
+	// part has one with that algorithm. The field is dropped below version 2.
 	Checksum Checksum
 	// Tags are refused below version 2.
 	Tags Tags
@@ -24,8 +25,8 @@ type Optional struct {
 	// keys, and includes the ID of that key. It is nil if the data is not encrypted, or if the client holds the
 	// key (SSE-C). It is refused below version 2.
 	DataKey []byte
-	// PublicRead is the ACL public-read. It takes effect while the bucket's Ownership enables ACLs. It is refused
-	// below version 7.
+	// PublicRead is true if the object has the ACL public-read. The ACL takes effect only while the bucket's S3
+	// object ownership setting enables ACLs. The field is refused below version 7.
 	PublicRead bool
 	// UploadACL is the canned ACL that was given to CreateMultipartUpload. It grants nothing. It is stored so that
 	// policy conditions can test it when parts are uploaded and when the upload is completed. It is dropped below
@@ -54,12 +55,12 @@ const (
 	flagTags
 	flagOwner
 	flagDataKey
-	flagVersion // only in an Object, which encodes its version after the optional fields
+	flagVersion // only in an Object: its version ID and related fields follow the optional fields
 	flagLock
 	flagSecondByte
-	flagPublicRead // 0x01 of the second byte
+	flagPublicRead // the lowest bit of the second byte
 	flagUploadACL
-	flagSync // only in an Object, which encodes its ObjectSync last
+	flagSync // only in an Object: its migration and replication state (ObjectSync) is encoded last
 
 	flagsKnown = 1<<iota - 1
 )
@@ -74,8 +75,9 @@ func codeFlags(c *codec.Coder, flags *uint16) {
 	*flags = uint16(first) | uint16(second)<<8
 }
 
-// Code encodes or decodes the flags, followed by the fields that are present. The enclosing value stores its own
-// flags in the same bytes: own is FlagOwn, and ofObject holds flagVersion and flagSync.
+// Code encodes or decodes the flags, followed by the fields that are present. The enclosing value, such as an
+// Object, stores flags of its own in the same bytes. *own is the value of FlagOwn, and *ofObject holds the bits
+// flagVersion and flagSync. Code reads both when it encodes, and sets both when it decodes.
 func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	var flags uint16
 	if !c.Decoding {
@@ -84,7 +86,7 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	codeFlags(c, &flags)
 	*ofObject = flags & (flagVersion | flagSync)
 	if flags &^= *ofObject; *ofObject&flagSync != 0 && flags < flagPublicRead {
-		flags &^= flagSecondByte // the second byte exists only for flagSync
+		flags &^= flagSecondByte // only flagSync needed the second byte, so o.flags below will not include this bit
 	}
 	if flags&^flagsKnown != 0 {
 		c.Fail("optional fields %#x; this release reads %#x", flags, flagsKnown)
@@ -181,8 +183,8 @@ func (s *Checksum) Code(c *codec.Coder) {
 	}
 }
 
-// Since returns the cluster version that added the algorithm. It returns Version1 for the original algorithms,
-// although storing any checksum needs version 2.
+// Since returns the cluster version that added the algorithm. It returns Version1 for the oldest algorithms.
+// Storing any checksum needs version 2, but the callers that encode a checksum enforce that separately.
 func (s Checksum) Since() txn.Version {
 	switch {
 	case s.Algorithm >= checksum.XXHASH64:
@@ -194,8 +196,9 @@ func (s Checksum) Since() txn.Version {
 }
 
 // OfParts computes the checksum of an object from the checksums of its parts. s is the upload's Checksum, which
-// selects the algorithm. OfParts returns the zero value if parts is empty, or if the algorithm cannot combine
-// checksums in the requested way.
+// selects the algorithm and whether the result is Composite. OfParts returns the zero value if parts is empty. It
+// also does so if s asks for a checksum of the whole data, and the algorithm cannot derive one from the parts'
+// checksums.
 func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 	switch {
 	case len(parts) == 0 || !s.Composite && !s.Algorithm.HasFullObject():

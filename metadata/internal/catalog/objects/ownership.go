@@ -4,22 +4,22 @@ package objects
 // in it. The zero value means that it was never set, and acts like OwnerEnforced.
 type Ownership string
 
-// The values of SettingOwnership. They are stored and must not change.
+// These are the values of a bucket's ownership setting (SettingOwnership). They are stored and must not change.
 const (
 	OwnerEnforced    Ownership = "BucketOwnerEnforced"
 	OwnerPreferred   Ownership = "BucketOwnerPreferred"
 	ObjectWriter     Ownership = "ObjectWriter"
-	OwnershipDeleted Ownership = "-" // acts like OwnerEnforced, but clients are told that there is none
+	OwnershipDeleted Ownership = "-" // a client deleted the setting; acts like OwnerEnforced, but reads report that it is not set
 )
 
-// ACLForm is the first byte of a stored SettingOwnership document, and of a bucket ACL that was set through the S3
-// API. It marks their format, which needs cluster version 7.
+// ACLForm is the first byte of a stored ownership setting, and of a stored bucket ACL that was set through the S3
+// API. It identifies the format of the remaining bytes. That format needs cluster version 7.
 const ACLForm = PolicyForm
 
 // EnablesACLs reports whether S3 ACLs take effect.
 func (o Ownership) EnablesACLs() bool { return o == OwnerPreferred || o == ObjectWriter }
 
-// Document returns the stored form, which is nil for the default.
+// Document returns the bytes that are stored for the setting. It returns nil for the default, OwnerEnforced.
 func (o Ownership) Document() []byte {
 	if o == "" || o == OwnerEnforced {
 		return nil

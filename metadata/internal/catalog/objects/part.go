@@ -16,12 +16,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A row is a key-value pair in the registry's Pebble database. A node proposes a command again if the outcome is
+// unknown, so the log may contain duplicates of a command. Most commands carry a request ID, under which the state
+// machine stores the result that it returns for a duplicate. The CommitPart command instead recognizes a duplicate
+// by its attempt ID. An attempt is one try to upload a part, and has a unique ID.
+
 // ETag is the MD5 of a payload.
 type ETag [16]byte
 
 // Part is a part record: it describes the data of one PUT or one part of a multipart upload. The data is erasure
-// coded into chunks. Layout says which slots of a placement group hold them, and each slot is assigned to a drive.
-// Layout also contains the ID of the attempt, the particular try to upload the part that wrote these chunks.
+// coded into chunks. Layout says which slots of a placement group hold the chunks, and which attempt wrote them.
 type Part struct {
 	Number   layout.PartNumber
 	Size     int64
@@ -87,14 +91,14 @@ func PartKey(id layout.UploadID, n layout.PartNumber) []byte {
 func CountKey(id layout.UploadID) []byte    { return txn.RowKey(txn.RowCount, id[:]) }
 func AttemptKey(id layout.AttemptID) []byte { return txn.RowKey(txn.RowAttempt, id[:]) }
 
-// PartCount counts the parts of an open upload, and is stored in a txn.RowCount. The row is created with the first
-// part, or with the upload itself if it is Tracked.
+// PartCount counts the parts of an open upload, and is stored in a txn.RowCount. If the upload is Tracked, the row
+// is created together with the upload. For other uploads it is created with the first part.
 type PartCount struct {
 	Parts int
 
-	// Counted is true if Bytes, the total size of the parts, is included in the bucket's usage. An upload that
-	// received a part before cluster version 7 is never counted. Its size is added to the usage when it is
-	// completed.
+	// Counted is true if Bytes, the total size of the parts, is included in the bucket's usage. It stays false for
+	// an upload that received a part before cluster version 7. The size of such an upload is added to the usage
+	// only when the upload is completed.
 	Counted bool
 	Bytes   int64
 
@@ -167,7 +171,8 @@ func (x *CommitPart) Apply(m *Machine) (txn.Result, error) {
 	if replaces && old.Layout.Attempt == x.Part.Layout.Attempt {
 		return txn.Result{}, nil
 	}
-	// If this attempt was committed earlier and has since been replaced, report success but do not restore it.
+	// If this attempt was committed earlier and another attempt has since replaced the part, this command is a
+	// delayed duplicate. Report success, but keep the newer part.
 	if superseded, err := m.Has(AttemptKey(x.Part.Layout.Attempt)); superseded || err != nil {
 		return txn.Result{}, err
 	}
@@ -225,9 +230,10 @@ func (m *Machine) countPart(ref UploadRef, bytes int64, replaces bool) (txn.Resu
 	return txn.Result{}, errors.Join(b.Save(), m.Put(CountKey(ref.ID), count.Code))
 }
 
-// RefuseAttempt stores the refusal r of an attempt and returns it. The refusal is then permanent, so the node that
-// uploaded the part may delete its chunks. Otherwise a delayed duplicate of the command could still succeed, for
-// example after the quota was raised, or after the part's placement group accepts new parts again.
+// RefuseAttempt stores r, the error result for an attempt, and returns r. From then on, every duplicate of the
+// command gets the same error, so the node that uploaded the part may delete its chunks. Without the stored error,
+// a delayed duplicate could still succeed, for example after a quota was raised. Nothing is stored below cluster
+// version 4.
 func (m *Machine) RefuseAttempt(id layout.AttemptID, r txn.Result) (txn.Result, error) {
 	if m.Meta.Version() < txn.Version4 {
 		return r, nil
@@ -235,7 +241,8 @@ func (m *Machine) RefuseAttempt(id layout.AttemptID, r txn.Result) (txn.Result, 
 	return r, m.PutFor(txn.AttemptLifetime, txn.AttemptRefusalKey(id), r.Encode)
 }
 
-// EarlierRefusal returns what RefuseAttempt has stored, or success.
+// EarlierRefusal returns the result that RefuseAttempt has stored for an attempt. If there is none, it returns the
+// zero Result, which means success.
 func (m *Machine) EarlierRefusal(id layout.AttemptID) (r txn.Result, err error) {
 	if m.Meta.Version() >= txn.Version4 {
 		_, err = m.Get(txn.AttemptRefusalKey(id), r.Encode)
@@ -256,7 +263,9 @@ func (m *Machine) PartIsValid(p *Part) bool {
 	}
 	g := m.GroupOf(p.Layout)
 	if g.Ended && m.Meta.Version() >= txn.Version4 {
-		return p.Layout.Validate() == nil // the group no longer accepts parts; ForgetMoved reports that, with a more specific error
+		// the group accepts no new parts; the caller's call of ForgetMoved refuses the part with a more specific
+		// error
+		return p.Layout.Validate() == nil
 	}
 	return g.Check(p.Layout) == nil
 }
@@ -312,9 +321,10 @@ func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, 
 	return parts, err
 }
 
-// Displaced identifies a chunk that is missing from a new part because its slot was reassigned to another drive
-// during the upload. The new drive must be told to rebuild it, because its scan for the slot's chunks may already
-// have passed the part or finished.
+// Displaced identifies a chunk that is missing from a new part, because the chunk's slot was reassigned to another
+// drive during the upload. After a reassignment, the new drive scans the part records once for the chunks of the
+// slot. That scan can miss a part that is committed later, so the drive must be told separately to rebuild this
+// chunk.
 type Displaced struct {
 	PartRef
 	Index  uint8

@@ -11,11 +11,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
+// This file finds the parts that a range request needs, without reading all part records of a large object. Each
+// part record is a row, a key-value pair in Pebble, under the object's upload ID and the part number.
+
 // PartSelection says which parts of an object a reader needs. If Nth is 0, it selects the parts that contain the
 // Length bytes starting at Offset. Otherwise it selects the Nth part.
 type PartSelection struct {
 	Offset, Length int64
-	Nth            int // a position counted from 1, not a part number
+	Nth            int // the position among the object's parts, from 1; part numbers can differ because they may have gaps
 }
 
 // PartRun is a sequence of consecutive parts of an object.
@@ -28,9 +31,10 @@ type PartRun struct {
 // fewParts is the number of parts up to which reading all part rows is cheaper than caching their offsets.
 const fewParts = 4
 
-// VersionRun is like VersionParts, but reads only the parts that a range request needs. It calls choose at most
-// once to select them, and choose must not block. The returned run contains all selected parts that exist, and may
-// contain others.
+// VersionRun returns an object version and those of its part records that a range request needs. If id is "", it
+// returns the current version. It passes the version to choose, which selects the parts and must not block. For an
+// object with few parts, it returns all parts without calling choose. The returned run therefore contains all
+// selected parts that exist, and may contain others.
 func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id VersionID, choose func(*Object) PartSelection) (Object, PartRun, error) {
 	var run PartRun
 	o, err := r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {
@@ -44,9 +48,9 @@ func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id Version
 	return o, run, err
 }
 
-// PartOffsets holds the part numbers of an object and the byte offset of each part. They never change for a given
-// upload ID, part count and size, so they can be cached. The locations of a part's chunks can change, so they are
-// always read from its row.
+// PartOffsets holds the part numbers of an object and the byte offset of each part. These values never change for
+// a given upload ID, part count and size, so they can be cached. The locations of a part's chunks can change, so
+// the locations are always read from the part's row.
 type PartOffsets struct {
 	numbers []layout.PartNumber
 	starts  []int64 // the offset of each part, followed by the size of the object

@@ -12,6 +12,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A part row is a key-value pair in Pebble that stores one part record, under its upload ID and part number. An
+// upload can be completed with only some of its parts. The rows of the unused parts then remain until their chunks
+// have been deleted, and a PartSet says which rows belong to the object.
+
 // PartSet is a set of part numbers, stored as a bitmap. nil is the empty set.
 type PartSet []byte
 
@@ -30,8 +34,9 @@ func (s PartSet) With(n layout.PartNumber) PartSet {
 	return s
 }
 
-// Next returns the lowest number, starting at n, for which Has equals in. If there is none, the result is greater
-// than layout.MaxPartNumber.
+// Next returns the lowest part number that is at least n and is in the set. If the parameter in is false, it looks
+// for a number that is not in the set instead. If there is no such number, the result is greater than
+// layout.MaxPartNumber.
 func (s PartSet) Next(n int, in bool) int {
 	for n <= int(layout.MaxPartNumber) && s.Has(layout.PartNumber(n)) != in {
 		n++
@@ -49,8 +54,8 @@ func (s *PartSet) Code(c *codec.Coder) {
 }
 
 // ScanParts visits the part rows of an upload in order, starting at the part number first, until visit returns
-// false. If in is true, it visits only the numbers in set. Otherwise it visits only the numbers that are not in
-// set. It seeks past the other rows.
+// false. If the parameter in is true, it visits only the numbers in set. If that parameter is false, it visits
+// only the numbers that are not in set. It seeks past the other rows.
 func ScanParts(r pebble.Reader, id layout.UploadID, first int, set PartSet, in bool, visit func(value []byte) (more bool, err error)) error {
 	next := set.Next(max(first, int(layout.MinPartNumber)), in)
 	if next > int(layout.MaxPartNumber) {

@@ -8,9 +8,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A ProvisionItem is something that provisioning can create or update from a declarative document (see
-// catalog.Provisioned). It is a *BucketSettings, *UserLimit or *BucketDocument, or a pointer to an AccessKey,
-// User, NamedPolicy, UserGroup, Provider or Target of package access.
+// Provisioning creates or updates buckets, users and similar items so that they match a configuration document
+// that an operator has written. Each item is stored in a row, a key-value pair in the registry's Pebble database.
+
+// A ProvisionItem is something that provisioning can create or update. It is a *BucketSettings, *UserLimit or
+// *BucketDocument, or a pointer to an AccessKey, User, NamedPolicy, UserGroup, Provider or Target of package
+// access.
 type ProvisionItem interface {
 	Code(*codec.Coder)
 	ProvisionID() access.ProvisionID
@@ -69,7 +72,8 @@ func (b *BucketSettings) Code(c *codec.Coder) {
 	b.CodeTail(c)
 }
 
-// MaxSubscriptions limits the number of targets in a bucket's notification or replication setting.
+// MaxSubscriptions limits the subscriptions in a bucket's notification or replication setting. A Subscription
+// holds the setting's rules for one target, such as a webhook or a remote bucket.
 const MaxSubscriptions = 16
 
 // CodeSubscriptions encodes or decodes the subscriptions in a command.
@@ -80,13 +84,14 @@ func CodeSubscriptions(c *codec.Coder, list *[]Subscription) {
 	})
 }
 
-// BucketDocument is a setting of a bucket that is provisioned as an item of its own.
+// BucketDocument is one setting of a bucket, such as its lifecycle rules. It is provisioned as a separate item,
+// unlike the settings in BucketSettings. Document is the stored value of the setting.
 type BucketDocument struct {
 	Bucket   string
 	Setting  Setting
 	Document []byte // nil if not set
 
-	// ChangeNumber is the number of the bucket's last change at the time when the item was read. It is not
+	// ChangeNumber is the value that the bucket's counter of object changes had when the item was read. It is not
 	// encoded.
 	ChangeNumber uint64
 

@@ -12,21 +12,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SplitPutHeader is a header that marks a hidden upload (see HiddenUpload) as holding the body of one large PUT.
-// Only the process that receives the body can finish such an upload, so it can be aborted once that process has
-// ended.
+// SplitPutHeader is the name of a stored header that marks an upload as holding the body of one large PUT; see
+// PutParts. Only the partd process that receives the body can finish such an upload. The upload can therefore be
+// aborted once that process has exited.
 const SplitPutHeader = "split-put"
 
-// PutParts is like PutObject for a body that is too large for one part. The caller first stores the body in a
-// hidden upload, which is a multipart upload that clients cannot see. The object then takes over the parts and the
-// data key of that upload.
+// PutParts is a request to create or replace an object with a PUT whose body is too large for one part. The caller
+// first stores the body in a hidden upload, which is a multipart upload that clients cannot see. The object then
+// takes over the parts of that upload, and also its encryption key (DataKey).
 type PutParts struct {
 	UploadRef      // the object's bucket and key, and the ID of the hidden upload
 	Parts     int  // how many parts that upload must have
 	ETag      ETag // the MD5 of the whole body
 	Modified  time.Time
 	Headers   Headers
-	Optional            // DataKey is ignored
+	Optional            // its DataKey is ignored, because the upload's is used
 	If        Condition // a condition on the object that is replaced; if it fails, the upload stays open
 }
 

@@ -13,6 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// Buckets and users can have a Quota, which limits bytes and objects. A user's quota applies to the sum of the
+// buckets that the user owns. In this file, a "record" is anything that takes up space in the registry: an object
+// version, a delete marker, an open upload or a part of an open upload.
+
 // Charge is the usage that counts toward a quota, or a change in that usage.
 type Charge struct {
 	Bytes, Objects int64
@@ -35,8 +39,11 @@ func refuseQuota(e *txn.QuotaError) (r txn.Result, err error) {
 }
 
 // exceeded returns an error if adding net to used would exceed a limit of q. A change that does not increase the
-// usage is always allowed. If q has no limit, MaxQuota applies. Copies use no drive space, so nothing else would
-// keep the counters from overflowing.
+// usage is always allowed.
+//
+// If q has no limit, the very large limit MaxQuota applies, so that the usage counters cannot overflow. The
+// capacity of the drives does not prevent an overflow, because a copy of an object shares its data and uses no
+// drive space.
 func (q Quota) exceeded(used, net Charge) *txn.QuotaError {
 	if limit := cmp.Or(q.Bytes, MaxQuota); net.Bytes > 0 && net.Bytes > limit-used.Bytes {
 		return &txn.QuotaError{Limit: limit}
@@ -62,7 +69,7 @@ type UsageChange struct {
 }
 
 // Admit returns a refusal if the changes together would raise the usage of a bucket or its owner above a quota.
-// Call it before the first write of a command.
+// Call it before the first write of a command, because a refusal does not roll back writes.
 func (m *Machine) Admit(changes ...UsageChange) (txn.Result, error) {
 	if m.Meta.Version() < txn.Version7 {
 		return txn.Result{}, nil
@@ -107,8 +114,8 @@ func (m *Machine) admitOwner(user string, net Charge) (txn.Result, error) {
 // constants must not change, because all nodes must reach the same decisions.
 const (
 	baseRecords    = 256      // the number of records that even the smallest quota allows
-	bytesPerRecord = 256      // a quota without an object limit allows one more record for this many bytes
-	bytesPerPart   = 64 << 10 // likewise for parts; far below MinPartSize, so only tiny parts reach the limit
+	bytesPerRecord = 256      // a quota without an object limit allows one more record for each bytesPerRecord of its byte limit
+	bytesPerPart   = 64 << 10 // a byte limit allows txn.MaxParts parts in open uploads, plus one for each bytesPerPart
 )
 
 // RecordLimit returns how many versions, delete markers and open uploads the quota allows together, or 0 if there
@@ -158,8 +165,8 @@ type PlannedWrite struct {
 }
 
 // CheckQuota returns a QuotaError if committing the write now would exceed a quota. It lets a node refuse a write
-// before it reads the body. A refusal is confirmed with a linearizable read. Success does not guarantee that the
-// commit will be accepted. Without a quota, the call costs one cache lookup.
+// before the node reads the body. A refusal is confirmed with a linearizable read. Success does not guarantee that
+// the commit will be accepted. If neither the bucket nor its owner has a quota, the call costs one cache lookup.
 func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	if limited, err := bucketLimited.Local(r.db, &r.limited, w.Bucket); err != nil || !limited {
 		return err
@@ -167,9 +174,10 @@ func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	return r.db.Recent(ctx, txn.ErrQuotaExceeded, w.check)
 }
 
-// bucketLimited is the cached query for whether a bucket or its owner has a quota. A user's RowQuota is rewritten
-// by every write, so changes of that row do not invalidate the cache. Instead, PutUserQuota and DeleteUserQuota
-// invalidate it explicitly.
+// bucketLimited is the cached query for whether a bucket or its owner has a quota. A user's quota is stored
+// together with the user's usage (txn.RowQuota), which changes with every object write. Invalidating the cache on
+// each such change would make it useless. Only PutUserQuota and DeleteUserQuota, which add or remove a user's
+// quota, therefore invalidate it for a user.
 var bucketLimited = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, name string) (bool, int, error) {
 	var b Bucket
 	if found, err := txn.GetRow(rows, txn.BucketKey(name), b.Code); err != nil || !found || b.Quota != (Quota{}) {

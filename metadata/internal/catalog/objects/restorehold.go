@@ -11,10 +11,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A registry that was restored from a backup lacks the retention extensions and legal holds that were set after
-// the backup. A restore therefore starts a hold: while the row txn.RowHold exists, no version in a bucket with
-// object lock can be deleted permanently. This gives the operator time to set those locks again. The row has no
-// value.
+// A registry that was restored from a backup lacks the S3 Object Lock retention extensions and legal holds that
+// were set after the backup. A restore therefore starts a cluster-wide hold, which is unrelated to S3 legal holds.
+// During this hold, no object version in a bucket with object lock can be deleted permanently. This gives the
+// operator time to set the lost locks again.
+//
+// holdKey returns the database key that exists, with an empty value, while the hold is in effect.
 
 func holdKey() []byte { return []byte{txn.RowHold} }
 
@@ -23,7 +25,8 @@ func holdKey() []byte { return []byte{txn.RowHold} }
 const SeqGap = 1 << 32
 
 // SkipLostVersions is called during a restore. It advances every nonzero change number by SeqGap, and starts the
-// hold if any bucket has object lock. A registry below cluster version 7 has neither, so it is left unchanged.
+// hold if any bucket has object lock. A registry below cluster version 7 has no change numbers and no object lock,
+// so it is left unchanged.
 func (m *Machine) SkipLostVersions() error {
 	err := txn.Scan(m.DB, []byte{txn.RowUsage}, func(key, value []byte) error {
 		var u UsageRow
@@ -82,8 +85,8 @@ func (r *Catalog) HoldVersions(ctx context.Context) error {
 	return r.db.Do(ctx, &SetHold{Request: layout.NewRequestID(), Held: true})
 }
 
-// ReleaseVersions ends the hold that a restore or HoldVersions started. Without a hold it proposes
-// nothing, so it works at every cluster version.
+// ReleaseVersions ends the hold that a restore or HoldVersions started. If there is no hold, it proposes no
+// command. It therefore also succeeds at cluster versions that do not support SetHold.
 func (r *Catalog) ReleaseVersions(ctx context.Context) error {
 	held, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (bool, error) { return txn.GetRow(rows, holdKey(), nil) })
 	if err != nil || !held {

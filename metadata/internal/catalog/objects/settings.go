@@ -32,11 +32,11 @@ const (
 	SettingOwnership    Setting = "ownership"  // see Ownership
 	SettingWebsite      Setting = "website"    // since cluster version 8
 
-	SettingBlockedEncryption Setting = "blockedEncryption" // since cluster version 9; see BlockedEncryption
+	SettingBlockedEncryption Setting = "blockedEncryption" // the encryption types that uploads may not use; since cluster version 9
 )
 
-// LaterForm is the first byte of a document in a format that cluster version 2 added. Such a document is refused
-// below that version, because older binaries would misread it as one of their own formats.
+// LaterForm is the first byte of a document in a format that cluster version 2 added. The registry refuses to
+// store such a document below that version, because older binaries would misread it as one of their own formats.
 const LaterForm = 2
 
 // PolicyForm is the first byte of an S3 bucket policy in the format that cluster version 7 added. In that format,
@@ -89,7 +89,7 @@ func (r *Catalog) Setting(ctx context.Context, bucket string, s Setting) (docume
 }
 
 // Encrypts reports whether new objects in a bucket must be encrypted. It returns false if the bucket does not
-// exist. The result may be as old as metadata.RightsAge (one second).
+// exist. The result may be out of date by up to one second (metadata.RightsAge).
 func (r *Catalog) Encrypts(ctx context.Context, bucket string) (encrypts bool, err error) {
 	return bucketEncrypts.Run(ctx, r.db, &r.encrypts, bucket, txn.ReadRecent)
 }
@@ -122,24 +122,26 @@ func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[str
 type BucketRights struct {
 	Bucket
 	ACL, Policy []byte
-	Public      []byte // Block Public Access; also nil if the bucket has no ACL or policy and ACLs are disabled
+	Public      []byte // Block Public Access; not loaded unless the bucket has an ACL, has a policy, or enables ACLs
 	CORS        []byte // the cross-origin rules for browsers
 	Lifecycle   []byte // the lifecycle rules, so that a response can say when an object expires
 	Ownership   Ownership
-	Mirror      []byte // where missing objects are fetched from
+	Mirror      []byte // the external site from which objects that the bucket lacks are fetched
 	Logging     []byte // where requests are logged
-	Website     []byte // how the website listener serves the bucket
+	Website     []byte // the configuration for serving the bucket as a static website
 }
 
-// BucketRights returns a bucket and its settings. They may be as old as metadata.RightsAge (one second), but
-// ErrBucketNotFound is confirmed with a linearizable read. The documents are shared and must not be modified.
+// BucketRights returns a bucket and its settings. They may be out of date by up to one second
+// (metadata.RightsAge), but ErrBucketNotFound is confirmed with a linearizable read. The documents are shared and
+// must not be modified.
 //
-// It also pins the bucket, so that the rest of the request cannot act on another bucket with the same name; see
-// txn.PinBuckets.
+// BucketRights also pins the bucket, which means that it records the bucket's owner and creation time in ctx. If
+// the bucket is then deleted and another is created with its name, later calls with ctx fail; see txn.PinBuckets.
 func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
 	generation := r.db.Replica.Generations().Of(txn.BucketTable)
 	b, err := BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadRecent)
-	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil { // this node may lag behind the bucket that is already pinned, so read again
+	// ctx has pinned a different bucket with this name; this node's copy may just be stale, so read linearizably
+	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil {
 		if b, err = BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadCurrent); err == nil {
 			err = txn.Pin(ctx, b.identity(), generation)
 		}

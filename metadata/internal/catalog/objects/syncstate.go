@@ -7,16 +7,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// Migration and replication both fill a bucket from a source. For a migration, the source is a bucket in another
+// object store. For a replica, which is a read-only bucket, the source is a bucket in another Partstore cluster. A
+// change number comes from an increasing counter in a bucket, and identifies one change to its objects.
+
 // BucketSync holds the state of a bucket that concerns its change feed, migration and replication. The change feed
 // is the list of changes that consumers read to send notifications or to replicate the bucket. BucketSync needs
 // cluster version 7.
 type BucketSync struct {
 	Feed       FeedID // set while the bucket has consumers
 	FeedFull   bool   // the feed has reached its size limit and may not drop entries, so object writes are refused
-	Replicated bool   // the bucket has a replication consumer, so its versions store ObjectSync.Changed
+	Replicated bool   // the bucket is replicated to another bucket, so its versions store ObjectSync.Changed
 	Migrating  bool   // a migration into the bucket is not finished, so it may have stubs (see StubState)
-	Replica    bool   // the bucket is a copy of a bucket in another cluster, and only replication may write to it
-	Source     FeedID // for a replica, the feed of its source bucket; 0 until the first replicated write
+	Replica    bool   // the bucket is a replica, and only replication may write to it
+	Source     FeedID // identifies a replica's source by the source's feed ID; 0 until the source first writes or reports
 	Indexing   bool   // a migration is still listing its source, so objects can be neither read nor written
 	Imported   bool   // the bucket may have versions whose IDs come from another object store
 }
@@ -51,8 +55,9 @@ type ObjectSync struct {
 	Replica bool // the version was written by replication
 
 	// These fields are set only in a replica bucket, and need cluster version 8.
-	Damaged  bool      // the data cannot be read, so the source must send it again
-	Retained time.Time // when the source deleted the version, or zero; lifecycle rules apply only once it is set
+	Damaged bool // the data cannot be read, so the source must send it again
+	// when the source deleted a version that the replica keeps, or zero; lifecycle rules skip it while zero
+	Retained time.Time
 }
 
 // The flags in the encoding of an ObjectSync. They are stored and must not change.
@@ -96,14 +101,15 @@ func (s *ObjectSync) Code(c *codec.Coder) {
 	}
 }
 
-// UnboundSource is the Source of a replica that was promoted before its first replicated write. It is nonzero so
-// that Promoted reports true.
+// UnboundSource is stored in BucketSync.Source when a replica is made writable before any source has contacted it.
+// Source would be 0 in that case, and Promoted needs a nonzero value to recognize a former replica.
 const UnboundSource = ^FeedID(0)
 
 // Promoted reports whether the bucket was a replica and has been made writable.
 func (s BucketSync) Promoted() bool { return !s.Replica && s.Source != 0 }
 
-// AcceptsReplication returns nil if a source may write to the bucket as its replica.
+// AcceptsReplication returns nil if the bucket is a replica that the given source may write to. A replica that has
+// no source yet accepts any source.
 func (s BucketSync) AcceptsReplication(source FeedID) error {
 	switch {
 	case !s.Replica:

@@ -13,6 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A row is a key-value pair in the registry's Pebble database. A node proposes a command again if the outcome is
+// unknown, so the log may contain duplicates of a command. A hidden upload is a multipart upload for internal use,
+// which clients cannot see.
+
 // UploadRef identifies an upload as a client request does. All three fields must match: an ID that belongs to
 // another bucket or key is treated as unknown.
 type UploadRef struct {
@@ -57,15 +61,15 @@ func (u *UploadRow) Code(c *codec.Coder) {
 func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.seq) }
 
 // DoneRow records how an upload ended, so that a duplicate of the command that ended it gets the same result. It
-// is kept for txn.AttemptLifetime. A single PUT writes one too.
+// is kept for one day (txn.AttemptLifetime). A plain PUT has an upload ID too, and also writes a DoneRow.
 type DoneRow struct {
 	seq    uint64   // the upload's UploadRow.seq, so that a listing can continue after it
 	digest [16]byte // the digest of the command that created the object
-	Object *Object  // the object; nil if the upload was aborted, or if put is set instead
+	Object *Object  // the object; nil after an abort, or if put holds a shorter form of a PUT's result
 	put    *putOutcome
 }
 
-// The forms of an encoded DoneRow. This byte follows seq.
+// These are the values of the byte that follows seq in an encoded DoneRow. The byte says which fields come next.
 const (
 	doneAborted uint8 = 0
 	doneObject  uint8 = 1
@@ -138,18 +142,20 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	if b.Indexing {
 		return txn.Refuse(txn.ErrBucketIndexing), nil
 	}
-	if why := b.ReadOnly(); why != nil { // refused here because aborting the upload, which is never refused, would add a change feed entry
+	// refuse now, because a later abort cannot be refused and would add an entry to the bucket's change feed
+	if why := b.ReadOnly(); why != nil {
 		return txn.Refuse(why), nil
 	}
 	row := UploadRow{Upload: x.Upload}
-	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK { // the object gets this lock even if its date has passed by completion
+	// validated only now; the object gets this lock even if the retention has ended when the upload completes
+	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK {
 		return r, nil
 	}
 	return b.openUpload(&row, true)
 }
 
 // openUpload writes the rows of a new upload. If tracked is true and the cluster version is at least 8, the upload
-// itself counts toward the quotas.
+// counts toward the quotas' limit on metadata records, even before it has any parts.
 func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error) {
 	m := b.M
 	if tracked && m.Meta.Version() >= txn.Version8 {
@@ -183,7 +189,7 @@ func (x *AbortUpload) Apply(m *Machine) (txn.Result, error) {
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if u.Hidden() && !count.Tracked { // the upload is not in any bucket's usage, and its destination bucket may have been deleted
+	if u.Hidden() && !count.Tracked { // this hidden upload counts toward no bucket's usage, and the bucket that it was meant for may be gone
 		return txn.Result{}, errors.Join(m.endUpload(&u, DoneRow{seq: u.seq}), m.DiscardUpload(u.ID))
 	}
 	b, r, err := m.OpenBucket(u.ChargedBucket())
@@ -202,8 +208,9 @@ func (b *BucketState) abort(u *UploadRow, count PartCount) error {
 	return errors.Join(b.Save(), b.M.endUpload(u, DoneRow{seq: u.seq}), b.M.DiscardUpload(u.ID))
 }
 
-// abortNothing returns the result of aborting an upload that is not open. The abort succeeds, unless the upload is
-// unknown and its bucket does not exist.
+// abortNothing returns the result of aborting an upload that is not open. Such an abort normally succeeds. It
+// fails with ErrBucketNotFound only if the upload is not hidden, has no DoneRow, and names a bucket that does not
+// exist.
 func (m *Machine) abortNothing(ref UploadRef) (txn.Result, error) {
 	if ended, err := m.Has(DoneKey(ref.ID)); ended || err != nil || ref.Hidden() {
 		return txn.Result{}, err
@@ -231,8 +238,8 @@ func (r *Catalog) CreateUpload(ctx context.Context, u Upload) error {
 	return r.db.Do(ctx, &CreateUpload{Upload: u})
 }
 
-// AbortUpload ends an upload. It succeeds whether or not the upload exists; only a missing
-// bucket is an error.
+// AbortUpload ends an upload without creating an object. It also succeeds if the upload does not exist, but may
+// return ErrBucketNotFound if the bucket does not exist either.
 func (r *Catalog) AbortUpload(ctx context.Context, ref UploadRef) error {
 	return r.db.Do(ctx, &AbortUpload{Ref: ref})
 }
@@ -243,8 +250,9 @@ func (r *Catalog) Upload(ctx context.Context, ref UploadRef) (Upload, error) {
 	return row.Upload, err
 }
 
-// UploadOpen is a cheaper form of Upload, for callers whose next command checks the upload again. It trusts this
-// node's copy, which may lag, if that copy has the upload. It returns an error only after a linearizable read.
+// UploadOpen is a cheaper form of Upload, for callers whose next command checks the upload again. If this node's
+// copy of the registry has the upload, UploadOpen returns it, although that copy may lag. If the local read fails
+// for any reason, UploadOpen repeats it as a linearizable read.
 func (r *Catalog) UploadOpen(ctx context.Context, ref UploadRef) (u Upload, err error) {
 	if err = r.db.Replica.InService(); err == nil {
 		err = r.db.View(ctx, func(rows pebble.Reader) error {

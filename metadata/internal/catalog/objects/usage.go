@@ -12,6 +12,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// Each bucket has two rows (key-value pairs in Pebble): one with its settings, a Bucket, and one with its
+// counters, a UsageRow. "Restore" in this file means a point-in-time restore, which returns a versioned bucket to
+// an earlier state by using the modification times of its versions.
+
 // Below these amounts, old versions and delete markers are not worth an operator's attention.
 const (
 	manyVersions     = 10_000
@@ -24,7 +28,8 @@ func (u Usage) MostlyNoncurrent() bool {
 	return u.NoncurrentObjects > max(u.Objects, manyVersions) || u.NoncurrentBytes > max(u.Bytes, manyVersionBytes)
 }
 
-// MostlyMarkers reports whether there are many delete markers, and they outnumber all versions.
+// MostlyMarkers reports whether there are many delete markers, and they outnumber the current and noncurrent
+// objects together.
 func (u Usage) MostlyMarkers() bool {
 	return u.DeleteMarkers > max(u.Objects+u.NoncurrentObjects, manyVersions)
 }
@@ -63,8 +68,9 @@ type Usage struct {
 	DeleteMarkers     int64 // current and noncurrent
 	UploadBytes       int64 // the size of the parts of open uploads
 
-	// These fields count only uploads that were opened at cluster version 8 or later. In a replica bucket, they
-	// include the hidden uploads of replication (see HiddenUpload).
+	// These fields count open multipart uploads and their parts, but only for uploads that were opened at cluster
+	// version 8 or later. They include the internal uploads with which replication fills a bucket (see
+	// HiddenUpload).
 	Uploads     int64
 	UploadParts int64
 }
@@ -85,11 +91,11 @@ func (u Usage) Minus(d Usage) Usage {
 type UsageRow struct {
 	Usage
 
-	// Seq is zero until the bucket is versioned or has a change feed. The other fields are zero until it is
-	// versioned. See "Versions" in DESIGN.md.
-	Seq     uint64    // the number of the last change
+	// Seq is zero until the bucket is versioned or has a change feed. Stamp, Base and Horizon are zero until the
+	// bucket is versioned. See "Versions" in DESIGN.md.
+	Seq     uint64    // the number of the last change; a new version stores its number in Object.Seq
 	Stamp   time.Time // the time of the last change, in whole milliseconds
-	Base    uint64    // versions with a number up to Base have modification times that a restore cannot rely on
+	Base    uint64    // versions whose Seq is at most Base have modification times that a restore cannot rely on
 	Horizon time.Time // the earliest time to which the bucket can be restored exactly
 }
 
@@ -125,15 +131,15 @@ func (u *UsageRow) Code(c *codec.Coder) {
 	}
 }
 
-// BucketState is a bucket's settings and counters during one command. A command opens each bucket
-// once, makes all its checks, writes, and then calls Save.
+// BucketState holds a bucket's settings and counters while one command is applied. A command calls OpenBucket once
+// for each bucket, makes all of its checks, makes its writes, and then calls Save.
 type BucketState struct {
 	Bucket
 	UsageRow
 
 	M       *Machine
 	saved   UsageRow // the stored value of UsageRow
-	Stamped bool     // Tick has already set Stamp for this command
+	Stamped bool     // Stamp has already been set for this command, so the method Tick must not set it again
 }
 
 // OpenBucket reads the state of a bucket, or refuses with ErrBucketNotFound.
@@ -147,7 +153,8 @@ func (m *Machine) OpenBucket(name string) (*BucketState, txn.Result, error) {
 	return b, txn.Result{}, err
 }
 
-// writableBucket is like AvailableBucket, but also refuses a bucket that is ReadOnly.
+// writableBucket is like AvailableBucket, but also refuses if Bucket.ReadOnly returns an error. That is the case
+// if only replication may write to the bucket, or if its change feed is full.
 func (m *Machine) writableBucket(name string) (*BucketState, txn.Result, error) {
 	b, r, err := m.AvailableBucket(name)
 	if !access.Refused(r, err) && b.ReadOnly() != nil {
@@ -156,7 +163,8 @@ func (m *Machine) writableBucket(name string) (*BucketState, txn.Result, error) 
 	return b, r, err
 }
 
-// AvailableBucket is like OpenBucket, but refuses a bucket that is Closed by a restore or a migration.
+// AvailableBucket is like OpenBucket, but refuses while a restore or a migration has closed the bucket to clients;
+// see Bucket.Closed.
 func (m *Machine) AvailableBucket(name string) (*BucketState, txn.Result, error) {
 	b, r, err := m.OpenBucket(name)
 	if !access.Refused(r, err) && b.Closed() != nil {
@@ -168,15 +176,16 @@ func (m *Machine) AvailableBucket(name string) (*BucketState, txn.Result, error)
 // use adds delta to the bucket's usage in memory. Save writes it.
 func (b *BucketState) use(delta Usage) { b.Usage = b.Plus(delta) }
 
-// Save writes the counters if they have changed, and updates the usage of the bucket's owner. It is the only
-// writer of a bucket's usage.
+// Save writes the counters if they have changed. It also adds the change to the total usage of the bucket's owner,
+// so commands must not write a bucket's usage in any other way.
 func (b *BucketState) Save() error {
 	if b.UsageRow == b.saved {
 		return nil
 	}
 	net := b.Minus(b.saved.Usage).Charge()
 	b.saved = b.UsageRow
-	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code)) // ChargeOwner runs first, because it may sum the old usage rows
+	// ChargeOwner must run first: it may recompute the owner's total from the stored rows, and then adds net
+	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code))
 }
 
 // SaveBucket is Save for a command that has also changed the bucket's settings.

@@ -12,14 +12,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A user's quota and total usage are stored together in one row, a key-value pair in the registry's Pebble
+// database.
+
 // UserQuota holds a user's limits, and the total usage of all buckets that the user owns. It is stored only for a
 // user that has a limit.
 type UserQuota struct {
 	Quota          Quota
 	Bytes, Objects int64
 
-	// Cluster version 8 added these fields. An older row gets them when it is next written, and Counted says that
-	// it has them.
+	// Cluster version 8 added OtherRecords and UploadParts. A row from before that version gets them when it is
+	// next written. Counted is true if the row has them.
 	OtherRecords int64 // delete markers and open uploads
 	UploadParts  int64
 	Counted      bool
@@ -126,8 +129,8 @@ func (x *SetUserQuota) Apply(m *Machine) (txn.Result, error) {
 	return m.OnceSince(txn.Version7, x.Request, func() (txn.Result, error) { return m.PutUserQuota(x.User, x.Quota) })
 }
 
-// PutUserQuota changes the limits of a user, and computes the user's usage. It deletes the row if no limit
-// remains.
+// PutUserQuota changes the limits of a user, and computes the user's usage. It deletes the user's row if no limit
+// remains. See Catalog.SetUserQuota for the meaning of the fields of change.
 func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if _, found, err := access.GetUser(m.Batch, user); err != nil || !found {
 		return txn.Refuse(txn.ErrUserNotFound), err
@@ -144,7 +147,7 @@ func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if err != nil || !fits {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // invalidates the cached query bucketLimited
+	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // Touched invalidates the cache of which buckets are subject to a quota
 	q := UserQuota{Quota: limit, Counted: m.Meta.Version() >= txn.Version8}
 	q.setCharge(used)
 	return txn.Result{}, m.Put(QuotaKey(user), q.Code)
@@ -159,8 +162,8 @@ func (m *Machine) DeleteUserQuota(user string) error {
 	return m.Delete(QuotaKey(user))
 }
 
-// ownedUsage returns the total usage of a user's buckets. It scans all buckets, because quotas change too rarely
-// to justify an index. fits is false if the sum is so large that further additions could overflow.
+// ownedUsage returns the total usage of a user's buckets. It scans all buckets, because it runs too rarely to
+// justify an index by owner. fits is false if the sum is so large that further additions could overflow.
 func ownedUsage(rows pebble.Reader, user string) (sum Charge, fits bool, err error) {
 	fits = true
 	err = txn.Scan(rows, []byte{txn.RowBucket}, func(key, value []byte) error {

@@ -15,14 +15,14 @@ import (
 // VersionChange is a request to change the tags, ACL or lock of an object version. The version keeps its ID and
 // modification time. A nil field leaves that property unchanged.
 type VersionChange struct {
-	Seen Object // the version as the caller read it when it checked permissions
-	ByID bool   // if false, Seen must also still be the current version
+	Seen Object // the version as the caller read it; the change is refused if the version differs now
+	ByID bool   // whether the client named a version ID; if false, Seen must also still be the current version
 
 	Tags       *Tags
 	PublicRead *bool
 	Retention  *txn.Retention // an empty Retention removes the retention
 	Hold       LegalHold      // 0 leaves the legal hold unchanged
-	Bypass     bool           // allows shortening or removing a governance retention, or changing it to compliance
+	Bypass     bool           // allows shortening or removing an Object Lock retention in governance mode, or changing its mode
 }
 
 // ChangeVersion is the command for a VersionChange.

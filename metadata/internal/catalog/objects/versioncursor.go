@@ -12,13 +12,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A row is a key-value pair in the registry's Pebble database. A tombstone is the marker that Pebble keeps for a
+// deleted row until compaction. Tombstones slow down a scan that has to step over them.
+
 // VersionCursor iterates over the versions of a bucket by key, and within a key from newest to oldest. It merges
-// three kinds of rows: current objects (txn.RowObject), current delete markers (txn.RowMarker) and noncurrent
-// versions (txn.RowVersion). It must read from a snapshot or a batch, so that all three are consistent.
+// three kinds of rows, with one iterator for each: current objects (txn.RowObject), current delete markers
+// (txn.RowMarker) and noncurrent versions (txn.RowVersion). It must read from a snapshot or a batch, so that all
+// three are consistent.
 //
-// Adding a delete marker leaves a Pebble tombstone among the objects, and deleting a noncurrent version leaves one
-// among the noncurrent versions. The cursor advances both of those iterators with a limit, so that it never spends
-// time skipping the tombstones of keys that it does not reach.
+// Adding a delete marker leaves a tombstone among the current objects, and deleting a noncurrent version leaves
+// one among the noncurrent versions. Without a limit, a single move of either iterator could step over a long run
+// of tombstones far ahead of the cursor. The cursor therefore uses Pebble's "WithLimit" methods, which stop at a
+// given key.
 type VersionCursor struct {
 	bucket                  string
 	objects, markers, Older *pebble.Iterator
@@ -83,8 +88,9 @@ func (c *VersionCursor) Next() bool {
 	return c.atOlder() || c.NextKey()
 }
 
-// SeekOlder moves to the newest noncurrent version of the key whose change number (Object.Seq) is at most seq. If
-// it returns false, the next move must be Seek or NextKey.
+// SeekOlder moves to the newest noncurrent version of c.Key whose Object.Seq is at most seq. Newer versions have a
+// higher Seq. If SeekOlder returns false, the cursor is at no version, and Next and Version must not be called
+// until another move has succeeded.
 func (c *VersionCursor) SeekOlder(seq uint64) bool {
 	c.end = txn.Successor(KeyVersionsPrefix(c.bucket, c.Key))
 	c.Older.SeekGEWithLimit(VersionKey(c.bucket, c.Key, seq), c.end)
@@ -96,8 +102,9 @@ func (c *VersionCursor) atOlder() bool {
 	return c.inOlder
 }
 
-// objectLimit returns the limit for the objects iterator: the row key that the next delete marker would have as an
-// object. It returns nil if no marker follows.
+// objectLimit returns the limit for the objects iterator, which need not look beyond the next delete marker. The
+// limit is the row key that an object with that marker's object key would have. objectLimit returns nil if no
+// marker follows.
 func (c *VersionCursor) objectLimit() []byte {
 	if !c.markers.Valid() {
 		return nil

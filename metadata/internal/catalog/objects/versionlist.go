@@ -10,12 +10,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
+// This file lists object versions, as in S3's ListObjectVersions. A listing continues after a key marker and a
+// version marker; these are unrelated to delete markers. Each bucket numbers its changes with an increasing
+// counter. A version stores the change number of the write that created it in Seq, so change numbers order the
+// versions of a key. A version ID that this cluster generates contains that number.
+
 // VersionQuery selects versions. Limit counts versions, delete markers and common prefixes together.
 type VersionQuery struct {
 	ListQuery
-	// VersionMarker makes the listing continue after this version of the key Marker, even if the version has been
-	// deleted. Some IDs, such as NullVersion, do not encode a position. If such a version was deleted, the listing
-	// continues at the key's newest version, so it may repeat versions but never skips any.
+	// VersionMarker makes the listing continue after this version of the key in Marker, even if the version has
+	// been deleted. Some IDs, such as NullVersion, contain no change number, so the position of a deleted version
+	// with such an ID is unknown. The listing then continues at the key's newest version, so it may repeat
+	// versions but never skips any.
 	VersionMarker VersionID
 }
 
@@ -94,14 +100,16 @@ func resumeVersions(rows pebble.Reader, c *VersionCursor, q VersionQuery) (ok bo
 		return false, err
 	}
 	seq, known := q.VersionMarker.Seq()
-	// a migrated ID may contain any number; one that is too high only repeats versions, but a low one could skip
-	// some
+	// An ID that a migration imported from another store may appear to contain any change number. A number that is
+	// too high only repeats versions, but one that is too low could skip some. This cluster generates no number
+	// below FirstSeq, so such a number is treated as unknown.
 	known = known && seq >= FirstSeq
 	if marker != nil {
 		seq, known = marker.Seq, true
 	}
-	// If the marker's version and all newer ones were deleted, the current version is older than the marker, so
-	// the listing continues with it.
+	// Continue with the current version if the position of the version marker is unknown. Also do so if the
+	// current version is older than that position, which means that the marked version and all newer ones were
+	// deleted.
 	if current, err := c.Version(); err != nil || !known || current.Seq < seq {
 		return true, err
 	}

@@ -15,12 +15,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Each version of a key is one row. The current version is a txn.RowObject, or a txn.RowMarker if it is a delete
-// marker, so that plain listings never have to skip markers. Noncurrent versions are txn.RowVersion rows, sorted
-// newest first, and exist only while the key has a current version. At most one version of a key has the ID
-// NullVersion.
+// Each version of a key is one row, a key-value pair in Pebble. The current version is a txn.RowObject, or a
+// txn.RowMarker if it is a delete marker, so that listings of current objects never have to skip markers.
+// Noncurrent versions are txn.RowVersion rows, sorted newest first, and exist only while the key has a current
+// version. At most one version of a key has the ID NullVersion.
 //
-// A version's change number (Object.Seq) comes from a counter in its bucket, and orders the versions of a key.
+// A version's change number (Object.Seq) comes from a counter in its bucket, and orders the versions of a key. An
+// imported version is one that a migration has copied from another object store.
 
 // VersionID identifies a version of a key. It is 32 hex digits, or NullVersion. A version that a migration has
 // imported keeps the ID from its source, which may have any form. In a request, "" means the current version.
@@ -95,8 +96,8 @@ func versionsPrefix(bucket string) []byte {
 	return append(txn.RowKey(txn.RowVersion, []byte(bucket)), 0)
 }
 
-// KeyVersionsPrefix returns the prefix of the rows of a key's noncurrent versions. It escapes the key as
-// ListingKey does.
+// KeyVersionsPrefix returns the prefix of the rows of a key's noncurrent versions. It escapes each zero byte in
+// the object key and appends a terminator, so that the rows sort by object key; see ListingKey.
 func KeyVersionsPrefix(bucket, key string) []byte {
 	return append(appendEscaped(versionsPrefix(bucket), key), 0, 1)
 }
@@ -162,11 +163,12 @@ func (v *VersionRow) Usage() Usage {
 	return Usage{NoncurrentObjects: 1, NoncurrentBytes: v.Size}
 }
 
-// PutVersion writes the row of a version, and nothing else.
+// PutVersion writes the row of a version. It does not update the bucket's usage or the row under VersionIDKey.
 func (m *Machine) PutVersion(v *VersionRow) error { return m.Put(v.RowKey(), v.Code) }
 
-// GetVersion reads one row, or returns nil. It compares the bucket's name, since a name with a
-// zero byte could select another bucket's row.
+// GetVersion reads the version with the given row key, or returns nil if there is none. It also returns nil if the
+// version is not in the given bucket. A zero byte separates the bucket name from the object key in a row key, so a
+// requested bucket name that contains a zero byte could otherwise match a row of another bucket.
 func GetVersion(rows pebble.Reader, bucket string, row []byte) (*VersionRow, error) {
 	v := &VersionRow{Current: row[0] != txn.RowVersion}
 	if found, err := txn.GetRow(rows, row, v.Code); !found || err != nil || v.Bucket != bucket {
@@ -207,7 +209,8 @@ func versionAt(rows pebble.Reader, bucket, key string, seq uint64, id VersionID)
 	return v, nil
 }
 
-// FindVersion returns the version with an ID, the current one for "", or nil.
+// FindVersion returns the version of a key with the given ID, or the current version if id is "". It returns nil
+// if that version does not exist.
 func FindVersion(rows pebble.Reader, bucket, key string, id VersionID) (*VersionRow, error) {
 	v, err := CurrentVersion(rows, bucket, key)
 	if v == nil || id == "" || v.Version() == id {
@@ -216,8 +219,8 @@ func FindVersion(rows pebble.Reader, bucket, key string, id VersionID) (*Version
 	return noncurrentVersion(rows, bucket, key, id)
 }
 
-// VersionBelow returns the newest version that is older than v, or nil. It seeks from v, not from
-// the start of the key, to skip the tombstones of newer versions.
+// VersionBelow returns the newest version that is older than v, or nil if there is none. It starts its scan at v,
+// so that it need not step over the tombstones that Pebble keeps for deleted newer versions.
 func VersionBelow(rows pebble.Reader, v *VersionRow) (below *VersionRow, err error) {
 	if v.Seq == 0 {
 		return nil, nil
@@ -230,7 +233,8 @@ func VersionBelow(rows pebble.Reader, v *VersionRow) (below *VersionRow, err err
 	return below, err
 }
 
-// Recognizes reports whether id is well-formed for the bucket, which may have imported versions.
+// Recognizes reports whether id is well-formed for the bucket. A bucket that may have imported versions accepts
+// any Importable ID. Other buckets accept only the forms that this cluster generates.
 func (b Bucket) Recognizes(id VersionID) bool { return id.Valid() || b.Imported && id.Importable() }
 
 // checkVersionID returns ErrInvalidVersionID if no version in the bucket can have the ID.
@@ -315,8 +319,9 @@ func ReadVersion(rows pebble.Reader, bucket, key string, id VersionID) (Object, 
 	return Object{}, txn.ErrVersionNotFound
 }
 
-// checkOpen returns an error if the bucket of o, an object that was just read, is Closed. It uses the cached
-// bucket, which is at least as new as the caller's last Sync.
+// checkOpen returns an error if a restore or a migration has closed the bucket of o to clients; see Bucket.Closed.
+// It reads the bucket from this node's cache. That is safe because the caller has just read o linearizably, and
+// the cache is at least as new as that read.
 func (r *Catalog) checkOpen(o *Object) error {
 	if !r.db.Replica.Knows(txn.Version7) {
 		return nil

@@ -10,13 +10,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Every command that adds an object version calls Push, and every command that removes one calls Destroy. Refusing
-// a command does not roll back its writes, so a command must make all checks before its first write. PlanPush and
-// MayDestroy are those checks, and they write nothing.
+// Commands add a client's new object version with Push, and remove a version permanently with Destroy. Refusing a
+// command does not roll back its writes, so a command must make all checks before its first write. PlanPush and
+// MayDestroy are the checks for Push and Destroy, and they write nothing.
 //
-// Each change in a versioned bucket gets a change number and a stamp, which is its timestamp. The bucket's horizon
-// is the earliest time to which the bucket can still be restored exactly. See UsageRow, and "Versions" in
-// DESIGN.md.
+// Each change in a versioned bucket gets an increasing change number, and a timestamp that is called its stamp. A
+// point-in-time restore uses the stamps to return the bucket to an earlier state. The bucket's horizon is the
+// earliest time to which it can still be restored exactly. See UsageRow, and "Versions" in DESIGN.md.
+//
+// The null version of a key is the version that was written while versioning was not enabled.
 
 // MaxClockStep is how far a command's wall clock may be behind the bucket's last stamp. If it is further behind,
 // the stamp is assumed to have come from a wrong clock. The value is the clock skew that request signatures allow.
@@ -44,9 +46,10 @@ func (b *BucketState) BeginVersions() {
 
 // Tick sets b.Stamp to the stamp of the current command. Further calls for the same command do nothing.
 //
-// Stamps normally never decrease, so they follow the order of the log. If the command's clock is more than
-// MaxClockStep behind, Tick moves the stamp back and records an event. Otherwise a single wrong date in the future
-// would determine all stamps for years.
+// Stamps normally never decrease, so they follow the order of the log. However, a single command from a clock that
+// is years ahead would then freeze the stamps for years. So if the command's clock is more than MaxClockStep
+// behind the last stamp, Tick moves the stamp back to that clock. It then also resets the horizon and records a
+// cluster event.
 func (b *BucketState) Tick() error {
 	if b.Stamped {
 		return nil
@@ -122,10 +125,12 @@ func (b *BucketState) planWrite(o *Object) (p pushPlan, r txn.Result, err error)
 }
 
 // Push makes o the current version of its key. In a versioned bucket, it sets the version ID, change number,
-// modification time and default retention of o. If o shares its parts with another version, the caller must
-// already have called AddName.
+// modification time and default retention of o. command is the ID of the calling command, from which the version
+// ID is derived. If o shares its parts with another version, the caller must already have called AddName, which
+// increments the reference count of the parts.
 //
-// Push records one entry in the bucket's change feed. The entry has the type change, unless o is a delete marker.
+// Push records the write in the bucket's change feed. The parameter change is the type of that entry, and is
+// ignored if o is a delete marker.
 func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change ChangeType) error {
 	o.Seq, o.VersionID, o.ObjectSync = 0, "", ObjectSync{}
 	if b.Versioning != Unversioned {
@@ -146,8 +151,8 @@ func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change Chang
 	}
 	if v := p.demoted; v != nil {
 		err = errors.Join(err, b.Remove(v, v.DeleteMarker == o.DeleteMarker))
-		// A point-in-time restore may make another version share the parts of this one, so it must no longer be
-		// appendable.
+		// An appendable object must not share its parts. A point-in-time restore may create a copy that shares the
+		// parts of a noncurrent version, so this version stops being appendable.
 		v.Current, v.Superseded, v.Appendable = false, b.Stamp, false
 		err = errors.Join(err, b.Insert(v))
 	}
@@ -157,8 +162,8 @@ func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change Chang
 	return errors.Join(err, b.Insert(next))
 }
 
-// recordPush records the feed entry for Push, and sets o.Changed. It records nothing for the delete of a missing
-// key in an unversioned bucket.
+// recordPush records the feed entry for Push. In a replicated bucket, it also stores the entry's change number in
+// o.Changed. It records nothing for the delete of a missing key in an unversioned bucket.
 func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error {
 	switch {
 	case !b.keeps(o) && p.destroyed == nil:
@@ -179,9 +184,10 @@ func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error
 	return b.record(e)
 }
 
-// MayDestroy decides whether a version may be removed permanently.
+// MayDestroy returns a refusal if a version must not be removed permanently. bypass overrides an S3 Object Lock
+// retention in governance mode.
 func (b *BucketState) MayDestroy(v *VersionRow, bypass bool) (txn.Result, error) {
-	if b.ObjectLock && !v.DeleteMarker { // a registry restore blocks deletes in such buckets; see restorehold.go
+	if b.ObjectLock && !v.DeleteMarker { // after a registry restore, such buckets allow no deletes until an operator agrees; see restorehold.go
 		if held, err := b.M.Has(holdKey()); held || err != nil {
 			return txn.Refuse(txn.ErrRegistryHold), err
 		}
@@ -206,7 +212,7 @@ func (b *BucketState) Destroy(v *VersionRow) error {
 		return nil
 	}
 	below, err := VersionBelow(b.M.Batch, v)
-	if err != nil || below == nil && v.DeleteMarker { // the key reads as absent with or without a lone delete marker, so the horizon stays
+	if err != nil || below == nil && v.DeleteMarker { // removing a key's only version, a delete marker, changes no earlier state, so the horizon stays
 		return err
 	}
 	err = b.Tick()
@@ -250,7 +256,8 @@ func (b *BucketState) Insert(v *VersionRow) error {
 }
 
 // Remove is the inverse of Insert. Set overwritten if the caller is about to write a new current version under the
-// same row key. Remove then skips the delete, which avoids a Pebble tombstone.
+// same database key. Remove then only updates the usage, and skips the delete that would leave a tombstone in
+// Pebble.
 func (b *BucketState) Remove(v *VersionRow, overwritten bool) error {
 	b.use(Usage{}.Minus(v.Usage()))
 	if overwritten {
