@@ -7,8 +7,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// AddStore registers a drive of a running node. Unlike StartNode, it does not invalidate the node's uploads in
-// progress. If the node has already registered the drive, nothing changes, so the command can be repeated.
+// AddStore registers a drive of a running node. Drives can also be registered with StartNode, but that records a
+// restart of the node, which invalidates its uploads in progress. AddStore leaves those uploads valid. If the node
+// has already registered the drive, nothing changes, so the call can be repeated.
 func (r *Catalog) AddStore(ctx context.Context, s Store) error {
 	return r.db.Do(ctx, &AddStore{Store: s})
 }
@@ -32,6 +33,6 @@ func (x *AddStore) Apply(m *Machine) (txn.Result, error) {
 	s.Zone = member.Zone
 	m.Stores[s.ID] = s
 	m.Meta.TopologyVersion++
-	m.MembersChanged = true // a node that gains a drive in service may become a voter again
+	m.MembersChanged = true // the leader avoids nodes without a usable drive as Raft voters, so this node may now qualify
 	return txn.Result{}, m.Put(StoreKey(s.ID), s.Code)
 }

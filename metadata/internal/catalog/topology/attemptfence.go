@@ -9,10 +9,13 @@ import (
 
 // AttemptMayCommit reports whether a part record that references the attempt may be committed now.
 //
-// An attempt is one try to upload a part. Its ID contains the registry time at which it began and the incarnation
-// of its node, a number that the node obtains at each start. The attempt is fenced once that node restarts or
-// txn.AttemptLifetime has passed. A fenced attempt can never be committed, so its chunks are safe to delete unless
-// a record already references them. See "Fenced attempts" in DESIGN.md.
+// An attempt is one try to upload a part. Its ID contains the time at which it began, in registry time, the
+// monotonic clock that log entries carry. The ID also contains the incarnation of the attempt's node, a number
+// that the node obtains at each start. Only a node's latest incarnation is live.
+//
+// An attempt is fenced once its node restarts or txn.AttemptLifetime has passed. A fenced attempt can never be
+// committed, so its chunks are safe to delete unless a record already references them. See "Fenced attempts" in
+// DESIGN.md.
 func (m *Machine) AttemptMayCommit(a layout.AttemptID) bool {
 	began := a.Began()
 	return m.Live[a.Incarnation()] && began <= m.Meta.Time && m.Meta.Time-began <= txn.AttemptLifetime
@@ -46,16 +49,18 @@ func (f fence) MayEverCommit(a layout.AttemptID) bool {
 // Ended reports whether the node that had this incarnation has restarted or left the cluster.
 func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.assigned && !f.live[inc] }
 
-// IsClosed reports whether a class is closed, which means that no attempt can be committed to a placement group
-// with one of the class's previous erasure coding schemes. The CloseClass command closes a class by setting Since
-// to 0.
+// IsClosed reports whether a class is closed. A class selects the erasure coding scheme for new parts, and its
+// field Since is the time of its last scheme change. For a while after such a change, attempts that began earlier
+// may still be committed to placement groups with a previous scheme. The CloseClass command ends that period by
+// setting Since to 0, and the class is then closed. A class whose Version is 0 has never been changed.
 func (m *Machine) IsClosed(class string) bool {
 	c := m.Class(class)
 	return m.Meta.Version() >= txn.Version4 && c.Version > 0 && c.Since == 0
 }
 
-// isLate reports whether an attempt must be rejected because its placement group no longer accepts new parts. An
-// attempt that began before the class changed its scheme may still use such a group, unless the class is closed.
+// isLate reports whether an attempt must be rejected because its placement group is old, which means that the
+// group no longer accepts new parts. As an exception, an attempt that began before the scheme change may still use
+// an old group, until the class is closed.
 func (m *Machine) isLate(l *layout.Layout) bool {
 	g := *m.GroupOf(*l)
 	return m.IsOld(g) && (m.IsClosed(g.Class) || l.Attempt.Began() > m.Class(g.Class).Since)

@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Source provides the topology from this node's copy of the registry. Topology is a linearizable read.
-// LocalTopology may lag, and also returns the topology's version.
+// Source provides the Topology, a snapshot of the nodes, drives and placement groups. The method Topology is a
+// linearizable read. LocalTopology reads this node's copy of the registry, which may lag. It also returns a
+// counter that increases with every change of the topology.
 type Source interface {
 	Topology(context.Context) (Topology, error)
 	LocalTopology() (Topology, uint64)

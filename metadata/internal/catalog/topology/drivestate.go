@@ -44,7 +44,7 @@ type Duty struct {
 	Version uint64              // incremented by every SetDuty; 0 if the state was never set
 	Auto    bool                // the leader set the state automatically, and may also revert it
 	Reason  string              // human-readable explanation
-	Since   layout.RegistryTime // when the state was set; filled in by the registry
+	Since   layout.RegistryTime // when the state was set, on the registry's monotonic clock; filled in by the registry
 }
 
 func (d *Duty) Code(c *codec.Coder) {
@@ -76,8 +76,8 @@ func (t Topology) Store(id layout.StoreID) (Store, bool) {
 	return Store{}, false
 }
 
-// LeavingNodes maps each node that has drives to whether all of them are draining, out or dead. The leader prefers
-// other nodes as Raft voters.
+// LeavingNodes returns an entry for each node that has drives. The value is true if all of the node's drives are
+// draining, out or dead. The leader avoids choosing such nodes as Raft voters.
 func LeavingNodes(t Topology) map[layout.NodeID]bool {
 	leaving := map[layout.NodeID]bool{}
 	for _, s := range t.Stores {

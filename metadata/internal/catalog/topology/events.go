@@ -17,7 +17,7 @@ import (
 // to look up later. The registry keeps the last MaxEvents events.
 type Event struct {
 	Sequence uint64              // consecutive number, assigned by the registry
-	Time     layout.RegistryTime // assigned by the registry
+	Time     layout.RegistryTime // the registry's monotonic clock when the event was stored; assigned by the registry
 	Kind     string              // one of the constants below, or a kind that another package defines
 	Node     layout.NodeID       // the node that the event concerns or that observed it; may be zero
 	Store    layout.StoreID      // the drive that the event concerns; may be zero
@@ -33,12 +33,12 @@ const (
 	EventDuty          = "store-duty"     // a drive was marked in, draining, out or dead
 	EventSlotsMove     = "slots-move"     // the leader began to reassign placement group slots to other drives
 	EventSlotsWait     = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
-	EventStoreFenced   = "store-fenced"   // a drive permanently stopped accepting writes
+	EventStoreFenced   = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
 	EventStoreMissing  = "store-missing"  // a node could not open a drive, or stopped using one
 	EventHealBlocked   = "heal-blocked"   // a node found chunks that it cannot rebuild now
 	EventHealClear     = "heal-clear"     // healing is no longer blocked on a node
 	EventRebuilt       = "chunks-rebuilt" // a healing pass rebuilt chunks
-	EventWidened       = "parts-widened"  // a healing pass re-encoded parts with the full erasure coding scheme
+	EventWidened       = "parts-widened"  // a healing pass re-encoded parts that had been written with less than the full scheme
 	EventScrubDamage   = "scrub-damage"   // a scrub pass found corrupt chunks
 	EventGarbageNamed  = "garbage-named"  // chunks queued for deletion are still referenced, which must never happen
 	EventMember        = "member-changed" // an operator changed the membership
@@ -47,10 +47,10 @@ const (
 	EventFindingBegins = "finding-begins" // a health problem has persisted; Reason starts with its code and a colon
 	EventFindingEnds   = "finding-ends"   // a health problem has cleared; Reason is its code
 
-	EventRegistryRebuilt = "registry-rebuilt"   // the only voter rebuilt its damaged registry without loss
+	EventRegistryRebuilt = "registry-rebuilt"   // the only Raft voter rebuilt its damaged copy of the registry without losing data
 	EventGroupsSplit     = "groups-split"       // the leader doubled the number of placement groups
 	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
-	EventBucketClock     = "bucket-clock-reset" // the clock moved back, and a versioned bucket reset its timestamps to match
+	EventBucketClock     = "bucket-clock-reset" // the clock moved back, so a versioned bucket moved back the time it gives to new versions
 
 	// For the following kinds and for EventMember, Reason ends with the user or token that made the change.
 	EventUser     = "user-changed"     // an operator created or deleted a user
@@ -72,7 +72,7 @@ func (e *Event) Code(c *codec.Coder) {
 	codeEventTime(c, &e.At)
 }
 
-// codeEventTime encodes or decodes the optional wall-clock time at the end of a command or row.
+// codeEventTime encodes or decodes the optional wall-clock time at the end of a command or a stored event.
 func codeEventTime(c *codec.Coder, at *time.Time) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && at.IsZero() {
 		return
@@ -102,11 +102,11 @@ func (e *Event) codeProposed(c *codec.Coder) {
 
 func EventRowKey(sequence uint64) []byte { return txn.Be64([]byte{txn.RowEvent}, sequence) }
 
-// lastEventKey returns the key of the row that stores the sequence number of the last event. The key sorts before
-// the keys of all events.
+// lastEventKey returns the database key under which the sequence number of the last event is stored. The key sorts
+// before the keys of all events.
 func lastEventKey() []byte { return []byte{txn.RowEvent} }
 
-// Note appends an event to the log, and deletes the oldest event if there are more than MaxEvents.
+// Note appends an event to the event log, and deletes the oldest event if there are more than MaxEvents.
 func (m *Machine) Note(e Event) error {
 	var last uint64
 	code := func(c *codec.Coder) { c.Uint(&last) }
@@ -172,7 +172,7 @@ func (r *Catalog) RecordEvents(ctx context.Context, request layout.RequestID, ev
 }
 
 // Events returns up to limit of the most recent events in this node's copy of the registry, oldest first. It also
-// returns the current registry time, from which the caller can compute their age.
+// returns the current value of the clock that Event.Time uses, so that the caller can compute their age.
 func (r *Catalog) Events(limit int) (events []Event, now layout.RegistryTime, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		events, now, err = LastEvents(rows, limit)
@@ -197,7 +197,7 @@ func LastEvents(rows pebble.Reader, limit int) (events []Event, now layout.Regis
 		if err != nil {
 			return nil, 0, err
 		}
-		if found { // a newer event may have evicted this one since last was read
+		if found { // the event may have been deleted to make way for a newer one, if rows is not a snapshot
 			events = append(events, e)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CodeGroup encodes or decodes the ID, epoch and slots of a placement group. A placement group is
-// an ordered list of drives that parts are stored on. Each position is a slot, and the epoch
-// increases whenever a slot is assigned to another drive.
+// CodeGroup encodes or decodes the ID, epoch and slots of a placement group. A placement group is an ordered list
+// of drives that parts are stored on. Each position is a slot, and the epoch increases whenever a slot is assigned
+// to another drive.
 func CodeGroup(g *layout.Group, c *codec.Coder) {
 	c.Uint32((*uint32)(&g.ID))
 	c.Uint32(&g.Epoch)
@@ -84,12 +84,12 @@ func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups
 	return r.db.Do(ctx, &CreateGroups{Request: layout.NewRequestID(), Scheme: scheme, Groups: groups})
 }
 
-// AddGroups assigns the next free IDs to groups and adds them. The Purpose of each group gives its scheme and
-// fault tolerance. AddGroups returns ErrGroupsExist if another caller has added groups concurrently. It proposes
-// one command for every MaxAdded groups, so the first groups may have been added even if it fails.
+// AddGroups assigns the next free IDs to groups and adds them. The Purpose field of each group gives its scheme
+// and fault tolerance. AddGroups returns ErrGroupsExist if another caller has added groups concurrently. It
+// proposes one command for every MaxAdded groups, so the first groups may have been added even if it fails.
 //
-// From cluster version 9 on, it sets BySize, which gives smaller parts fewer data chunks, if the scheme is wide
-// enough for that to have an effect.
+// From cluster version 9 on, AddGroups sets the flag BySize on each group whose scheme has more than
+// layout.BySizeAbove data shards. In a group with that flag, smaller parts are split into fewer data chunks.
 func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	t, _ := r.source.LocalTopology()
 	groups = slices.Clone(groups)
@@ -105,8 +105,8 @@ func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	return nil
 }
 
-// MaxAdded is the maximum number of groups that one command adds or changes. That many groups fit in a command
-// even with the widest scheme.
+// MaxAdded is the maximum number of groups that one command adds or changes. That many groups stay within the size
+// limit of a command, even with the largest possible number of slots.
 const MaxAdded = 800
 
 type AddGroups struct {
@@ -142,8 +142,10 @@ func (x *AddGroups) Apply(m *Machine) (txn.Result, error) {
 }
 
 // canAddGroups reports whether groups are valid additions. They need consecutive IDs, one slot for each shard of
-// their scheme, and a distinct registered drive in each slot. As an exception, a group whose scheme has one data
-// shard, and so stores plain copies, may have a drive in its first slot only.
+// their scheme, and a distinct registered drive in each slot.
+//
+// There is one exception, for a cluster with a single drive. If the scheme has one data shard, every chunk is a
+// full copy of the part. Such a group may have a drive in its first slot and leave all other slots empty.
 func (m *Machine) canAddGroups(groups []layout.Group) bool {
 	for i, g := range groups {
 		if g.ID != groups[0].ID+layout.GroupID(i) || g.Epoch != 1 || g.Class == "" || g.Scheme.ValidateStored() != nil || len(g.Slots) != g.Scheme.Total() {
@@ -179,16 +181,17 @@ func (m *Machine) putPurpose(g layout.Group) error {
 	return m.Put(purposeKey(g.ID), CodePurposeRow(&g, len(m.Groups)))
 }
 
-// GroupChange sets the recorded fault tolerance of a group.
+// GroupChange sets the recorded fault tolerance of a group, which is the largest failure domain whose loss the
+// group survives.
 type GroupChange struct {
 	Group    layout.GroupID
 	Epoch    uint32 // the epoch that the caller expects the group to have
 	Survives layout.Level
 }
 
-// ChangeGroups changes the recorded fault tolerance of groups. It returns ErrSlotChanged if a group has another
-// epoch, has been split, or has drives that do not provide the requested tolerance. Each batch of MaxAdded changes
-// is applied atomically.
+// ChangeGroups changes the recorded fault tolerance of groups. It returns ErrSlotChanged if a group's epoch is not
+// the expected one, if the group has been split, or if its drives do not provide the requested tolerance. Each
+// batch of MaxAdded changes is applied atomically.
 func (r *Catalog) ChangeGroups(ctx context.Context, changes []GroupChange) error {
 	for piece := range slices.Chunk(changes, MaxAdded) {
 		if _, err := r.db.Propose(ctx, &ChangeGroups{Request: layout.NewRequestID(), Changes: piece}); err != nil {

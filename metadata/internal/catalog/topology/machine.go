@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Machine extends the registry's state machine with in-memory copies of the rows for nodes, drives and placement
+// Machine extends the registry's state machine with in-memory copies of the stored nodes, drives and placement
 // groups.
 type Machine struct {
 	*txn.Machine
@@ -22,7 +22,7 @@ type Machine struct {
 	Live    map[layout.Incarnation]bool
 
 	// MembersChanged is set by changes that may affect which nodes should be Raft voters.
-	// catalog.Machine.TakeChanges clears it.
+	// catalog.Machine.TakeChanges reports the flag to its caller and clears it.
 	MembersChanged bool
 }
 

@@ -16,7 +16,8 @@ type Member struct {
 	Zone        string
 	Incarnation layout.Incarnation // the number that StartNode assigned at the node's latest start
 
-	// MaintenanceUntil is the end of the node's last maintenance, which may have passed. Use InMaintenance.
+	// MaintenanceUntil is the end of the node's latest maintenance, which is a planned outage that an operator has
+	// announced. The time may be in the past. Use InMaintenance to check whether the node is in maintenance.
 	MaintenanceUntil time.Time
 }
 
@@ -25,7 +26,8 @@ type Store struct {
 	ID   layout.StoreID
 	Node layout.NodeID
 	Zone string
-	// CapacityBytes is the size that the node reported when it registered the drive, or later with ResizeStore.
+	// CapacityBytes is the size of the drive, as its node reported it at registration or in a later ResizeStore
+	// command.
 	CapacityBytes int64
 }
 
@@ -78,7 +80,7 @@ func (x *StartNodeCommand) Apply(m *Machine) (txn.Result, error) {
 		return txn.Result{}, err
 	}
 	if m.Members[x.Node].Incarnation != assigned {
-		return txn.Refuse(txn.ErrIncarnationStale), nil // a delayed duplicate; the node has started again since
+		return txn.Refuse(txn.ErrIncarnationStale), nil // this command is a delayed duplicate, and the node has started again since the original
 	}
 	return r, nil
 }

@@ -18,8 +18,9 @@ const MaxMaintenance = 72 * time.Hour
 // node that checks it.
 const maintenanceSkew = time.Hour
 
-// InMaintenance reports whether the node is in maintenance at a wall-clock time. An end that is too
-// far ahead comes from a wrong clock and is ignored, so that it cannot delay a rebuild for years.
+// InMaintenance reports whether the node is in maintenance at a wall-clock time. If the end of the maintenance is
+// further ahead than MaxMaintenance plus maintenanceSkew, it must have been set with a wrong clock. InMaintenance
+// then returns false, so that the mistake cannot delay a rebuild for years.
 func (m Member) InMaintenance(now time.Time) bool {
 	return now.Before(m.MaintenanceUntil) && m.MaintenanceUntil.Sub(now) <= MaxMaintenance+maintenanceSkew
 }
@@ -38,13 +39,16 @@ func (t Topology) NodesInMaintenance(now time.Time) (nodes []layout.NodeID) {
 type Maintenance struct {
 	Node   layout.NodeID
 	Now    time.Time       // the wall-clock time of the node that proposes the command
-	Others []layout.NodeID // nodes that the proposer assumed to be down when it checked that Node can stop
+	Others []layout.NodeID // nodes that the proposer counted as down when it checked that stopping Node is safe
 	Until  time.Time       // when the maintenance ends; zero ends it now
 }
 
-// SetMaintenance starts, changes or ends the maintenance of a node. Unless it ends one, it returns
-// ErrMembersChanged if another node is in maintenance and is not listed in x.Others. This keeps two concurrent
-// requests from each assuming that the other node stays up.
+// SetMaintenance starts, changes or ends the maintenance of a node.
+//
+// Before it starts or changes a maintenance, the caller checks that the cluster tolerates the outage of x.Node
+// together with x.Others. SetMaintenance returns ErrMembersChanged if any further node is in maintenance, because
+// that check is then out of date. This keeps two concurrent requests from each assuming that the other's node
+// stays up.
 func (r *Catalog) SetMaintenance(ctx context.Context, x Maintenance) error {
 	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x})
 }

@@ -19,12 +19,14 @@ type RepairPolicy struct {
 	Bandwidth uint64 // bytes per second on each node; 0 uses each node's own setting
 	Total     uint64 // bytes per second on all nodes together; 0 means no limit
 	AtOnce    uint64 // chunks rebuilt concurrently on all nodes together; 0 means no limit
-	Hurries   bool   // high priority: healing, moves and re-encoding do not yield to clients; needs Version6
+	// high priority: healing, moves and re-encoding do not slow down for client traffic; needs cluster version 6
+	Hurries bool
 }
 
-// BandwidthOr returns the bandwidth limit of one node, in bytes per second. This is p.Bandwidth if set, and
-// otherwise own, the node's configured limit. The result is capped at an equal share of p.Total among nodes, the
-// number of nodes that store data. For both own and the result, 0 means no limit.
+// BandwidthOr returns the bandwidth limit of one node, in bytes per second. own is the limit in that node's
+// configuration, and nodes is the number of nodes that store data. The result is p.Bandwidth if that is set, and
+// own if it is not. If p.Total is set, the result is capped at p.Total/nodes. For both own and the result, 0 means
+// no limit.
 func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	if p.Bandwidth > 0 {
 		own = int64(p.Bandwidth)
@@ -37,9 +39,9 @@ func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	return own
 }
 
-// AtOnceOf returns how many chunks one node may rebuild concurrently, or 0 if there is no limit. This is an equal
-// share of p.AtOnce among nodes, the number of nodes that store data. The share is rounded down, but is at least 1
-// so that every drive gets healed.
+// AtOnceOf returns how many chunks one node may rebuild concurrently, or 0 if there is no limit. nodes is the
+// number of nodes that store data. The result is p.AtOnce/nodes, rounded down, but at least 1 so that every node
+// can heal its drives.
 func (p RepairPolicy) AtOnceOf(nodes int) int {
 	if p.AtOnce == 0 {
 		return 0
@@ -47,8 +49,8 @@ func (p RepairPolicy) AtOnceOf(nodes int) int {
 	return max(1, int(p.AtOnce)/max(1, nodes))
 }
 
-// Code encodes or decodes the policy. Trailing optional fields are omitted if they are zero, which matches the
-// rows that were written before those fields existed.
+// Code encodes or decodes the policy. Trailing optional fields are omitted if they are zero, so a policy that does
+// not use them has the same encoding as in releases that lack them.
 func (p *RepairPolicy) Code(c *codec.Coder) {
 	c.Bool(&p.Paused)
 	c.Uint(&p.Bandwidth)
@@ -124,8 +126,8 @@ func (v RepairVerb) maxLimit() uint64 {
 	return MaxRepairBandwidth
 }
 
-// These are the bounds for a nonzero limit. The minimum bandwidth is one block per second. A lower value most
-// likely means that the operator forgot the unit.
+// These are the bounds for a nonzero limit. A bandwidth below MinRepairBandwidth most likely means that the
+// operator forgot the unit.
 const (
 	MinRepairBandwidth = 64 << 10 // bytes per second
 	MaxRepairBandwidth = 1 << 40
@@ -139,8 +141,8 @@ type RepairChange struct {
 	Node  layout.NodeID // the node that received the operator's request
 }
 
-// Check returns ErrInvalid if the limit is out of bounds, or if a concurrency limit is less than nodes, the number
-// of nodes that store data.
+// Check returns ErrInvalid if the limit is out of bounds. nodes is the number of nodes that store data, and is the
+// lower bound for a nonzero RepairAtOnce limit.
 func (c RepairChange) Check(nodes int) error {
 	switch {
 	case !c.Verb.Throttles() || c.Limit == 0:
@@ -173,9 +175,9 @@ func (x *ChangeRepair) Code(c *codec.Coder) {
 	codeEventTime(c, &x.At)
 }
 
-// Apply accepts a bandwidth below MinRepairBandwidth. Releases without that minimum accepted it, and all copies of
-// the registry must reach the same result. Catalog.ChangeRepair enforces the minimum before it proposes the
-// command.
+// Apply changes the stored policy. It deliberately accepts a bandwidth below MinRepairBandwidth, because older
+// releases accepted such a command, and every release must apply a log entry in the same way. Catalog.ChangeRepair
+// enforces the minimum instead, before it proposes the command.
 func (x *ChangeRepair) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) {
 		if x.Change.Verb.Throttles() && x.Change.Limit > x.Change.Verb.maxLimit() {

@@ -8,14 +8,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ResizeStore changes the registered capacity of a drive, in bytes. It does nothing if the current capacity is not
-// the value that the caller passes as from.
+// ResizeStore changes the registered capacity of a drive, in bytes. It is a compare-and-swap: if the registered
+// capacity does not equal the parameter from, it changes nothing and returns nil.
 func (r *Catalog) ResizeStore(ctx context.Context, store layout.StoreID, from, to int64) error {
 	return r.db.Do(ctx, &ResizeStore{Store: store, From: from, To: to})
 }
 
-// ResizeStore is the command that changes a drive's capacity. It needs no request ID to detect duplicates, because
-// the comparison with From keeps a delayed duplicate from undoing a later change.
+// ResizeStore is the command that changes a drive's capacity. A command can appear in the log twice, because a
+// node proposes it again if the outcome is unknown. The comparison with From keeps such a delayed duplicate from
+// undoing a later change.
 type ResizeStore struct {
 	Store    layout.StoreID
 	From, To int64

@@ -19,7 +19,7 @@ type Wish uint8
 
 // These are the desired roles. The values are stored and must not change.
 const (
-	WishNone   Wish = 0 // no preference; the member votes if a voter is needed
+	WishNone   Wish = 0 // no preference; the leader makes the member a voter if the cluster needs more voters
 	WishVote   Wish = 1 // preferred as a voter over members with WishNone
 	WishNoVote Wish = 2 // keeps a copy of the registry but does not vote
 	WishGone   Wish = 3 // removed from the cluster, and cannot rejoin

@@ -14,19 +14,21 @@ import (
 )
 
 // A class (layout.Class) selects the erasure coding scheme for new parts. The purpose of a placement group
-// (layout.Purpose) is the class, scheme and fault tolerance that the group provides.
+// (layout.Purpose) is the class, scheme and fault tolerance that the group provides. A group has "ended" once it
+// has released its slots, and can then never be used again.
 //
-// Both are stored in rows that were added in cluster version 3. A class has no row until it is first changed. A
-// group has no purpose row while it uses the values that the cluster was created with.
+// Classes and purposes are stored in rows (key-value pairs in Pebble) of kinds that cluster version 3 added. A
+// class has no row until it is first changed. A group has no purpose row while it uses the values that the cluster
+// was created with.
 
-// SetClass changes a class, and with it the scheme of new parts. It returns ErrClassChanged if c.Version is not
-// the current version of the class. Placement groups with the scheme must already exist. The registry sets Since
-// and ignores c.Since.
+// SetClass changes a class, and with it the scheme of new parts. Placement groups with the new scheme must already
+// exist. The registry ignores c.Since, and itself records the time of a scheme change in that field. SetClass
+// returns ErrClassChanged if c.Version is not the current version of the class.
 //
-// SetClass also returns ErrClassChanged if the groups with that scheme have ended, that is, released their slots.
-// Until this call succeeds the class does not use those groups, so the leader may end them at any time. The
-// command's Apply method reports this case as ErrInvalid. That cannot be changed, because the result is stored and
-// must be the same in every release.
+// The leader ends groups that no class uses, so it may end the groups with the new scheme before this call takes
+// effect. The command then fails with ErrInvalid. That error is misleading, but the command must keep it, because
+// every release must store the same result for a log entry. SetClass therefore detects this case afterwards, and
+// returns ErrClassChanged instead.
 func (r *Catalog) SetClass(ctx context.Context, c layout.Class) error {
 	refusal := r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
 	if !errors.Is(refusal, txn.ErrInvalid) {

@@ -31,7 +31,8 @@ func (r *Catalog) MoveSlot(ctx context.Context, s MoveSlot) error {
 	return r.db.Do(ctx, &MoveSlotCommand{Request: layout.NewRequestID(), MoveSlot: s, One: t.Settled(s)})
 }
 
-// Settled reports whether the group has the epoch that s expects and the slot that s moves is settled.
+// Settled reports whether the slot that s would move is settled, which means that it has no former holders. It
+// returns false if the group's epoch is not s.Epoch.
 func (t Topology) Settled(s MoveSlot) bool {
 	if int64(s.Group) >= int64(len(t.Groups)) {
 		return false
@@ -40,8 +41,8 @@ func (t Topology) Settled(s MoveSlot) bool {
 	return g.Epoch == s.Epoch && !g.Unsettled(s.Slot)
 }
 
-// SettledSlot identifies a slot whose holder has every chunk that part records place in the slot. Chunks that no
-// former holder has either are exempt.
+// SettledSlot identifies a slot whose holder has finished collecting the slot's chunks. The holder has every chunk
+// that part records place in the slot, except chunks that no former holder has either.
 type SettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
@@ -54,7 +55,8 @@ func (r *Catalog) SettleSlot(ctx context.Context, s SettledSlot) error {
 	return r.db.Do(ctx, &SettleSlot{s})
 }
 
-// UnsettledSlot identifies a slot whose holder lacks a chunk that the drive With has.
+// UnsettledSlot identifies a slot whose holder lacks a chunk of the slot. The field With is the drive that has
+// that chunk.
 type UnsettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
@@ -63,11 +65,11 @@ type UnsettledSlot struct {
 }
 
 // UnsettleSlot makes the drive s.With a former holder of a slot until the slot is settled again. It is used when
-// that drive has chunks of the slot although no move is recorded, as happens after the registry is restored from a
-// backup that predates the move.
+// that drive has chunks of the slot although the registry records no move from it. This happens after the registry
+// is restored from a backup that predates a move.
 //
-// It returns ErrSlotChanged if the group has another epoch, or if the slot already has a former holder that is
-// neither out nor dead.
+// UnsettleSlot returns ErrSlotChanged if the group's epoch is not s.Epoch, or if the slot already has a former
+// holder that is neither out nor dead.
 func (r *Catalog) UnsettleSlot(ctx context.Context, s UnsettledSlot) error {
 	return r.db.Do(ctx, &UnsettleSlot{layout.NewRequestID(), s})
 }
@@ -76,9 +78,10 @@ type MoveSlotCommand struct {
 	Request layout.RequestID
 	MoveSlot
 
-	// One selects the older command kind, which records only one former holder. That is enough for a settled slot,
-	// and older releases can apply it. Those releases used it for unsettled slots too, so their logs may contain
-	// such commands.
+	// One selects the older command kind, txn.KindMoveSlot, which records only one former holder. This release
+	// uses that kind to move a settled slot, because one former holder is enough there and older releases can
+	// apply the command. Older releases also used that kind for unsettled slots, so Apply must handle that case
+	// too.
 	One bool
 }
 
@@ -147,20 +150,21 @@ func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 	return errors.Join(m.putGroup(g), m.putPurpose(g))
 }
 
-// MaxPast is the maximum length of Group.Past, which lists the former holders of a group's slots other than each
-// slot's latest. When the list is full, new entries are dropped, because the first holder of a slot had all of its
-// chunks.
+// MaxPast is the maximum length of Group.Past. The latest former holder of each slot is in Group.Moves, and
+// Group.Past lists all earlier ones, oldest first. When the list is full, new entries are dropped rather than old
+// ones. The oldest entry of a slot is the most valuable, because that drive had all chunks of the slot.
 const MaxPast = 64
 
-// pastHolders returns the new value of g.Past for a slot that is about to get a new former holder. newHolder is
-// the drive that becomes the slot's holder or latest former holder.
+// pastHolders returns the new value of g.Past for a slot whose latest former holder is about to be replaced. For
+// MoveSlot, newHolder is the drive that receives the slot. For UnsettleSlot, it is the drive that becomes the
+// latest former holder.
 //
 // If the slot is unsettled, its chunks are scattered. The first holder has those written before the first move,
 // and each later holder has those written while it held the slot. All these drives therefore stay in the list,
 // including drives that are out, because they may return. Dead drives and newHolder are removed.
 //
-// From cluster version 9 on, the first holder is never removed and stays the slot's first entry, so that
-// Group.Origin is correct even after the slot has returned to that drive.
+// From cluster version 9 on, the first holder always stays the slot's first entry, even if it is dead or is
+// newHolder. Group.Origin relies on that entry to find the drive that held the slot when it was last settled.
 func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.StoreID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
@@ -184,8 +188,8 @@ func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.Store
 }
 
 // oneFormer chooses the single former holder to record when x.One is set. For a settled slot, this is the current
-// holder. An unsettled slot keeps its existing former holder, unless that drive is out, dead or the target of the
-// move.
+// holder. An unsettled slot keeps its existing former holder. If that drive is out, dead or the target of the
+// move, the current holder is recorded instead.
 func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.StoreID {
 	holder, before := g.Slots[x.Slot], g.Moves[x.Slot].Former
 	if before.IsZero() || before == x.To || m.Duties[before].State >= DutyOut {
@@ -203,7 +207,8 @@ func (x *SettleSlot) Code(c *codec.Coder) {
 	c.Uint32(&x.Epoch)
 }
 
-// Apply is idempotent without a request ID. A settled slot has no former holder, so a duplicate changes nothing.
+// Apply removes the slot's former holders. A duplicate of the command is harmless: a settled slot has no former
+// holders to remove, and a slot that has moved again has another epoch.
 func (x *SettleSlot) Apply(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
@@ -245,8 +250,9 @@ func (x *UnsettleSlot) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) { return x.unsettle(m) })
 }
 
-// unsettle does not change the epoch or the time of the last move. The holder stays the same, so chunks that
-// uploads and healing are writing to it remain valid.
+// unsettle records x.With as the slot's latest former holder. It does not change the epoch or the time of the last
+// move, because the holder stays the same. Chunks that uploads and healing are writing to the holder therefore
+// remain valid.
 func (x *UnsettleSlot) unsettle(m *Machine) (txn.Result, error) {
 	if refusal := m.checkSlot(x.Group, x.Slot); refusal != nil {
 		return txn.Refuse(refusal), nil
@@ -277,8 +283,8 @@ func (m *Machine) putGroup(g layout.Group) error {
 	)
 }
 
-// CodeMoves returns a function that encodes or decodes g.Moves and g.Past. An empty Past is omitted, which matches
-// the rows that were written before that field existed.
+// CodeMoves returns a function that encodes or decodes g.Moves and g.Past. An empty Past is omitted, so that the
+// encoding is the same as in releases that lack that field.
 func CodeMoves(g *layout.Group) func(*codec.Coder) {
 	return func(c *codec.Coder) {
 		codec.List(c, &g.Moves, txn.MaxSlots, func(v *layout.Move, c *codec.Coder) {
@@ -313,9 +319,11 @@ func (m *Machine) loadMoves() error {
 	)
 }
 
-// ForgetMoved clears the bits in l.Durable for chunks that may be on the wrong drive, because their slot moved
-// after the upload attempt began. It clears all bits if the group no longer accepts the attempt after a scheme
-// change (see isLate). It reports whether enough durable chunks remain to commit the part.
+// ForgetMoved adjusts the layout of a part that is about to be committed. l.Durable has one bit for each chunk
+// that was stored durably. If a chunk's slot moved after the upload of the part began, the chunk may be on the
+// wrong drive, so ForgetMoved clears its bit. If the group no longer accepts the part because the erasure coding
+// scheme has changed (see isLate), it clears all bits. It reports whether the remaining bits still reach the write
+// quorum.
 func (m *Machine) ForgetMoved(l *layout.Layout) bool {
 	if len(l.Slots) == 0 {
 		return true // an empty part has no chunks

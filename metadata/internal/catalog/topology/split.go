@@ -10,12 +10,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SplitGroups replaces each placement group that accepts new parts with two groups that have the same drives. It
-// changes no part record and moves no data. It needs cluster version 7.
+// A split replaces a placement group with two new groups, its halves. The original group remains in the list,
+// marked as ended, because part records still reference it. A class (layout.Class) selects the erasure coding
+// scheme for new parts. A group is "old" if it has ended or if its class now uses another scheme. Old groups
+// accept no new parts.
+
+// SplitGroups splits every placement group that is not old. Both halves have the same drives as the original, so
+// the split changes no part record and moves no data. It needs cluster version 7.
 //
-// t is the topology on which the caller based its decision. SplitGroups returns ErrClassChanged if the class,
-// which selects the erasure coding scheme, has changed since t was read. It returns ErrGroupsExist if groups were
-// added or split since then.
+// t is the topology on which the caller based its decision. SplitGroups returns ErrClassChanged if the class has
+// changed since t was read. It returns ErrGroupsExist if groups were added or split since then.
 func (r *Catalog) SplitGroups(ctx context.Context, t Topology) error {
 	class := t.Class(layout.StandardClass)
 	return r.db.Do(ctx, &SplitGroups{layout.NewRequestID(), class.Name, class.Version, layout.GroupID(len(t.Groups))})
@@ -40,9 +44,11 @@ func (x *SplitGroups) Apply(m *Machine) (txn.Result, error) {
 	return m.Once(x.Request, func() (txn.Result, error) { return x.split(m) })
 }
 
-// split skips old groups, which no longer accept new parts. The EndGroups command in package maintenance relies on
-// this when it releases old groups that it found empty. Such a group can be split only after the class changes
-// back to its scheme, and that change makes the EndGroups command fail.
+// split splits the groups of x.Class, but skips old groups.
+//
+// The EndGroups command in package maintenance relies on this. Its caller finds old groups without parts, and the
+// command then releases their slots. Such a group must not be split between those two steps. It could be split
+// only if the class first changed back to the group's scheme, and EndGroups fails if the class has changed.
 func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
 	current := slices.DeleteFunc(slices.Clone(m.Groups), func(g layout.Group) bool { return g.Class != x.Class || m.IsOld(g) })
 	switch {
@@ -64,7 +70,8 @@ func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(errs...)
 }
 
-// PutGroupRows writes all rows of a group.
+// PutGroupRows stores everything about a group: its slots, its Purpose (class, scheme and fault tolerance) and the
+// moves of its slots.
 func (m *Machine) PutGroupRows(g layout.Group) error {
 	err := errors.Join(m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }), m.putPurpose(g))
 	if g.Moves == nil {
@@ -73,8 +80,8 @@ func (m *Machine) PutGroupRows(g layout.Group) error {
 	return errors.Join(err, m.Put(movesKey(g.ID), CodeMoves(&g)))
 }
 
-// CodePurposeRow returns a function that encodes or decodes g.Purpose and, if g was split, the ID of the first of
-// its two halves. count is the total number of groups.
+// CodePurposeRow returns a function that encodes or decodes g.Purpose. If g was split, the encoding also has
+// g.Halves, the ID of the first half. The second half has the next ID. count is the total number of groups.
 func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 	return func(c *codec.Coder) {
 		codePurpose(&g.Purpose, c)
@@ -82,7 +89,7 @@ func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 			return
 		}
 		c.Uint32((*uint32)(&g.Halves))
-		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // guarantees that a chain of splits ends at an existing group
+		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // the halves must exist and have higher IDs, so that following splits always terminates
 			c.Fail("group %d cannot be split into groups %d and %d", g.ID, g.Halves, g.Halves+1)
 		}
 	}

@@ -15,7 +15,7 @@ type Topology struct {
 	Members []Member       // the nodes, sorted by ID
 	Stores  []Store        // the drives, sorted by ID
 	Groups  []layout.Group
-	Duties  []Duty // drive states, sorted by drive ID; a drive without an entry is DutyIn
+	Duties  []Duty // drive states, sorted by drive ID; a drive without an entry is in service (DutyIn)
 }
 
 // Scheme returns the erasure coding scheme for new parts. It is zero until the placement groups have been created.
