@@ -18,17 +18,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A point-in-time restore returns the keys of a versioned bucket to their state at an earlier time. The bucket is
+// closed to clients while the restore runs. The restore proceeds in key order, in steps. For each step, the leader
+// calls PlanRestore to find the changes for the next keys, and StepRestore to apply them. The restore's cursor is
+// the last key that has been processed. See "Point-in-time restore" in DESIGN.md.
+
 // EventBucketRestore is the kind of event that is recorded when a point-in-time restore starts, stalls or ends.
 const EventBucketRestore = "bucket-restore"
 
-// RestoreRequest asks for a point-in-time restore, which returns the keys with Prefix in a versioned bucket to
-// their state at the time To. The restore deletes nothing: it adds copies of old versions, and delete markers. See
-// "Point-in-time restore" in DESIGN.md.
+// RestoreRequest asks to return the keys with Prefix to their state at the time To. The restore deletes nothing:
+// it adds copies of old versions, and delete markers.
 type RestoreRequest struct {
 	Bucket  string
 	Prefix  string
 	To      time.Time
-	Inexact bool // allows To to be before the bucket's horizon; see RestoreHorizon
+	Inexact bool // allows a To that is too early to be restored exactly; see Catalog.RestoreHorizon
 }
 
 func (q *RestoreRequest) Code(c *codec.Coder) {
@@ -53,18 +57,20 @@ type BucketRestore struct {
 	ID layout.RequestID
 	RestoreRequest
 	State    RestoreState
-	Stamp    time.Time           // modification time of the versions that it adds; later than all earlier changes
+	Stamp    time.Time           // modification time of all versions that the restore adds; later than all earlier changes
 	Cursor   string              // the last key that has been processed
-	Advanced layout.RegistryTime // when the last step was applied
+	Advanced layout.RegistryTime // when the last step was applied, on the registry's monotonic clock
 	Problem  string              // why the next step failed, if it did
 
-	Checked, Restored, Deleted, Skipped int64 // numbers of keys
+	// keys that were examined, given an old version, given a delete marker, or left alone because their old
+	// version is gone
+	Checked, Restored, Deleted, Skipped int64
 }
 
 // UndoTo returns the time to which the bucket must be restored to undo this restore.
 func (r BucketRestore) UndoTo() time.Time { return r.Stamp.Add(-time.Millisecond) }
 
-const maxRestoreProblem = 700 // bytes; leaves space for the bucket's name in an event
+const maxRestoreProblem = 700 // bytes; short enough to fit in the text of a cluster event together with the bucket's name
 
 func (r *BucketRestore) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
@@ -81,9 +87,11 @@ func (r *BucketRestore) Code(c *codec.Coder) {
 
 func RestoreKey(bucket string) []byte { return txn.RowKey(txn.RowRestore, []byte(bucket)) }
 
-// restoreStamp returns the Stamp for a restore that begins now. It is always later than u.Stamp, the time of the
-// bucket's last change. An ordinary write moves u.Stamp back if it is far ahead of the clock. A restore never
-// does, because that would invalidate the modification times that it relies on.
+// restoreStamp returns the Stamp for a restore that begins now. The result is always later than u.Stamp, the time
+// of the bucket's last change, even if u.Stamp is far ahead of the clock.
+//
+// In that situation, an ordinary write would move u.Stamp back to the clock and mark all earlier modification
+// times as unreliable. A restore must not do so, because it selects versions by those times.
 func restoreStamp(u *objects.UsageRow, now time.Time) time.Time {
 	next := u.Stamp.Add(time.Millisecond)
 	if now = now.Truncate(time.Millisecond); now.After(next) {
@@ -99,7 +107,7 @@ func (q *RestoreRequest) refusal(b *objects.Bucket, u *objects.UsageRow, now tim
 		return txn.ErrBucketRestoring
 	case b.Migrating:
 		return txn.ErrMigrating
-	case b.ReadOnly() != nil: // checked only here: a running restore must finish to reopen the bucket
+	case b.ReadOnly() != nil: // not checked again in later steps, because a running restore must finish to reopen the bucket
 		return b.ReadOnly()
 	case b.Versioning != objects.VersioningEnabled:
 		return txn.ErrBucketState
@@ -139,8 +147,8 @@ func (x *BeginRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// RestorePosition is the restore and cursor that a command expects. The cursor only advances, so a duplicate step
-// is rejected without the need for a request ID.
+// RestorePosition is the restore and cursor that a command expects. A step advances the cursor, so if the same
+// step appears in the log twice, the second one no longer matches and is rejected.
 type RestorePosition struct {
 	Bucket string
 	ID     layout.RequestID
@@ -204,7 +212,8 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil || !valid {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	b.Stamped = true // keep b.Stamp: it is still r.Stamp, because the bucket is closed to other writes
+	// keeps Push from changing b.Stamp, which still equals r.Stamp because the bucket is closed to other writes
+	b.Stamped = true
 	for i := range versions {
 		if err := r.push(m, b, &versions[i]); err != nil {
 			return txn.Result{}, err
@@ -250,7 +259,7 @@ func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []obje
 // than a bucket that exceeds its quota.
 func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *objects.Object) error {
 	p, res, err := b.PlanPush(o)
-	if access.Refused(res, err) { // with versioning enabled, a push destroys nothing and is never refused
+	if access.Refused(res, err) { // cannot happen: with versioning enabled, a new version replaces none, so no lock can forbid it
 		return cmp.Or(err, res.Err())
 	}
 	if o.DeleteMarker {
@@ -262,9 +271,10 @@ func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *obje
 	return errors.Join(err, b.Push(p, o, r.ID, objects.ChangeCopy))
 }
 
-// HaltRestore is the command that records why a restore cannot advance from the position At. If Problem is empty,
-// it aborts the restore instead, whatever its cursor is. The command is accepted even when the registry is out of
-// space.
+// HaltRestore is the command that records a problem with a restore, or aborts the restore. If Problem is set, it
+// is stored as the reason why the restore cannot advance, provided that the cursor is still At.Cursor. If Problem
+// is empty, the restore is aborted and At.Cursor is ignored. The command is accepted even when the registry is out
+// of space.
 type HaltRestore struct {
 	At      RestorePosition
 	Problem string
@@ -324,9 +334,9 @@ func BucketHistory(ctx context.Context, db *txn.Client, bucket string) (b object
 	return b, u, err
 }
 
-// StepRestore carries out the plan p, which must have been made at at.Cursor. It returns ErrRestoreChanged if the
-// restore has advanced or ended since. This can also happen when the call succeeded but its command was proposed
-// twice.
+// StepRestore carries out the plan p, which must have been made at the position at.Cursor. It returns
+// ErrRestoreChanged if the restore has advanced or ended since. That error does not prove that the plan was not
+// applied: if the command was proposed twice, the first one may have succeeded.
 func (r *Catalog) StepRestore(ctx context.Context, at BucketRestore, p RestorePlan) error {
 	return r.db.Do(ctx, p.Step(at))
 }

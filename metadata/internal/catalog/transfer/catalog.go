@@ -1,5 +1,6 @@
-// Package transfer implements the registry commands that fill a bucket from another source: migration from another
-// object store, replication from another cluster, and point-in-time restore from the bucket's own older versions.
+// Package transfer implements the registry commands that fill a bucket with object versions from elsewhere:
+// migration from another object store, replication from another cluster, and point-in-time restore from the
+// bucket's own older versions.
 package transfer
 
 import (

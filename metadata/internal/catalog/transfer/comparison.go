@@ -44,7 +44,8 @@ func (x *Comparison) Code(c *codec.Coder) {
 	c.Size(&x.NotCompared)
 }
 
-// Comparisons is the stored list of a bucket's results, with one for each target and the most recent first.
+// Comparisons is the stored list of a bucket's results. It has the latest result for each target, with the most
+// recent first.
 type Comparisons []Comparison
 
 func (l *Comparisons) Code(c *codec.Coder) {
@@ -91,8 +92,8 @@ func ForgetComparisons(m *objects.Machine, bucket string) error {
 	return m.Delete(comparisonsKey(bucket))
 }
 
-// RecordComparison replaces the result for a bucket and a target. It needs Version8, and returns
-// ErrBucketNotFound if b has been deleted, even if another bucket has its name now.
+// RecordComparison stores c as the result for the bucket b and c.Target, replacing any earlier one. It needs
+// cluster version 8. It returns ErrBucketNotFound if b has been deleted, even if another bucket has its name now.
 func (r *Catalog) RecordComparison(ctx context.Context, b objects.Bucket, c Comparison) error {
 	c.Location = objects.Clip(c.Location, maxLocation)
 	err := r.db.Do(ctx, &RecordComparison{layout.NewRequestID(), b.Name, b.Created, c})

@@ -17,11 +17,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// A migration copies a bucket from another object store, the source. It first builds an index: for each version in
+// the source's listing, it stores a stub, which is an object version without data. It then opens the bucket to
+// clients and copies the data of the stubs. See "Migration" in DESIGN.md.
+
 // EventMigration is the kind of event that is recorded when a migration starts, completes its index or ends.
-//
-// A migration copies a bucket from another object store. It first builds an index: for each version in the
-// source's listing, it stores a stub, which is an object version without data. It then opens the bucket to clients
-// and copies the data of the stubs. See "Migration" in DESIGN.md.
 const EventMigration = "migration"
 
 // MigrationRef identifies a migration. It includes the ID so that a delayed command cannot change a later
@@ -38,8 +38,8 @@ func (r *MigrationRef) Code(c *codec.Coder) {
 	c.Fixed(r.ID[:])
 }
 
-// openMigration reads a migration and its bucket. It returns a rejection if the migration has finished or was
-// replaced.
+// openMigration reads a migration and its bucket. It returns a result with ErrMigrationChanged if the migration
+// has finished, or if the bucket's current migration has another ID.
 func openMigration(m *objects.Machine, ref MigrationRef) (*objects.BucketState, *objects.Migration, txn.Result, error) {
 	j := &objects.Migration{}
 	if found, err := m.Get(objects.MigrationKey(ref.Bucket), j.Code); err != nil || !found || j.ID != ref.ID || j.State == objects.MigrationFinished {
@@ -105,7 +105,8 @@ func (x *StartMigration) start(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, j, b.SaveBucket(), m.ForgetTraces(b.Name), noteMigration(m, j, "started"))
 }
 
-// ChangeMigration is the command that pauses, resumes or finishes a migration, or records its error.
+// ChangeMigration is the command that pauses, resumes or finishes a migration, or records why the migration is
+// stuck. A nil field leaves that value unchanged.
 type ChangeMigration struct {
 	Request layout.RequestID
 	Job     MigrationRef
@@ -162,9 +163,11 @@ func finishMigration(b *objects.BucketState, j *objects.Migration) (txn.Result, 
 }
 
 // StartMigration starts a migration into an empty bucket, and closes the bucket to clients until the index is
-// complete. The bucket gets the versioning and object lock settings of the source, but neither feature is ever
-// turned off. StartMigration returns ErrMigrating if a migration is already running, and ErrInvalid if the bucket
-// is a replica of another bucket.
+// complete. The bucket gets the versioning and object lock settings of the source. If the bucket already has
+// versioning or object lock and the source does not, the bucket keeps it.
+//
+// StartMigration returns ErrMigrating if a migration is already running, and ErrInvalid if the bucket is a
+// read-only replica of another bucket.
 func (r *Catalog) StartMigration(ctx context.Context, q objects.MigrationRequest) (j objects.Migration, err error) {
 	q.Notes = objects.Clip(q.Notes, objects.MaxMigrationNotes)
 	err = r.db.ProposeFor(ctx, &StartMigration{layout.NewRequestID(), q}, j.Code)
@@ -177,8 +180,8 @@ func (r *Catalog) changeMigration(ctx context.Context, j *objects.Migration, x C
 	return now, err
 }
 
-// PauseMigration pauses or resumes a migration. Like all methods that change a migration, it returns
-// ErrMigrationChanged if j has ended.
+// PauseMigration pauses or resumes a migration. It returns ErrMigrationChanged if j has ended, as do
+// ReportMigration and FinishMigration.
 func (r *Catalog) PauseMigration(ctx context.Context, j objects.Migration, paused bool) (objects.Migration, error) {
 	return r.changeMigration(ctx, &j, ChangeMigration{Paused: &paused})
 }

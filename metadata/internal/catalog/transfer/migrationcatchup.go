@@ -13,22 +13,29 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// renumberBy is the amount by which freeSeq lowers the change numbers of imported versions. A change number (Seq)
-// orders the versions of a key. The gap leaves space for further insertions.
+// A migration imports the object versions of a bucket in another object store, the source. Each version is first
+// imported as a stub, which has only metadata, and its data is copied later. The migration then compares the two
+// buckets, and gives each source version a Verdict, such as "same" or "missing". This file fixes the differences
+// that a comparison finds.
+//
+// The versions of a key are ordered by their change number (Seq), and the newest has the highest. Imported
+// versions have numbers below objects.FirstSeq, and versions that clients write have numbers above it.
+
+// renumberBy is the amount by which freeSeq lowers the change numbers of imported versions. It is large so that
+// further versions can be inserted without renumbering again.
 const renumberBy = 1024
 
-// CatchUp is the command that fixes one difference between a bucket and the object store that it is being migrated
-// from. It imports a version that the bucket lacks, or removes an imported version that the source has deleted. A
-// version is imported as a stub, which has metadata only; its data is copied later.
+// CatchUp is the command that fixes one difference between a bucket and the source of its migration. It either
+// imports a version that the bucket lacks, or removes an imported version that the source has deleted.
 //
-// The caller found the difference by comparing both listings, and passes the Verdict of that comparison. The
-// command evaluates the version again, so a client's change in the meantime takes precedence, and a duplicate does
-// nothing.
+// The caller passes the Verdict from its comparison. The command computes the verdict again, and changes nothing
+// if the result differs. A client's change in the meantime therefore takes precedence, and a duplicate of the
+// command has no effect.
 type CatchUp struct {
 	Job     MigrationRef
 	State   objects.MigrationState
 	Version objects.SourceVersion
-	Verdict Verdict           // VerdictSame means that the version is to be removed
+	Verdict Verdict           // to remove Version, pass VerdictSame, which checks that the bucket still has exactly that version
 	Above   objects.VersionID // the next newer imported version of the key; "" if there is none
 }
 
@@ -104,15 +111,18 @@ func (x *CatchUp) add(b *objects.BucketState, j *objects.Migration, old *objects
 	return txn.Result{}, errors.Join(err, insertImport(b, j, &o, superseded), saveCatchUp(b, j))
 }
 
-// freeSeq succeeds if no version of the key has the change number seq. Otherwise it works towards freeing that
-// number: it lowers the numbers of up to MaxStubs versions, without changing their order, and rejects the command
-// with ErrNoSlot. The caller repeats the command until seq is free.
+// freeSeq returns success if no version of the key has the change number seq.
+//
+// If seq is taken, the version with that number must be moved down, and so must the older versions that are
+// numbered closely below it. freeSeq lowers the numbers of the oldest of these versions, at most MaxStubs of them,
+// which preserves their order. It then returns a result with ErrNoSlot. Unlike other errors, this one comes with
+// writes. The caller repeats the command until seq is free.
 func freeSeq(b *objects.BucketState, key string, seq uint64) (txn.Result, error) {
 	current, err := b.Current(key)
 	if current == nil {
 		return txn.Result{}, err
 	}
-	var run []uint64 // the versions to renumber, newest first; the last is above a gap wider than renumberBy
+	var run []uint64 // the numbers to lower, highest first; the renumberBy numbers below the last one are free
 	if current.Seq == seq {
 		run = append(run, seq)
 	}
@@ -160,8 +170,9 @@ func renumber(b *objects.BucketState, v *objects.VersionRow, seq uint64) error {
 	return errors.Join(b.M.Delete(objects.StubKey(&v.Object)), b.M.Put(objects.StubKey(&moved.Object), failure))
 }
 
-// mayRemoveImport returns a rejection if v must not be removed, because a client wrote or locked it, or because
-// its data has been copied and it is under object lock. v may be nil.
+// mayRemoveImport returns a rejection if v must not be removed. That is the case if a client wrote v, or if an
+// object lock protects v. A lock that came from the source is ignored while v is a stub, provided that the
+// migration has recorded which locks clients have set (j.Tracked). If v is nil, there is nothing to check.
 func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.VersionRow) (txn.Result, error) {
 	if v == nil {
 		return txn.Result{}, nil
@@ -176,7 +187,7 @@ func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.Ve
 	case j.Tracked:
 		return b.MayDropStub(v)
 	}
-	return b.CheckLock(v.Lock, false) // a client may have set this lock
+	return b.CheckLock(v.Lock, false) // without that record, any lock may have been set by a client
 }
 
 // removeImport removes a version from the bucket and from the migration's counters, as if it had never been
@@ -224,8 +235,9 @@ func insertImport(b *objects.BucketState, j *objects.Migration, o *objects.Objec
 	return errors.Join(err, b.M.Put(objects.StubKey(o), objects.CodeFailure(new(string))))
 }
 
-// saveCatchUp stores the bucket's counters and the migration. The bucket's history has changed, so it also
-// advances Horizon, the earliest time to which the bucket can be restored exactly.
+// saveCatchUp stores the bucket's counters and the migration. It also advances Horizon, the earliest time to which
+// a point-in-time restore can return the bucket exactly. Adding or removing an old version makes the bucket's
+// earlier states impossible to reconstruct.
 func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 	if b.Versioning != objects.Unversioned {
 		err = b.Tick()
@@ -235,9 +247,11 @@ func saveCatchUp(b *objects.BucketState, j *objects.Migration) (err error) {
 }
 
 // ImportVersion imports a source version for which a comparison returned VerdictMissing, VerdictUnknown,
-// VerdictNewer or VerdictOlder. Among the versions of its key, it becomes the next older one after the imported
-// version with the ID newerID. If newerID is "", it becomes the newest imported version. Versions that clients
-// wrote always stay newer.
+// VerdictNewer or VerdictOlder. If the bucket has an imported version with the same key and ID, that version is
+// replaced.
+//
+// The new version is placed directly below (older than) the imported version with the ID newerID. If newerID is
+// "", it becomes the newest imported version of its key. Versions that clients wrote always stay newer.
 //
 // ImportVersion returns ErrObjectChanged if the verdict no longer holds, and ErrObjectLocked if the version to be
 // replaced is locked.

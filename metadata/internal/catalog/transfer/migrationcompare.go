@@ -13,21 +13,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Verdict is the result of comparing one object version in the source of a migration with the local bucket. A
-// migration first indexes the source, which imports the metadata of each version, and then copies the data while
-// clients already use the bucket. Comparisons find the versions that the index missed or that changed at the
-// source. The values are stored and must not change.
+// Verdict is the result of comparing one object version in the source of a migration with the local bucket. The
+// values are stored and must not change.
+//
+// A migration first indexes the source, which imports the metadata of each version while the bucket is closed to
+// clients. It then opens the bucket and copies the data. Comparisons find the versions that the index missed or
+// that have changed at the source.
 type Verdict uint8
 
 // These are the verdicts. All except VerdictSame and VerdictSettled count as differences.
 const (
 	VerdictSame     Verdict = iota // the bucket has the version
-	VerdictSettled                 // a client has overwritten or deleted it here, or an operator chose not to copy it
+	VerdictSettled                 // a client has overwritten or deleted the version locally, or an operator chose not to copy it
 	VerdictMissing                 // the version was never indexed
-	VerdictNewer                   // at the source, it has replaced the version that was indexed
-	VerdictOlder                   // like VerdictNewer, but its modification time is earlier than the indexed version's
-	VerdictConflict                // the source wrote it after a client changed the same key here
-	VerdictUnknown                 // the bucket lacks it, and a client may have deleted it before deletes were recorded
+	VerdictNewer                   // the source has overwritten the indexed version with this one, under the same key and ID
+	VerdictOlder                   // like VerdictNewer, but this version has an earlier modification time than the indexed one
+	VerdictConflict                // the source wrote the version after a client had changed the same key locally
+	VerdictUnknown                 // the bucket lacks the version; a client may have deleted it at a time when deletes were not recorded
 )
 
 // classifyVersion returns the verdict on a version of the source. It also returns the bucket's version with the
@@ -61,8 +63,11 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 }
 
 // readOpenMigration returns the current state of j, or ErrMigrationChanged if j has ended since the caller read
-// it. If j had already finished when the caller read it, the result is the state that ReopenMigration would give
-// it. This lets an operator preview the differences.
+// it.
+//
+// If j had already finished when the caller read it, readOpenMigration returns the state that the migration would
+// have if it were reopened (see ReopenMigration). An operator can thus see the differences before deciding to
+// reopen it.
 func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Migration, err error) {
 	err = txn.Find(rows, objects.MigrationKey(j.Bucket), now.Code, txn.ErrMigrationChanged)
 	if j.State == objects.MigrationFinished && now.State == objects.MigrationFinished {
@@ -93,8 +98,9 @@ type ImportCursor struct {
 	Done bool
 }
 
-// Imports reads up to limit versions of the bucket, and returns those that were imported from the source. It also
-// works while the bucket is closed to clients.
+// Imports reads up to limit versions of the bucket, starting at the cursor, and returns those that were imported
+// from the source. The page may therefore be short or empty although more follow; next.Done marks the end. Imports
+// also works while the bucket is closed to clients.
 func (r *Catalog) Imports(ctx context.Context, j objects.Migration, at ImportCursor, limit int) (page []objects.SourceVersion, next ImportCursor, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		now, err := readOpenMigration(rows, &j)
@@ -137,13 +143,13 @@ func importsOf(j *objects.Migration, rows pebble.Reader, at ImportCursor, limit 
 	return page, next, nil
 }
 
-// Conclusion selects what ConcludeMigration records. The values are stored and must not change.
+// Conclusion selects what ConcludeMigration does. The values are stored and must not change.
 type Conclusion uint8
 
 // These are the conclusions. All except ConcludeCompared end the migration, which requires that no version is
 // still waiting for its data.
 const (
-	ConcludeCompared  Conclusion = iota // records a comparison; the first one also completes the index and opens the bucket
+	ConcludeCompared  Conclusion = iota // records a comparison; during indexing, it also completes the index and opens the bucket
 	ConcludeFinished                    // a comparison has just found no difference
 	ConcludeUnchecked                   // the operator has skipped the comparison
 	ConcludeCanceled
@@ -186,9 +192,10 @@ func (x *ConcludeMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// openMigrationIn is like openMigration, but also rejects the command unless the migration is still in the given
-// state. A decision that was made during indexing assumes that clients cannot use the bucket, so it must not be
-// applied after the bucket has opened.
+// openMigrationIn reads a migration and its bucket, like openMigration. It also rejects the command unless the
+// migration is still in the given state, which is the state in which the caller made its decision. A decision made
+// during indexing assumes that clients cannot use the bucket, so it must not be applied after the bucket has
+// opened.
 func openMigrationIn(m *objects.Machine, ref MigrationRef, state objects.MigrationState) (*objects.BucketState, *objects.Migration, txn.Result, error) {
 	b, j, r, err := openMigration(m, ref)
 	if !access.Refused(r, err) && (j.State != state || state == objects.MigrationCanceling) {

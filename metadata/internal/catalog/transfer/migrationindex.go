@@ -62,12 +62,13 @@ func objectOf(s *objects.SourceVersion, bucket string) objects.Object {
 }
 
 // IndexStubs is the command that adds the next entries of the source's listing to the index. Step must equal the
-// migration's step counter, so a duplicate is rejected.
+// migration's Step, which each of these commands increments. If the command appears in the log twice, the second
+// one is therefore rejected.
 type IndexStubs struct {
 	Job      MigrationRef
 	Step     uint64
 	Versions []objects.SourceVersion
-	Next     *objects.ListPosition // where the next page of the listing begins; nil if this page needs more commands
+	Next     *objects.ListPosition // where the source's next page begins; nil if further commands follow for the current page
 	Done     bool
 }
 
@@ -110,9 +111,12 @@ func (x *IndexStubs) Apply(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, j, err, b.Save())
 }
 
-// plan returns the rows to write, and advances j.Last. A change number (Seq) orders the versions of a key.
-// Imported versions count down from objects.FirstSeq-1, and clients' writes start above that, so every import is
-// older than every local write. A version that is listed twice is skipped.
+// plan returns the versions to write, and sets j.Last to the last of them. It skips a version that is listed
+// twice.
+//
+// A change number (Seq) orders the versions of a key, and the newest has the highest. The source lists the newest
+// version first, so plan numbers the versions of each key downwards from objects.FirstSeq-1. Clients' writes get
+// numbers from objects.FirstSeq up, so every imported version is older than every version that a client writes.
 func (x *IndexStubs) plan(b *objects.BucketState, j *objects.Migration) (rows []*objects.VersionRow, r txn.Result, err error) {
 	var delta objects.Usage
 	planned := map[[2]string]bool{}
@@ -147,8 +151,9 @@ func (x *IndexStubs) plan(b *objects.BucketState, j *objects.Migration) (rows []
 	return rows, r, err
 }
 
-// completeIndex opens the bucket to clients. It also sets Horizon, the earliest time to which the bucket can be
-// restored exactly, to the present, because the source may have deleted older versions.
+// completeIndex opens the bucket to clients. In a versioned bucket, it also sets Horizon to the present. Horizon
+// is the earliest time to which a point-in-time restore can return the bucket exactly. Earlier states cannot be
+// reconstructed, because the source may have deleted some of their versions.
 func completeIndex(b *objects.BucketState, j *objects.Migration) (err error) {
 	b.Indexing, j.State, j.Indexed = false, objects.MigrationCopying, b.M.Now
 	if b.Versioning != objects.Unversioned {
@@ -233,8 +238,9 @@ func (x *CancelMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, b.Save(), m.Put(objects.MigrationKey(b.Name), j.Code))
 }
 
-// nextToCancel returns up to MaxStubs versions, starting at the key from. The current version of a key comes last,
-// because noncurrent versions must not exist without a current one.
+// nextToCancel returns up to MaxStubs versions for CancelMigration to delete, starting at the object key given in
+// from. The current version of a key comes after its noncurrent versions, because noncurrent versions must never
+// exist without a current one.
 func nextToCancel(b *objects.BucketState, from string) (rows []*objects.VersionRow, err error) {
 	c, err := objects.NewVersionCursor(b.M.Batch, b.Name, "")
 	if err != nil {

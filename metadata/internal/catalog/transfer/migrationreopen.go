@@ -10,9 +10,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ReopenMigration is the command that makes a finished migration active again, so that it can copy what has
-// changed in the source object store since. The migration gets a new ID, so that a delayed command from its
-// previous run cannot end it.
+// ReopenMigration is the command that makes a finished migration active again. A migration copies a bucket from
+// another object store, the source. Once reopened, it can copy what has changed in the source since it finished.
+// It gets a new ID, so that a delayed command from its previous run cannot affect the new run.
 type ReopenMigration struct {
 	Request     layout.RequestID
 	Job         MigrationRef

@@ -17,18 +17,18 @@ import (
 type PastEntry struct {
 	Key    string
 	Folder bool // if set, all fields except Key are zero
-	Lost   bool // the version of that time was permanently deleted; if set, all fields except Key are zero
+	Lost   bool // the version that the key had then was permanently deleted; if set, only Key is set besides
 
 	Version  objects.VersionID
 	Size     int64
 	Modified time.Time
-	Differs  bool // a restore would make this version current again
-	Deleted  bool // the key's current version is a delete marker
+	Differs  bool // the key has changed since, so a restore would bring this version back
+	Deleted  bool // the key has been deleted since: its current version is a delete marker
 }
 
-// ListPast lists req.Prefix with the delimiter "/", as a restore to req.To would leave it. It returns up to limit
-// entries whose keys are greater than afterKey, and fewer only if the listing ends. It does not check whether a
-// restore is allowed.
+// ListPast lists the objects and folders directly under req.Prefix, as a restore to the time req.To would leave
+// them. A folder is a common prefix that ends in "/". ListPast returns up to limit entries whose keys are greater
+// than afterKey, and fewer only if the listing ends. It does not check whether a restore is allowed.
 func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, afterKey string, limit int) (all []PastEntry, _ error) {
 	for from := beyond(req.Prefix, afterKey); from != "" && len(all) < limit; {
 		page, err := txn.Query(ctx, r.db, func(rows pebble.Reader) (pastPage, error) { return listPast(rows, req, from, limit-len(all)) })
@@ -47,8 +47,8 @@ func subfolder(prefix, key string) (string, bool) {
 	return prefix + name, inside && found
 }
 
-// beyond returns the key at which a listing continues after key. If key is in a subfolder of prefix, that skips
-// the whole subfolder.
+// beyond returns the position at which a listing continues after key. If key is in a subfolder of prefix, the
+// position is after that whole subfolder.
 func beyond(prefix, key string) string {
 	if folder, ok := subfolder(prefix, key); ok {
 		return folder + "0" // the character after "/"
@@ -91,8 +91,9 @@ func listPast(rows pebble.Reader, req RestoreRequest, from string, limit int) (p
 	return page, nil
 }
 
-// entry describes the cursor's key as of the time s.To. It uses RestorePlan.add, so that the listing always agrees
-// with what a restore would do.
+// entry describes the state that the cursor's key had at the time s.To. existed is false if the key had no object
+// then. entry calls RestorePlan.add, which plans the change of one key in a real restore, so that the listing
+// always agrees with what a restore would do.
 func (s *PastState) entry(cursor *objects.VersionCursor) (_ PastEntry, existed bool, _ error) {
 	current, err := cursor.Version()
 	if err != nil {

@@ -13,9 +13,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// MarkDamaged is the command that marks an object version in a replica as unreadable, so that the source sends it
-// again. A replica is a read-only copy of a source bucket in another cluster. A delayed duplicate is harmless,
-// because the repaired version has another upload ID.
+// A replica is a read-only bucket that replication fills from a source bucket in another cluster. If the data of a
+// version in a replica is lost, the version is marked as damaged, and the source sends the data again. A version
+// references its parts by an upload ID, and copies of the version share that ID.
+
+// MarkDamaged is the command that marks a version in a replica as damaged, provided that the version still has the
+// upload ID in Upload. Repairing a version gives it a new upload ID, so a delayed duplicate of the command cannot
+// mark the repaired version.
 type MarkDamaged struct {
 	Bucket, Key string
 	Version     objects.VersionID

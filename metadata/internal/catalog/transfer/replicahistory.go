@@ -15,16 +15,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A replica is a read-only copy of a source bucket in another cluster. Checkpoints let it detect a source that has
-// gone back to an earlier state, for example by restoring a backup.
+// A replica is a read-only copy of a source bucket in another cluster. Checkpoints let the replica detect a source
+// that has gone back to an earlier state, for example by restoring a backup. See "Replicas" in DESIGN.md.
 //
-// After a change, and before sending it, the source stores a checkpoint and reports it to the replica. The replica
-// keeps the last checkpoint that was reported. A source that has lost a change that it sent therefore also lacks
-// the replica's checkpoint. It cannot produce that checkpoint again, because a checkpoint is a number within a
-// link, and a link is a random ID that only one run of the sending process uses. See "Replicas" in DESIGN.md.
+// A checkpoint consists of a link and a number. A link is a random ID that the sending process chooses, and the
+// numbers increase within a link. A process never continues a link from an earlier run.
+//
+// After a change, and before sending it, the source stores a new checkpoint and reports it to the replica. The
+// replica keeps the last checkpoint that was reported. If the source later loses a change that it has sent, it
+// also loses that checkpoint, which was stored after the change. The source cannot reach the checkpoint again,
+// because it continues with a new link.
 
-// These are the limits on the links that a source bucket remembers, for each replication target and in total. If
-// the link of a replica's checkpoint has been dropped, replication stops until an operator accepts the source.
+// These are the limits on the links that a source bucket remembers, for each replication target (a configured
+// remote bucket) and in total. If the source has forgotten the link of a replica's checkpoint, the replica refuses
+// the source until an operator tells it to accept the source.
 const (
 	MaxTargetLinks = 32
 	maxLinks       = feeds.MaxSubscriptions * MaxTargetLinks
@@ -41,7 +45,7 @@ func (p *Checkpoint) Code(c *codec.Coder) {
 	c.Uint(&p.Number)
 }
 
-// Includes reports whether a source that has reached p has also reached the checkpoint earlier. Every checkpoint
+// Includes reports whether a source that has reached p has also reached the other checkpoint. Every checkpoint
 // includes the zero Checkpoint.
 func (p Checkpoint) Includes(earlier Checkpoint) bool {
 	return earlier == Checkpoint{} || p.Link == earlier.Link && p.Number >= earlier.Number
@@ -70,7 +74,8 @@ func (h History) index(link layout.RequestID) int {
 	return slices.IndexFunc(h, func(l HistoryLink) bool { return l.Link == link })
 }
 
-// makeSpace drops one old link if adding a link for the target would exceed a limit. It never drops the link keep.
+// makeSpace drops one old link if adding a link for the target would exceed a limit. It never drops the link whose
+// ID is given in keep.
 func (h History) makeSpace(target string, keep layout.RequestID) History {
 	own := 0
 	for _, l := range h {
@@ -118,8 +123,9 @@ func (x *SaveCheckpoint) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, m.Put(x.Feed.Key(txn.RowHistory), h.Code)
 }
 
-// ForgetHistories deletes the histories of a deleted bucket. It keeps a history while its change feed, the list of
-// changes to replicate, is still being delivered.
+// ForgetHistories deletes the histories of a deleted bucket. A history belongs to the bucket's change feed, the
+// list of changes to replicate. A feed outlives its bucket until its remaining changes are delivered, and
+// ForgetHistories keeps the history of such a feed.
 func ForgetHistories(m *objects.Machine, bucket string) error {
 	var keys [][]byte
 	err := txn.Scan(m.Batch, objects.FeedsPrefix(txn.RowHistory, bucket), func(key, _ []byte) error {
@@ -135,14 +141,14 @@ func ForgetHistories(m *objects.Machine, bucket string) error {
 	return err
 }
 
-// SaveCheckpoint adds a checkpoint to the history of the bucket and replication target in id. keep is the link of
-// the replica's current checkpoint, which must not be dropped.
+// SaveCheckpoint adds a checkpoint to the history of the source bucket that id names, for the target id.Target.
+// keep is the link of the replica's current checkpoint, which must not be dropped.
 func (r *Catalog) SaveCheckpoint(ctx context.Context, id objects.ConsumerID, to Checkpoint, keep layout.RequestID) error {
 	return r.db.Do(ctx, &SaveCheckpoint{id.FeedRef(), HistoryLink{id.Target, to}, keep})
 }
 
-// LastCheckpoint returns the last checkpoint of a link in the history of the bucket in id. It returns the zero
-// Checkpoint if the history lacks that link.
+// LastCheckpoint returns the last checkpoint of a link in the history of the source bucket that id names. It
+// returns the zero Checkpoint if the history lacks that link.
 func (r *Catalog) LastCheckpoint(ctx context.Context, id objects.ConsumerID, link layout.RequestID) (Checkpoint, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (last Checkpoint, err error) {
 		var h History

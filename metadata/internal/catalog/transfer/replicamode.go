@@ -18,7 +18,7 @@ type SetReplica struct {
 	Request layout.RequestID
 	Bucket  string
 	Replica bool
-	Reuse   bool // the bucket need not be empty
+	Reuse   bool // allows a bucket that is not empty to become a replica
 }
 
 func (*SetReplica) CommandKind() txn.Kind { return txn.KindSetReplica }
@@ -42,9 +42,12 @@ func (x *SetReplica) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// becomeReplica turns a bucket into a replica. A replica accepts writes only from a source that knows its
-// Checkpoint. If the bucket is not empty, it gets a random checkpoint that no source knows, so an operator must
-// accept a source before that source can overwrite the contents.
+// becomeReplica turns a bucket into a replica.
+//
+// A replica stores a Checkpoint, which marks a point in its source's history. Once it has one, it accepts writes
+// only from a source whose history includes that checkpoint. If the bucket is not empty, becomeReplica gives it a
+// random checkpoint that no source has. An operator must then explicitly accept a source before that source can
+// overwrite the contents.
 func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	if b.Replica {
 		return txn.Result{}, nil
@@ -54,7 +57,8 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	switch {
 	case err != nil || b.Migrating || !none && !x.Reuse:
 		return txn.Refuse(txn.ErrBucketNotEmpty), err
-	case !none && b.Replicated: // the bucket's own replication rule presumably points to its future source
+	// the bucket replicates to another, probably its future source, and the two must not replicate to each other
+	case !none && b.Replicated:
 		return txn.Refuse(txn.ErrReplicated), nil
 	case !none:
 		s.Link = x.Request
@@ -63,9 +67,11 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	return txn.Result{}, errors.Join(b.SaveBucket(), saveReplicaState(b, s))
 }
 
-// promote turns a replica into an ordinary, writable bucket. The modification times of its versions come from
-// another cluster's clocks, and some intermediate changes were never replicated. promote therefore sets Base and
-// Horizon to the present, which rules out an exact point-in-time restore to any earlier time.
+// promote turns a replica into an ordinary, writable bucket.
+//
+// A point-in-time restore cannot rely on the replica's existing versions. Their modification times come from
+// another cluster's clocks, and some intermediate changes were never replicated. promote therefore marks these
+// times as unreliable (Base), and sets the earliest time that can be restored exactly (Horizon) to the present.
 func promote(b *objects.BucketState) (txn.Result, error) {
 	if b.Promoted() {
 		return txn.Result{}, nil
@@ -90,7 +96,7 @@ func (r *Catalog) MakeReplica(ctx context.Context, bucket string) error {
 }
 
 // ReuseAsReplica is like MakeReplica, but the bucket need not be empty. It returns ErrReplicated if the bucket is
-// not empty and has a replication rule.
+// not empty and is itself replicated to another bucket.
 func (r *Catalog) ReuseAsReplica(ctx context.Context, bucket string) error {
 	return r.setReplica(ctx, &SetReplica{Bucket: bucket, Replica: true, Reuse: true})
 }
@@ -104,7 +110,7 @@ func (r *Catalog) setReplica(ctx context.Context, x *SetReplica) error {
 	x.Request = layout.NewRequestID()
 	err := r.db.Do(ctx, x)
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // best effort: the client's next request must not see the old cached bucket
+		_ = r.db.Replica.Sync(ctx) // best effort: update this node's copy, so that the client's next request sees the new mode
 	}
 	return err
 }

@@ -10,21 +10,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file implements ReplicaAppend and ReplicaLink. Both write to a replica, a read-only copy of a source bucket
-// in another cluster, and reuse data that the replica already has. If the data cannot be reused, they return
-// ErrNotAppendable, and the source then sends the whole object version.
+// This file implements two operations of the WriteReplica command, which writes to a replica (a read-only copy of
+// a source bucket in another cluster). Both reuse data that the replica already has. ReplicaAppend adds a part to
+// an existing object. ReplicaLink creates a version that shares the parts of another version, to replicate a copy
+// or a rename. If the data cannot be reused, both return ErrNotAppendable, and the source then sends the whole
+// version.
+//
+// A data key encrypts the data of one version, and is stored encrypted with one of the cluster's key-encryption
+// keys.
 
 // LinkSource identifies the version in the replica whose data a ReplicaLink reuses.
 type LinkSource struct {
 	Key     string
 	Version objects.VersionID
-	Digest  [16]byte // digest of the version's row as the caller read it
+	Digest  [16]byte // a hash of the version as the caller read it; the link fails if the version has changed
 	DataKey []byte   // the version's data key, re-encrypted with the cluster's newest key-encryption key
-	Remove  bool     // delete the version in the same command, as in a rename
+	Remove  bool     // delete the reused version in the same command, as in a rename
 
-	// Swap exchanges two objects: the object that the link overwrites moves to Key. It requires Remove.
+	// Swap makes two objects trade keys. The new version normally overwrites the object at its key. With Swap,
+	// that object is moved to LinkSource.Key instead. Swap requires Remove.
 	Swap       bool
-	SwappedKey []byte // the data key of that overwritten object, re-encrypted like DataKey
+	SwappedKey []byte // the data key of the object that Swap moves, re-encrypted like DataKey
 }
 
 // NewLinkSource returns the LinkSource for a version.
@@ -43,7 +49,7 @@ func (s *LinkSource) Code(c *codec.Coder) {
 	c.Bytes(&s.SwappedKey, txn.MaxDataKeySize)
 }
 
-// append adds the part in x.Content to the object old, and replaces its metadata with x.Version.
+// append adds the part in x.Content to the object old, and replaces the metadata of old with that of x.Version.
 func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	part := &x.Content.Part
@@ -68,9 +74,9 @@ func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (
 		b.Remove(old, true), b.Insert(&objects.VersionRow{Object: o, Current: true}), b.Save())
 }
 
-// link is like put, but the new version shares the parts of x.From instead of bringing its own. With
-// x.From.Remove, the bucket's change feed records a rename, so that a further replica of this bucket can reuse its
-// data too.
+// link adds the version x.Version, which shares the parts of the existing version x.From. old is the version that
+// it replaces, or nil. If x.From.Remove is set, the bucket's change feed records a rename. If this replica is
+// itself replicated, the next replica can then reuse its data too.
 func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	swappable := x.From.Remove && old != nil && b.Versioning == objects.Unversioned && x.Versioning == objects.Unversioned &&

@@ -18,20 +18,24 @@ import (
 // ReplicaState is what a replica knows about its source. A replica is a read-only copy of a source bucket in
 // another cluster. The state is stored from cluster version 8 on. See "Replicas" in DESIGN.md.
 type ReplicaState struct {
-	// Checkpoint is the last checkpoint that the source has reported. It lets the replica detect a source that has
-	// gone back to an earlier state. Once it is set, only writes that carry the same Link are accepted. A bucket
-	// that was not empty when it became a replica starts with a Link that no source has, and Number 0.
+	// Checkpoint is the last checkpoint that the source has reported. A checkpoint marks a point in the source's
+	// history, and consists of a random ID (Link) and an increasing Number. A source that has gone back to an
+	// earlier state lacks the checkpoint, which lets the replica detect such a source.
+	//
+	// Once Checkpoint is set, the replica accepts only writes that carry its Link. A bucket that was not empty
+	// when it became a replica starts with a Link that no source has, so it accepts no source until an operator
+	// intervenes.
 	Checkpoint
 
-	// Copy is a random ID for the replica's contents. It changes whenever the source must compare all objects
-	// again.
+	// Copy is a random ID for the replica's contents. It changes each time the source begins to compare all
+	// objects with the replica again; see ReplicaReport.NewCopy.
 	Copy    layout.RequestID
 	Writes  uint64 // counts the source's writes, so that the source notices if the replica loses any
 	Damaged uint64 // counts the versions that were found unreadable
 
 	Heard    time.Time // when the source last wrote or reported
-	Complete time.Time // when the source first reported that all objects were replicated, under the current Copy
-	Refused  time.Time // when the replica began to reject a source with a diverged history; zero if it does not
+	Complete time.Time // when the source first reported that all objects were replicated; reset when Copy changes
+	Refused  time.Time // when the replica first rejected a report whose source lacks Checkpoint; reset by an accepted report
 
 	Defaults SourceDefaults // as last reported by the source
 }
@@ -78,14 +82,15 @@ func saveReplicaState(b *objects.BucketState, s ReplicaState) error {
 	return b.M.Put(ReplicaStateKey(b.Name), s.Code)
 }
 
-// ReplicaReport is the status that a source sends to its replica, separately from object versions.
+// ReplicaReport is a status message that a source sends to its replica, separately from the writes of object
+// versions.
 type ReplicaReport struct {
 	Bucket string
 	Source objects.FeedID
-	Known  Checkpoint // the source's last checkpoint with the same Link as the replica's
+	Known  Checkpoint // the latest checkpoint in the source's history that has the Link of the replica's checkpoint
 	To     Checkpoint // the replica's new checkpoint; zero keeps the current one
 
-	NewCopy    bool // the source is about to compare all objects; requires To
+	NewCopy    bool // the source is about to compare all objects, so ReplicaState.Copy must change; To must be set
 	Complete   bool // every object has been replicated at least once
 	Versioning objects.VersioningState
 	Defaults   SourceDefaults // replaces the stored defaults if Defaults.Known is set
@@ -127,7 +132,7 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 		return txn.Result{}, err
 	case !x.Known.Includes(s.Checkpoint):
 		s.Refused = cmp.Or(s.Refused, m.Now)
-		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s) // not a rejection, because a rejected command must not write
+		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s) // a payload signals divergence; an error code cannot, because a command that fails must not write
 	case x.NewCopy && !moves, moves && (x.To.Link == layout.RequestID{} || x.To.Number == 0), moves && x.To != s.Checkpoint && s.Includes(x.To):
 		return txn.Refuse(txn.ErrInvalid), nil
 	case moves:
@@ -145,7 +150,7 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 	s.Heard, s.Refused = m.Now, time.Time{}
 	before := b.Bucket
 	b.Source = x.Source
-	if followVersioning(b, x.Versioning); b.Bucket != before { // write only on change, to keep every node's bucket cache valid
+	if followVersioning(b, x.Versioning); b.Bucket != before { // write only if changed, because writing a bucket invalidates every node's cache of buckets
 		err = b.SaveBucket()
 	}
 	return txn.Result{}, errors.Join(err, saveReplicaState(b, s))
@@ -163,8 +168,9 @@ func followVersioning(b *objects.BucketState, source objects.VersioningState) {
 	b.Versioning = source
 }
 
-// ReportToReplica applies a source's report to a replica. A replica that has no source yet is bound to this one.
-// It returns ErrHistoryDiverged unless report.Known includes the replica's checkpoint.
+// ReportToReplica applies a source's report to a replica. If the replica has no source yet, report.Source becomes
+// its source. ReportToReplica returns ErrHistoryDiverged if report.Known shows that the source has not reached the
+// replica's checkpoint.
 func (r *Catalog) ReportToReplica(ctx context.Context, report ReplicaReport) error {
 	diverged, err := r.db.Propose(ctx, &ReportToReplica{layout.NewRequestID(), report})
 	if err == nil && len(diverged) > 0 {

@@ -17,8 +17,8 @@ import (
 // cluster. The values are stored and must not change.
 type ReplicaOp uint8
 
-// These are the operations on a replica. The null version is the version with the ID "null", which writes to an
-// unversioned bucket create. A change number (Seq) orders the versions of a key.
+// These are the operations on a replica. The null version of a key is the version that was written while
+// versioning was not enabled. A change number (Seq) orders the versions of a key, and the newest has the highest.
 const (
 	ReplicaPut    ReplicaOp = iota + 1 // adds a version with the source's change number, or replaces the null version
 	ReplicaUpdate                      // sets the tags, ACL and lock of a version
@@ -26,7 +26,7 @@ const (
 
 	// The following operations need cluster version 8.
 	ReplicaRetain  // keeps a version, but marks it as deleted at the source
-	ReplicaRecover // copies a version back from a replica to the source bucket, which has lost it
+	ReplicaRecover // the reverse direction: applied to a source bucket, it adds a lost version that a replica still has
 
 	// The following operations need cluster version 9.
 	ReplicaAppend // adds one part to the null version
@@ -37,15 +37,17 @@ const (
 type ReplicaWrite struct {
 	Op     ReplicaOp
 	Source objects.FeedID
-	Link   layout.RequestID // must equal ReplicaState.Link, which rejects a source that has lost changes; needs Version8
+	// the ID in the replica's checkpoint (see ReplicaState), which a source that has lost changes cannot supply;
+	// needs cluster version 8
+	Link layout.RequestID
 	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
 	Version objects.Object
-	// Seen is the replica's version with the same key and ID as the caller read it, or nil if there was none. If
-	// that version has changed since, the write is rejected with ErrObjectChanged.
+	// Seen is the version that the caller found in the replica under the same key and ID, or nil if it found none.
+	// If the replica's version has changed since then, the write is rejected with ErrObjectChanged.
 	Seen   *objects.Object
 	Bypass bool // bypass object lock retention in governance mode
 
-	// The remaining fields are used only by the operations that write data.
+	// The remaining fields are used only by the operations that add a version or data.
 	Content    *objects.Content        // nil for a delete marker and for ReplicaLink
 	Superseded time.Time               // when the version became noncurrent at the source; zero if it is current
 	Versioning objects.VersioningState // the source bucket's versioning state, which the replica adopts
@@ -141,7 +143,7 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	case x.Op == ReplicaRetain && old != nil:
 		old.Retained = txn.Later(b.M.Now, time.Unix(0, 0).UTC())
 		return txn.Result{}, b.M.PutVersion(old)
-	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source has the marker again
+	case x.Op == ReplicaUpdate && old != nil && old.DeleteMarker && !old.Retained.IsZero(): // the source had deleted this delete marker, and now has it again
 		old.Retained = time.Time{}
 		return txn.Result{}, b.M.PutVersion(old)
 	case x.Op == ReplicaUpdate && old != nil && !old.DeleteMarker:
@@ -155,9 +157,9 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 	return txn.Refuse(txn.ErrInvalid), nil
 }
 
-// mayDestroy returns a rejection if object lock retention forbids deleting v. It ignores a legal hold. The source
-// must have removed the hold before it deleted the version, and the same caller could remove it here with
-// ReplicaUpdate.
+// mayDestroy returns a rejection if an object lock retention forbids deleting v. It ignores a legal hold on v, for
+// two reasons. The source can only have deleted the version after the hold was removed there. Also, enforcing the
+// hold would protect nothing, because the source could remove it from the replica with ReplicaUpdate.
 func (x *WriteReplica) mayDestroy(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
 	unheld := *v
 	unheld.Lock.Hold = 0
@@ -178,8 +180,9 @@ func (x *WriteReplica) update(b *objects.BucketState, v *objects.VersionRow) (tx
 	return txn.Result{}, b.Rewrite(v, &before)
 }
 
-// version returns the object version that a put adds, without its data. valid is false if the version is
-// malformed, so that the registry's consistency check would report it.
+// version returns the object version that x adds, without the fields that reference its data. valid is false if
+// the version is malformed. Such a version must not be stored, because the registry's consistency check would
+// report it as corrupt.
 func (x *WriteReplica) version() (o objects.Object, valid bool) {
 	o = x.Version
 	o.ID, o.Parts, o.Owner, o.DataKey, o.UploadACL = layout.UploadID{}, 0, "", nil, ""
@@ -223,9 +226,13 @@ func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn
 	return txn.Result{}, errors.Join(err, b.RecordChange(change, &o), insertAtSeq(b, &o, x.Superseded), b.SaveBucket())
 }
 
-// checkPosition rejects a version that does not fit in the order of its key's versions. That happens only if the
-// source has lost changes, for example by restoring a backup. For ReplicaRecover, it also rejects a version that
-// would replace or hide a newer version, or replace a locked one.
+// checkPosition rejects the new version o if it does not fit in the order of its key's versions. old is the
+// existing version with the same ID, or nil. Only a null version may be replaced, and not by one with a lower
+// change number. Also, no other version may have the change number of o. Violations indicate that the source has
+// lost changes, for example by restoring a backup.
+//
+// checkPosition also rejects o if old is locked. For ReplicaRecover, it further rejects o if it would replace or
+// hide a version with a later modification time.
 func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	recovers := x.Op == ReplicaRecover
 	if old != nil {
@@ -306,7 +313,8 @@ func insertAtSeq(b *objects.BucketState, o *objects.Object, superseded time.Time
 	return errors.Join(err, b.Insert(v))
 }
 
-// WriteReplica changes one version in a replica. A replica that has no source yet is bound to w.Source.
+// WriteReplica changes one version in a replica. If the replica has no source yet, the first write that adds a
+// version makes w.Source its source.
 func (r *Catalog) WriteReplica(ctx context.Context, w ReplicaWrite) (err error) {
 	x := &WriteReplica{Request: layout.NewRequestID(), ReplicaWrite: w}
 	if x.Seen = nil; w.Seen != nil {

@@ -15,20 +15,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// These are the limits on one step of a point-in-time restore, which returns a versioned bucket to its state at an
-// earlier time.
+// A point-in-time restore returns a versioned bucket to its state at an earlier time, the target time. It proceeds
+// in steps, each of which covers a range of keys. This file plans one step. The versions of a key are ordered by
+// their change number (Seq), and the newest has the highest.
+
+// These are the limits on one step.
 const (
 	maxRestoreChanges = 256       // keys that change or are skipped
 	maxRestoreChecks  = 4096      // keys that are compared
-	maxRestoreBytes   = 256 << 10 // size of the rows that the step rewrites; also keeps the command below txn.MaxCommandSize
+	maxRestoreBytes   = 256 << 10 // stored size of the versions that the step rewrites; also keeps the command below txn.MaxCommandSize
 )
 
 // RestoreChange gives a key a new current version.
 type RestoreChange struct {
-	Key     string
-	Delete  bool   // add a delete marker; the fields below are then zero
-	Seq     uint64 // the change number of the noncurrent version to copy; it orders a key's versions
-	DataKey []byte // encrypted data key for the copy; the caller of StepRestore may re-encrypt it
+	Key    string
+	Delete bool   // add a delete marker; the fields below are then zero
+	Seq    uint64 // the change number of the noncurrent version to copy
+	// the key that encrypts the version's data, itself encrypted; the caller may re-encrypt it before StepRestore
+	DataKey []byte
 
 	// Version and Upload describe the version to copy. They are not encoded in the command.
 	Version objects.VersionID
@@ -46,7 +50,7 @@ func (x *RestoreChange) Code(c *codec.Coder) {
 // RestorePlan lists the changes for one step of a restore.
 type RestorePlan struct {
 	Changes []RestoreChange
-	Skipped []string // keys that cannot be restored, because the version they had was permanently deleted
+	Skipped []string // keys that cannot be restored, because their version at the target time was permanently deleted
 	Checked int64    // number of keys that were compared, including unchanged ones
 	Next    string   // the last key that was compared; "" if no keys remain
 }
@@ -101,11 +105,12 @@ func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan 
 	return plan, nil
 }
 
-// add plans the change for one key, and reports whether the key changes. version is the key's newest remaining
-// version that had been written by the time to restore to, or nil if there is none.
+// add plans the change for one key, and reports whether the key changes. current is the key's current version, and
+// the parameter to is the target time. version is the newest existing version that had been written by the target
+// time, or nil if there is none.
 func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, to time.Time) bool {
 	switch absent := version == nil || version.DeleteMarker; {
-	case version != nil && !version.Superseded.After(to): // a later version was current at that time, and has been deleted
+	case version != nil && !version.Superseded.After(to): // version was already noncurrent at the target time, and the version that replaced it has been deleted
 		p.Skipped = append(p.Skipped, current.Key)
 		return false
 	case absent && current.DeleteMarker, !absent && sameContent(current, &version.Object):
@@ -125,30 +130,34 @@ func sameContent(a, b *objects.Object) bool {
 		a.Owner == b.Owner && a.PublicRead == b.PublicRead && a.Checksum.Algorithm == b.Checksum.Algorithm && bytes.Equal(a.Checksum.Sum, b.Checksum.Sum)
 }
 
-// PastState finds the object versions that were current at the time To. Versions with a change number up to Base
-// have no reliable modification time, and normally count as older than To.
+// PastState finds the object versions that were current at the target time To. Versions with a change number up to
+// Base have no reliable modification time. They count as older than To, with the exception that the method
+// includes describes.
 type PastState struct {
 	To   time.Time
 	Base uint64
 
-	inexact  bool // To is before the bucket's horizon, the earliest time that can be restored exactly
-	promoted bool // the bucket used to be a replica of a bucket in another cluster
+	inexact  bool // To is so early that some versions of that time may have been deleted, so the restore is best effort
+	promoted bool // the bucket used to be a read-only replica of a bucket in another cluster
 }
 
 // includes reports whether a version had been written by s.To. If so, all older versions of its key had been too.
-// The modification times of migrated and replicated versions come from another system's clock, so only an inexact
-// restore uses them.
+//
+// Migrated and replicated versions have change numbers up to s.Base, because their modification times come from
+// another system's clock. An exact restore treats them all as older than s.To. An inexact restore has nothing
+// better to go by, so it compares their modification times with s.To.
 func (s *PastState) includes(o *objects.Object) bool {
 	dated := o.Seq > s.Base || s.inexact && (o.Imported() || s.promoted && o.Seq > 0)
 	return !dated || !o.Modified.After(s.To)
 }
 
-// linearProbes is how many of the newest versions Noncurrent tries before it switches to binary search.
+// linearProbes is how many of the newest versions the method Noncurrent tries before it switches to binary search.
 const linearProbes = 8
 
-// Noncurrent returns the newest version of the cursor's key that had been written by s.To and has a change number
-// below end, or nil if there is none. It also returns the size of that version's row. It does a binary search on
-// the 64-bit change numbers, so it needs at most 72 seeks however many versions the key has.
+// Noncurrent searches the noncurrent versions of the cursor's key whose change numbers are below end. It returns
+// the newest one that had been written by s.To, or nil if there is none. It also returns the stored size of that
+// version's metadata. After linearProbes seeks it does a binary search on the 64-bit change numbers, so it needs
+// at most 72 seeks however many versions the key has.
 func (s *PastState) Noncurrent(cursor *objects.VersionCursor, end uint64) (newest *objects.VersionRow, size int, err error) {
 	// Invariant: all versions numbered end or higher were written after s.To, and newest is the result among the
 	// versions numbered below begin.

@@ -16,9 +16,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// StubRef identifies a stub by its immutable fields. A stub is an object version whose data has not been copied
-// from the source of a migration yet. It starts with only the metadata from the source's listing. DescribeStub
-// adds the remaining metadata, and FillStub adds the data.
+// StubRef identifies a stub by its immutable fields. A migration copies a bucket from another object store, the
+// source, and a stub is an object version whose data it has not copied yet. A stub starts with only the metadata
+// from the source's listing. DescribeStub adds the remaining metadata, and FillStub adds the data.
 type StubRef struct {
 	Bucket, Key string
 	ID          objects.VersionID
@@ -67,10 +67,11 @@ func openStub(m *objects.Machine, ref StubRef) (*openedStub, txn.Result, error) 
 
 // Description is the metadata of a version that the source's listing does not include.
 type Description struct {
-	Headers  objects.Headers
-	Tags     objects.Tags
-	Lock     objects.Lock     // the retention date may be in the past
-	Checksum objects.Checksum // optional; a composite checksum is ignored, because it depends on the source's part sizes
+	Headers objects.Headers
+	Tags    objects.Tags
+	Lock    objects.Lock // the retention date may be in the past
+	// optional; a checksum of part checksums (Composite) is ignored, because the local parts may have other sizes
+	Checksum objects.Checksum
 }
 
 func (d *Description) Code(c *codec.Coder) {
@@ -80,8 +81,8 @@ func (d *Description) Code(c *codec.Coder) {
 	objects.CodeOptionalChecksum(c, &d.Checksum)
 }
 
-// describe applies d to a stub that has no description yet. It leaves any other stub unchanged, so it never undoes
-// a client's later change.
+// describe applies d to a stub that has no description yet. If the stub already has one, describe changes nothing,
+// because a client may have changed the tags or the lock since.
 func (s *openedStub) describe(d *Description) txn.Result {
 	if s.Stub != objects.StubListed {
 		return txn.Result{}
@@ -118,8 +119,9 @@ func (x *DescribeStub) Apply(m *objects.Machine) (txn.Result, error) {
 	return objects.ObjectResult(&s.Object, m.PutVersion(s.VersionRow))
 }
 
-// DescribeStub stores the headers, tags and lock of a stub, unless it already has them, and returns the stub. Like
-// all methods that change a stub, it returns ErrStubGone if the version no longer exists or is no longer a stub.
+// DescribeStub stores the headers, tags and lock of a stub, unless the stub already has a description, and returns
+// the stub. Like all methods that change a stub, it returns ErrStubGone if the version no longer exists or is no
+// longer a stub.
 func (r *Catalog) DescribeStub(ctx context.Context, stub objects.Object, d Description) (objects.Object, error) {
 	return objects.ProposeObject(ctx, r.db, &DescribeStub{refOfStub(&stub), d})
 }
@@ -178,9 +180,11 @@ func (r *Catalog) FillStub(ctx context.Context, stub objects.Object, f Fill) err
 	return r.db.Do(ctx, &FillStub{layout.NewRequestID(), refOfStub(&stub), f})
 }
 
-// CommitContent implements ContentCommitter of package node/object. It only calls adopt, which proposes the
-// command that attaches the content. That command checks that enough chunks are durable. A node wraps this method
-// to also check the redundancy against the current state of the drives.
+// CommitContent calls adopt, a function that proposes a command to attach stored data to a version, such as
+// FillStub. That command checks that enough chunks are durable.
+//
+// The method exists to implement the interface ContentCommitter of package node/object. A running node wraps this
+// implementation, and also checks that the data is redundant enough for the current state of the drives.
 func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func() error) error {
 	return adopt()
 }
@@ -236,9 +240,10 @@ func (x *DropStub) Apply(m *objects.Machine) (txn.Result, error) {
 		s.b.TraceEnd(s.Key, s.Version(), s.VersionRow, false), s.b.Destroy(s.VersionRow), s.b.Save())
 }
 
-// DropStub deletes a stub without copying its data. It does so even if the version is locked at the source,
-// because this cluster loses no data. As after a delete by version ID, the next older version of the key takes its
-// place. From cluster version 8 on, it returns ErrObjectLocked if a client has locked the stub in this cluster.
+// DropStub deletes a stub without copying its data. It does so even if the version has an object lock from the
+// source, because the stub has no data for the lock to protect. If the stub was the current version, the next
+// older version of the key becomes current. From cluster version 8 on, DropStub returns ErrObjectLocked if a
+// client has locked the stub in this cluster.
 func (r *Catalog) DropStub(ctx context.Context, stub objects.Object) error {
 	return r.db.Do(ctx, &DropStub{refOfStub(&stub)})
 }
@@ -246,7 +251,7 @@ func (r *Catalog) DropStub(ctx context.Context, stub objects.Object) error {
 // Stub is a version that has not been copied yet.
 type Stub struct {
 	objects.Object
-	Failure string // see FailStub
+	Failure string // why the last try to copy the data failed; "" if no failure is recorded
 }
 
 // StubQuery asks for a page of the stubs of a bucket.
