@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A Pack is the payload of one Raft log entry. It holds commands that share one consensus round and one fsync. It
-// also holds the leader's reading of registry time, the monotonic clock of the state machine.
+// A CommandBatch is the payload of one Raft log entry. It holds commands that share one consensus round and one
+// fsync. It also holds the leader's reading of registry time, the monotonic clock of the state machine. It is
+// encoded as follows, where "var" is an unsigned varint.
 //
 //	offset  size  field
 //	0       1     format version, 1
@@ -19,8 +20,8 @@ import (
 //	        var   number of commands
 //	        ...   for each command: its length and its bytes (see Command)
 //
-// A batch without commands only advances registry time. A new leader also proposes an empty batch, to learn the
-// commit index of its term.
+// A batch without commands only advances registry time. A new leader also proposes an empty batch, because a Raft
+// leader knows which entries are committed only after it has committed an entry of its own term.
 type CommandBatch struct {
 	Time     layout.RegistryTime
 	Commands [][]byte

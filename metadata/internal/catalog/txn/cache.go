@@ -12,13 +12,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A table is a set of row kinds that every request reads and few commands write. Queries on a table can be cached;
-// see "Cached queries" in DESIGN.md.
+// A table is a group of rows (key-value pairs in Pebble) that nearly every request reads and few commands write.
+// Queries on a table can be cached; see "Cached queries" in DESIGN.md.
 type table int
 
 const (
-	AccessTable table = iota // users, access keys, policies, groups, providers and targets
-	BucketTable              // buckets and their settings
+	// users, access keys, policies, user groups, identity providers, and targets of notifications or replication
+	AccessTable table = iota
+	BucketTable       // buckets and their settings
 	Tables
 )
 
@@ -29,8 +30,9 @@ type Generations struct {
 	unpublished atomic.Bool // true while readers may see changes that are not counted yet
 }
 
-// BeginChange must be called before rows change, if queries run concurrently. Machine.RaiseGenerations ends the
-// change.
+// BeginChange marks the start of a period in which queries may see new rows although the generations have not been
+// raised yet. If queries run concurrently, it must be called before rows change. Machine.RaiseGenerations ends the
+// period.
 func (g *Generations) BeginChange() { g.unpublished.Store(true) }
 
 // Invalidate raises the generation of every table, so that no cached result is used again.
@@ -43,12 +45,13 @@ func (g *Generations) Invalidate() {
 func (g *Generations) Of(t table) uint64 { return g.counters[t].Load() }
 
 // unchanged reports whether table t still has the given generation and no change is in progress. If so, no reader
-// can have seen newer rows of t.
+// can have seen rows of t that are newer than that generation.
 func (g *Generations) unchanged(t table, generation uint64) bool {
 	return !g.unpublished.Load() && g.Of(t) == generation
 }
 
-// touch records that a row was written, so that the cached queries on its table are invalidated.
+// touch records that the row with this key was written, so that the cached queries on its table are invalidated.
+// It also notes writes to change feeds, which are not cached, so that their delivery can be woken.
 func (m *Machine) touch(key []byte) {
 	switch key[0] {
 	case RowUser, RowAccess, RowItem:
@@ -76,8 +79,8 @@ func (m *Machine) RaiseGenerations(g *Generations) {
 type Freshness uint8
 
 const (
-	// ReadRecent may return rows as old as metadata.RightsAge (one second). A result of "not found" is always
-	// confirmed with a linearizable read.
+	// ReadRecent may return results that are out of date by up to one second (metadata.RightsAge). A result of
+	// "not found" is always confirmed with a linearizable read.
 	ReadRecent Freshness = iota
 	// ReadCurrent is linearizable.
 	ReadCurrent
@@ -123,7 +126,7 @@ func (c *Cache[V]) Add(generation uint64, key string, value V, bytes int) V {
 	if first, ok := g.values.Get(key); ok {
 		return first
 	}
-	g.values.Put(strings.Clone(key), value, bytes+CacheEntryBytes+len(key), CacheBytes) // key may be part of a large request header
+	g.values.Put(strings.Clone(key), value, bytes+CacheEntryBytes+len(key), CacheBytes) // key is cloned because it may be a substring of a large request header, which it would keep in memory
 	return value
 }
 
@@ -142,8 +145,9 @@ type CachedQuery[V any] struct {
 	Load   func(pebble.Reader, string) (value V, bytes int, err error)
 }
 
-// Run returns the result of the query for key, with the given freshness. It is like Client.Recent for ReadRecent
-// and like Client.Read for ReadCurrent, but it uses the cache c. Errors are not cached.
+// Run returns the result of the query for key, with the given freshness. It uses the cache c, but does not cache
+// errors. Unless f is ReadRecent and this node's copy is recent enough, Run first waits for the copy to catch up,
+// as for a linearizable read.
 func (q *CachedQuery[V]) Run(ctx context.Context, r *Client, c *Cache[V], key string, f Freshness) (v V, err error) {
 	if f == ReadRecent && r.Replica.Recent() {
 		if v, err = q.Local(r, c, key); err == nil || !errors.Is(err, q.Absent) {
@@ -159,7 +163,8 @@ func (q *CachedQuery[V]) Run(ctx context.Context, r *Client, c *Cache[V], key st
 // Local returns the result of the query from the cache or from this node's rows, which may lag.
 //
 // Local loads the generation before it reads the rows, and the state machine raises the generation after it has
-// written the rows. A cached result therefore includes at least every change that its generation counts.
+// written the rows. A result that is cached under a generation therefore includes all changes up to that
+// generation.
 func (q *CachedQuery[V]) Local(r *Client, c *Cache[V], key string) (none V, err error) {
 	if err := r.Replica.InService(); err != nil {
 		return none, err

@@ -12,14 +12,22 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// The registry's state is a set of rows, which are key-value pairs in Pebble. The "local rows" are this node's
+// copy of them.
+//
+// A request can pin a bucket, which records the bucket's identity in the request's context (see PinBuckets). If
+// the bucket is then deleted and another is created with its name, the request's commands and queries fail with
+// ErrBucketReplaced.
+
 // Client runs commands and queries on a Replica. It is safe for concurrent use.
 type Client struct{ Replica Replica }
 
 // A Replica is one node's copy of the registry. It puts commands in order, applies them, and holds the resulting
 // rows.
 //
-// No method takes a callback. A closure that is passed through an interface escapes to the heap, so every query
-// would allocate the closure and the variables that it captures.
+// The interface deliberately has no method that takes a callback, and offers Acquire and Release instead. A
+// closure that is passed through an interface escapes to the heap, so every query would allocate the closure and
+// the variables that it captures.
 type Replica interface {
 	// Propose submits a command and waits until it is applied. It returns the payload of the result, or an error
 	// if the command was refused.
@@ -29,11 +37,13 @@ type Replica interface {
 	AwaitCopy(ctx context.Context, index uint64) error
 	// Sync waits until the local rows include every command that was acknowledged before the call.
 	Sync(context.Context) error
-	// Recent reports whether a Sync has succeeded that began at most metadata.RightsAge (one second) ago.
+	// Recent reports whether the local rows are at most one second (metadata.RightsAge) out of date. That is the
+	// case if a successful Sync began within the last second.
 	Recent() bool
-	// InService returns an error if the local rows must not be used.
+	// InService returns an error if the local rows must not be read, for example because they are damaged.
 	InService() error
-	// Freeable returns nil once it is safe to delete chunks that the local rows do not reference.
+	// Freeable returns nil if the local rows can be trusted for deciding that a chunk is unreferenced and may be
+	// deleted.
 	Freeable(context.Context) error
 
 	// Generations returns the counters that invalidate cached queries when the local rows change.
@@ -42,7 +52,8 @@ type Replica interface {
 	// Acquire returns the local rows and keeps them open until Release.
 	Acquire() (Database, error)
 	Release(Database)
-	// ReadFailed inspects the error of a query, and returns the error for its caller.
+	// ReadFailed must be called with the error of a failed query, so that the Replica can react if the error
+	// indicates damaged rows. It returns the error to pass to the query's caller.
 	ReadFailed(error) error
 
 	Knows(Version) bool
@@ -78,8 +89,8 @@ func View(r Replica, read func(pebble.Reader) error) error {
 	return nil
 }
 
-// LocalRow is GetRow on the local rows, which may lag. Unlike View, it takes no snapshot: a single row needs none,
-// and a snapshot takes Pebble's global lock twice.
+// LocalRow reads one of the local rows, which may lag, and decodes it with code. Unlike View, it takes no
+// snapshot: a single row needs none, and a snapshot takes Pebble's global lock twice.
 func LocalRow(r Replica, key []byte, code func(*codec.Coder)) (found bool, err error) {
 	db, err := r.Acquire()
 	if err != nil {
@@ -101,8 +112,8 @@ func (r *Client) Read(ctx context.Context, read func(pebble.Reader) error) error
 	return r.View(ctx, read)
 }
 
-// View calls read with a snapshot of the local rows, which may lag. It returns ErrBucketReplaced instead if a
-// bucket that the request has pinned (see PinBuckets) was deleted and created again.
+// View calls read with a snapshot of the local rows, which may lag. If a pinned bucket has been replaced in that
+// snapshot, View returns ErrBucketReplaced without calling read.
 func (r *Client) View(ctx context.Context, read func(pebble.Reader) error) error {
 	return View(r.Replica, func(rows pebble.Reader) error {
 		if replaced, err := AnyReplaced(rows, r.SuspectPins(ctx)); replaced || err != nil {
@@ -122,7 +133,7 @@ func Query[T any](ctx context.Context, r *Client, read func(pebble.Reader) (T, e
 }
 
 // ReadLocal calls read with a snapshot of the local rows, without contacting the leader, so the rows may lag. It
-// fails if this node's copy is out of service.
+// fails if Replica.InService returns an error.
 func (r *Client) ReadLocal(read func(pebble.Reader) error) error {
 	if err := r.Replica.InService(); err != nil {
 		return err
@@ -130,16 +141,19 @@ func (r *Client) ReadLocal(read func(pebble.Reader) error) error {
 	return View(r.Replica, read)
 }
 
-// Recent is like Read, but the snapshot may be as old as metadata.RightsAge (one second). If read returns the
-// error absent, Recent calls it again through Read, because a lagging copy cannot prove that something does not
-// exist. Recent also uses Read if the node has not synced within RightsAge, so it fails on a node that is cut off
-// from the cluster.
+// Recent is like Read, but the snapshot may be out of date by up to one second (metadata.RightsAge). If the local
+// rows may be older than that, Recent does a linearizable read instead, so it fails on a node that is cut off from
+// the cluster.
+//
+// The parameter absent is the "not found" error of read. A lagging copy cannot prove that something does not
+// exist, so if read returns that error, Recent calls read again in a linearizable read.
 func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Reader) error) error {
 	if r.Replica.Recent() {
 		if err := r.Replica.InService(); err != nil {
 			return err
 		}
-		// The local rows may lack a bucket that the request has just created.
+		// ErrBucketReplaced must be confirmed too. The request may have just created and pinned a bucket that the
+		// local rows do not have yet.
 		if err := r.View(ctx, read); err == nil || !errors.Is(err, absent) && !errors.Is(err, ErrBucketReplaced) {
 			return err
 		}
@@ -147,11 +161,12 @@ func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Read
 	return r.Read(ctx, read)
 }
 
-// Propose submits a command and waits until it is applied. It returns ErrBucketReplaced if a bucket that the
-// request has pinned (see PinBuckets) was deleted and created again.
+// Propose submits a command and waits until it is applied. It returns ErrBucketReplaced if a pinned bucket has
+// been replaced.
 //
-// From cluster version 8 on, the command carries the pins and the state machine checks them. Below that version
-// the log cannot hold pins, so Propose checks them itself, against rows that may be one second old.
+// From cluster version 8 on, the command carries the identities of the pinned buckets, and the state machine
+// checks them. Below that version the log format cannot hold them, so Propose checks them itself, against rows
+// that may be one second old.
 func (r *Client) Propose(ctx context.Context, cmd Command) ([]byte, error) {
 	switch buckets, _ := pinsOf(ctx); {
 	case len(buckets) == 0:

@@ -8,24 +8,27 @@ import (
 )
 
 // ClockedCommand wraps a command with the wall clock of the node that proposed it, and with other context of the
-// request. The state machine needs the wall clock to date versions and to check retain-until dates. Its own clock,
-// registry time, cannot do that, because it stops while the cluster is down.
+// request. The state machine needs the wall clock to set the modification times of object versions, and to check
+// the retain-until dates of S3 Object Lock. The state machine's own monotonic clock cannot be used for dates,
+// because it stops while the cluster is down.
 type ClockedCommand struct {
 	Command
 	Now    time.Time
-	Origin *Origin // the request that caused the command; nil if unknown
+	Origin *Origin // describes the client request that caused the command, for event notifications; nil if unknown
 
-	Pinned  bool // since Version8: refuse the command if one of Buckets was replaced; see PinBuckets
+	Pinned  bool // refuse the command if one of Buckets was deleted and created again; needs cluster version 8
 	Buckets []BucketIdentity
 
-	Trusted bool // since Version8: the proposer has trust_clock set, so Now alone ends a compliance retention
+	// the proposer has the setting trust_clock, so a retention ends as soon as Now passes its date; needs cluster
+	// version 8
+	Trusted bool
 }
 
 // Clocked attaches the proposer's wall clock to a command. The result needs cluster version 7.
 func Clocked(cmd Command, now time.Time) Command { return &ClockedCommand{Command: cmd, Now: now} }
 
-// Envelope is like Clocked, but also attaches the Origin stored in ctx. CommitPart gets no origin, because it is
-// frequent and is never reported in a change feed.
+// Envelope is like Clocked, but also attaches the Origin stored in ctx. A CommitPart command gets no Origin, to
+// keep it small: it is the most frequent command, and never causes a notification.
 func Envelope(ctx context.Context, cmd Command, now time.Time) *ClockedCommand {
 	x, ok := cmd.(*ClockedCommand)
 	if !ok {
@@ -38,7 +41,8 @@ func Envelope(ctx context.Context, cmd Command, now time.Time) *ClockedCommand {
 	return x
 }
 
-// Version returns the command version, the first byte of the encoded command. It is not a cluster version.
+// Version returns the first byte of the encoded command, which says which of the fields of x are encoded. This
+// command version is unrelated to the cluster version.
 func (x *ClockedCommand) Version() byte {
 	switch {
 	case x.Trusted:

@@ -8,8 +8,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CodePointer encodes or decodes a pointer that may be nil. Like all Code functions, it works in the direction
-// that c.Decoding selects.
+// The functions in this file encode and decode the registry's commands and stored values (rows). Each function
+// does both: it decodes from c into its argument if c.Decoding is set, and encodes its argument if not.
+
+// CodePointer encodes or decodes a pointer that may be nil.
 func CodePointer[T any](c *codec.Coder, v **T, code func(*T, *codec.Coder)) {
 	present := *v != nil
 	if c.Bool(&present); !present {
@@ -22,7 +24,7 @@ func CodePointer[T any](c *codec.Coder, v **T, code func(*T, *codec.Coder)) {
 }
 
 // CodeEnd encodes or decodes an optional value at the end of a row or command. The zero value is encoded as no
-// bytes, so older rows and commands that lack the value remain valid.
+// bytes, so rows and commands that were written before the value was added remain valid.
 func CodeEnd[T comparable](c *codec.Coder, v *T, code func(*T, *codec.Coder)) {
 	var zero T
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && *v == zero {

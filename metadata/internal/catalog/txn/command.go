@@ -7,17 +7,20 @@ import (
 // A Command is one change to the registry. In the log and between nodes it is encoded as follows.
 //
 //	offset  size  field
-//	0       1     command version: 1; since Version7 also 2 or 3; since Version8 also 4 or 5
+//	0       1     command version, 1 to 5; it says which of the next three fields are present
 //	1       1     kind
-//	2       8     from command version 2 on: the proposer's wall clock, in microseconds since 1970
+//	2       8     in command versions 2 to 5: the proposer's wall clock, in microseconds since 1970
 //	        ...   in command version 3: the Origin
 //	        ...   in command versions 4 and 5: whether an Origin follows, that Origin, and the pinned buckets
 //	        ...   the fields of the command, in the order in which its Code method visits them
 //
-// Version7 and Version8 are cluster versions; see Version. ClockedCommand implements command versions 2 to 5.
+// The Origin describes the client request that caused the command. The pinned buckets are those that the request
+// was authorized for; the command fails if one of them was deleted and created again. ClockedCommand implements
+// command versions 2 to 5. Command versions 2 and 3 need cluster version 7, and command versions 4 and 5 need
+// cluster version 8.
 //
-// Each command also has an Apply method. It is not part of this interface, because its parameter is the Machine
-// type of the package that the command needs. See catalog.Machine.dispatch.
+// Each command also has an Apply method, which catalog.Machine.dispatch calls. Apply is not part of this interface
+// because its parameter type varies: each catalog package defines its own Machine type.
 //
 // A node that reads an unknown command version or kind stops applying the log (see metadata/fsm.go). If it
 // guessed, its state would diverge from that of the other nodes.
@@ -35,7 +38,7 @@ const (
 	ClockedCommandVersion = 2
 	OriginCommandVersion  = 3
 	PinnedCommandVersion  = 4
-	TrustedCommandVersion = 5 // encoded like version 4; sets ClockedCommand.Trusted
+	TrustedCommandVersion = 5 // like version 4, and also says that the proposer's wall clock is trusted to end object locks
 
 	KindCreateBucket    Kind = 1
 	KindDeleteBucket    Kind = 2
@@ -158,21 +161,21 @@ const (
 	KindAddStore Kind = 186
 )
 
-// Limits on the values in commands and rows. Encoding and decoding both enforce them, so every node can decode
-// every command, whatever the client APIs allow.
+// Limits on the values in commands and in the stored state. Encoding enforces the same limits as decoding. A
+// command that was encoded can therefore be decoded on every node, even if a client API fails to check a limit.
 const (
 	MaxNameSize     = 255  // bytes of a bucket, node or zone name, or user ID
 	MaxKeySize      = 4096 // bytes of an object key
 	MaxHeaders      = 640
 	MaxHeaderBytes  = 40 << 10 // the total size of all header names and values of one object
-	OldHeaders      = 128      // this and OldHeaderBytes are the limits below cluster version 8
+	OldHeaders      = 128      // OldHeaders and OldHeaderBytes replace MaxHeaders and MaxHeaderBytes below cluster version 8
 	OldHeaderBytes  = 16 << 10
 	MaxTags         = 10
 	MaxTagBytes     = 16 << 10
-	MaxDataKeySize  = 255 // bytes of an encrypted data key
+	MaxDataKeySize  = 255 // bytes of the key that encrypts an object, in its stored (encrypted) form
 	MaxSlots        = 255
 	MaxStores       = 1024
 	MaxGroups       = 4096
-	MaxDesiredRoles = 2         // desired Raft roles that one command may set
+	MaxDesiredRoles = 2         // members whose desired Raft role (voter or not) one command may set
 	MaxCommandSize  = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
 )

@@ -12,22 +12,22 @@ import (
 var (
 	ErrBucketNotFound   = errors.New("bucket not found")
 	ErrBucketExists     = errors.New("bucket exists")
-	ErrBucketReplaced   = errors.New("bucket was deleted and created again during the request") // see PinBuckets
+	ErrBucketReplaced   = errors.New("bucket was deleted and created again during the request") // the request was authorized for the earlier bucket
 	ErrBucketNotEmpty   = errors.New("bucket not empty")
 	ErrUploadNotFound   = errors.New("upload not found")
 	ErrObjectNotFound   = errors.New("object not found")
 	ErrObjectChanged    = errors.New("object changed")      // the object has changed since the caller read it
-	ErrPrecondition     = errors.New("precondition failed") // the object does not meet the command's Condition
-	ErrPartChanged      = errors.New("part changed")        // re-encoding: the part record has changed since it was read
+	ErrPrecondition     = errors.New("precondition failed") // the object does not meet a condition such as If-Match
+	ErrPartChanged      = errors.New("part changed")        // the part record was changed while the part was being re-encoded
 	ErrPartNotFound     = errors.New("part not found")      // CompleteUpload lists a part that was never committed
 	ErrPartMismatch     = errors.New("part ETag differs")   // CompleteUpload lists a part with the wrong ETag
 	ErrPartTooSmall     = errors.New("part too small")      // a part other than the last is smaller than MinPartSize
 	ErrNotAppendable    = errors.New("object is not appendable")
-	ErrPosition         = errors.New("position is not the end of the object") // the object has another size, or was replaced
+	ErrPosition         = errors.New("position is not the end of the object") // an append found that the object has another size than expected, or was replaced
 	ErrObjectTooLarge   = errors.New("object too large")                      // the parts total more than MaxObjectSize
-	ErrAttemptFenced    = errors.New("attempt fenced")                        // the part's upload is too old, or its node has restarted
-	ErrGroupsExist      = errors.New("groups exist")                          // CreateGroups: another node created them first
-	ErrIncarnationStale = errors.New("incarnation is stale")                  // the node has been started again since
+	ErrAttemptFenced    = errors.New("attempt fenced")                        // the part's upload began too long ago, or the node that received it has restarted
+	ErrGroupsExist      = errors.New("groups exist")                          // another node created or added the placement groups first
+	ErrIncarnationStale = errors.New("incarnation is stale")                  // the node has started again since it sent this request to register its start
 	ErrUserNotFound     = errors.New("user not found")
 	ErrUserExists       = errors.New("user exists")
 	ErrUserInUse        = errors.New("user has access keys or buckets")
@@ -38,18 +38,18 @@ var (
 	ErrTooManyDomains   = errors.New("bucket has too many domains")
 	ErrDutyChanged      = errors.New("drive state was changed by another request")
 	ErrSlotChanged      = errors.New("slot was reassigned by another request")
-	ErrSlotsMoved       = errors.New("slots were reassigned during the upload") // too few chunks are on the drives that now hold their slots
+	ErrSlotsMoved       = errors.New("slots were reassigned during the upload") // too few of the part's chunks are on the drives that now hold their slots
 	ErrClassChanged     = errors.New("storage class was changed by another request")
 	ErrMembersChanged   = errors.New("membership was changed by another request")
 	ErrMembersUnsafe    = errors.New("unsafe membership change")
 	ErrRemoved          = errors.New("node was removed by an operator")
 	ErrUnavailable      = errors.New("registry unavailable")                                // no leader, no quorum or a timeout; the outcome is unknown
-	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // deletes and aborts still work
-	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // client writes are refused
+	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // the registry's disk is nearly full; deletes and aborts still work
+	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // a second node cannot store the log, so client writes are refused
 	ErrInvalid          = errors.New("invalid registry command")                            // indicates a bug in the caller
 )
 
-// Errors about users, named policies, user groups and providers.
+// Errors about users, named policies, user groups and identity providers.
 var (
 	ErrAccessChanged     = errors.New("user, policy, group or provider was changed by another request")
 	ErrPolicyNotFound    = errors.New("policy not found")
@@ -80,7 +80,7 @@ var (
 	ErrRegistryHold     = errors.New("versions in buckets with object lock cannot be deleted after a registry restore, until an operator runs partctl registry release")
 )
 
-// Size limits of parts and objects. They are the limits of QingStor's multipart API.
+// Size limits of parts and objects. They match the limits of QingStor, one of the client APIs.
 const (
 	MinPartSize   = 4 << 20  // bytes; applies to every part of a completed upload except the last
 	MaxPartSize   = 5 << 30  // bytes; also applies to an object that is stored as one part
@@ -104,12 +104,13 @@ var (
 	ErrStubsLeft        = errors.New("some versions have not been copied yet")
 )
 
-// ErrNoSlot means that a migration found no free change number at which to insert a version among the other
-// versions of its key. The command has renumbered some of those versions instead, and must be repeated. The error
-// is unrelated to the slots of placement groups.
+// ErrNoSlot means that a migration could not yet insert an object version between two other versions of its key.
+// Versions are ordered by a number, and no number between the two was free. The command has renumbered some
+// versions to make space, and must be repeated. The error is unrelated to the slots of placement groups.
 var ErrNoSlot = errors.New("the older versions of the key are being renumbered")
 
-// Errors about buckets in replica mode.
+// Errors about replicas, which are read-only buckets that replication fills from a source bucket in another
+// cluster.
 var (
 	ErrReplicaBucket   = errors.New("the bucket is a replica, so only replication can write to it")
 	ErrNotReplica      = errors.New("the bucket is not a replica")
@@ -118,8 +119,8 @@ var (
 	ErrReplicated      = errors.New("the bucket has a replication rule")
 )
 
-// ErrHistoryDiverged means that a replica bucket refuses its source bucket, because the source has not shown that
-// it remembers everything that it has sent. The source may have been restored from an older backup.
+// ErrHistoryDiverged means that a replica refuses its source bucket, because the source may have lost changes that
+// it had already sent. This happens, for example, if the source was restored from an older backup.
 var ErrHistoryDiverged = errors.New("the source's history does not continue the one that the replica has seen")
 
 // Errors of point-in-time restores.
@@ -130,7 +131,8 @@ var (
 	ErrRestoreChanged = errors.New("the restore has advanced or ended")
 )
 
-// Errors about targets.
+// Errors about targets, which are the configured destinations of notifications and replication, and the sources of
+// migrations.
 var (
 	ErrTargetNotFound = errors.New("target not found")
 	ErrTargetExists   = errors.New("target exists")
@@ -142,7 +144,7 @@ type QuotaError struct {
 	OfUser  bool // the limit belongs to the bucket's owner, not to the bucket
 	Objects bool // the limit is on objects, not on bytes
 	Limit   int64
-	Records bool // the limit is on metadata records; see objects.Quota.RecordLimit
+	Records bool // the limit is on metadata records: versions, delete markers, open uploads or their parts
 }
 
 func (e *QuotaError) Error() string {

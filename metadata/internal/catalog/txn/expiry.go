@@ -8,10 +8,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Some rows exist only to recognize repeated commands: stored results, ended uploads and replaced parts.
-// Machine.PutFor writes such a row together with an entry in the expiry queue (RowExpiry). The key of the entry is
-// the registry time at which the row expires, followed by the row's key. Registry time is the monotonic clock that
-// log entries carry.
+// Some rows (key-value pairs in Pebble) exist only to recognize a command that appears in the log twice, such as
+// the stored result of a command. These rows are needed only for a limited time. Machine.PutFor writes such a row
+// together with an entry in the expiry queue (RowExpiry). The key of the entry is the registry time at which the
+// row expires, followed by the row's key. Registry time is the monotonic clock that log entries carry.
 
 // ExpiryBacklog reports whether expired rows remain that the last call of Expire did not delete.
 func (m *Machine) ExpiryBacklog() bool { return m.nextExpiry != 0 && m.nextExpiry <= m.Meta.Time }
@@ -21,7 +21,9 @@ func (m *Machine) Expire() error {
 	if m.nextExpiry > m.Meta.Time {
 		return nil
 	}
-	from := Be64([]byte{RowExpiry}, uint64(m.nextExpiry)) // skips the tombstones that earlier calls left
+	// start after the entries that earlier calls deleted, so that the scan need not step over their Pebble
+	// tombstones
+	from := Be64([]byte{RowExpiry}, uint64(m.nextExpiry))
 	var due [][]byte
 	m.nextExpiry = ^layout.RegistryTime(0)
 	err := ScanRange(m.Batch, from, []byte{RowExpiry + 1}, func(key, _ []byte) error {

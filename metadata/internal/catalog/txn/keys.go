@@ -13,24 +13,29 @@ import (
 // row. These bytes are part of the stored format and must not change.
 //
 // Each comment lists the rest of the key and then, after a colon, what the row holds. "Single row" means that the
-// key is only the kind. DESIGN.md has the full table under "Rows", and docs/reference/glossary.md defines the
-// terms.
+// key is only the kind. DESIGN.md has the full table under "Rows". The comments use these terms:
+//
+//   - Registry time is the state machine's monotonic clock.
+//   - A change number comes from an increasing counter in a bucket, and identifies one change. "Inverted" means
+//     that its bits are flipped, so that newer versions sort first.
+//   - A target is a configured external endpoint, such as a webhook or a remote bucket.
+//   - A consumer reads a bucket's change feed and delivers the changes to one target.
 const (
-	RowAttempt     = 'a' // attempt ID: marks an upload of a part that was committed and later replaced
+	RowAttempt     = 'a' // attempt ID: no value; the attempt's part was committed and later replaced
 	RowUsage       = 'B' // bucket name: the number of objects and bytes in the bucket
 	RowBucket      = 'b' // bucket name: the bucket
 	RowCount       = 'c' // upload ID: how many parts and bytes an open upload has
-	RowClass       = 'C' // storage class name: the placement groups that receive new parts
+	RowClass       = 'C' // storage class name: the erasure coding scheme for new parts
 	RowPurpose     = 'P' // placement group ID: the group's erasure coding scheme and fault tolerance
 	RowDriveState  = 'S' // drive ID: the drive state, once one was set
 	RowMoves       = 'M' // placement group ID: the former drives of its reassigned slots
 	RowDone        = 'd' // upload ID: how an upload ended
 	RowDomain      = 'D' // domain name: the bucket that the domain is bound to
 	RowEvent       = 'e' // event number: an event; without a number: the number of the last event
-	RowGarbage     = 'g' // registry time, sequence: chunks that are no longer referenced
+	RowGarbage     = 'g' // registry time, sequence number: an entry of the garbage queue
 	RowGroup       = 'G' // placement group ID: the group
 	RowRepair      = 'h' // single row: the operator's policy for healing
-	RowItem        = 'I' // kind, name: a named policy, a user group, an OIDC provider or a target
+	RowItem        = 'I' // item type, name: a named policy, a user group, an OIDC provider or a target
 	RowAccess      = 'k' // access key ID: the access key
 	RowListing     = 'l' // bucket, key, creation order: the ID of an open upload, for listings
 	RowMeta        = 'm' // single row: Meta
@@ -40,51 +45,54 @@ const (
 	RowPart        = 'p' // upload ID, part number: the part record
 	RowQuota       = 'Q' // user ID: the quota and usage of a user that has a quota
 	RowRequest     = 'r' // request ID: the stored result of a command
-	RowRest        = 'R' // upload ID: the key of the garbage entry for the parts that its object does not use
+	RowRest        = 'R' // upload ID: the key of the garbage entry for the parts that were left out when it was completed
 	RowStore       = 's' // drive ID: the drive
 	RowSetting     = 't' // bucket, setting name: a document such as the bucket policy
 	RowUpload      = 'u' // upload ID: an open upload
 	RowUser        = 'U' // user ID: the user
-	RowDesiredRole = 'w' // node ID: its desired Raft role; without a node: the version of the membership
+	RowDesiredRole = 'w' // node ID: whether it should be a Raft voter; without a node ID: a counter of membership changes
 	RowExpiry      = 'x' // registry time, key of another row: schedules the deletion of that row
 	RowServers     = 'z' // single row: the last applied Raft configuration
 
-	RowProvision = 'V' // kind, name: the provisioning revision of an item
+	RowProvision = 'V' // item type, name: the revision of the configuration document that last provisioned the item
 	RowRestore   = 'T' // bucket: its running or most recent point-in-time restore
 
-	RowHold      = 'H' // single row: after a registry restore, blocks deleting versions in buckets with object lock
+	// single row: set by a registry restore; while it exists, buckets with object lock allow no permanent deletes
+	RowHold      = 'H'
 	RowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
 	RowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
-	RowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent null or imported version
+	RowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent version whose ID does not contain it
 
 	RowMigration = 'J' // bucket: its running or most recent migration
-	RowStub      = 'L' // bucket, key, inverted change number: the last failure of a version that is not migrated yet
-	RowTrace     = 'W' // bucket, kind, key, version ID: what happened to a version during a migration
+	// bucket, key, inverted change number: marks a version that is not migrated yet, and holds its last copy error
+	RowStub  = 'L'
+	RowTrace = 'W' // bucket, trace type, key, version ID: what happened to a version during a migration
 
 	// Change feeds; see objects/feed.go.
-	RowFeed     = 'E' // bucket, feed ID: the feed's state; without a bucket: the highest change number of any ended feed
+	RowFeed     = 'E' // bucket, feed ID: the feed's state; without a bucket: the highest change number of any deleted feed
 	RowEntry    = 'f' // bucket, feed ID, change number: one change
 	RowConsumer = 'F' // bucket, feed ID, target: a consumer of the feed
 	RowRules    = 'K' // bucket, feed ID, target: the consumer's rules
 	RowRetry    = 'q' // bucket, feed ID, target, key: a key that the consumer must retry
 
-	RowReplica = '1' // bucket: what a replica bucket knows about its source
-	RowHistory = '2' // bucket, feed ID: the checkpoints that a source bucket has sent to its replicas
+	RowReplica = '1' // bucket: what a replica (a read-only copy of a remote bucket) knows about its source
+	RowHistory = '2' // bucket, feed ID: the points in its history that a source bucket has reported to its replicas
 
-	RowAudit = 'A' // single row: the last failed audit, or the clean audit that followed it
+	// single row: the last failed consistency check of the registry, or the successful one that followed it
+	RowAudit = 'A'
 
 	RowComparisons = 'Z' // bucket: the result of its last comparison with each target
 
-	// The index; see objects/indexrows.go.
-	RowReference = 'j' // upload ID, key of a RowGarbage, RowObject or RowVersion that references the upload
+	// The index, which lets background tasks find their work without a scan; see objects/indexrows.go.
+	RowReference = 'j' // upload ID, key of a RowGarbage, RowObject or RowVersion: records that this row references the upload
 	RowPending   = 'y' // placement group ID, slot, upload ID, part number: a part to heal or re-encode
-	RowTally     = 'Y' // objects.Shape: how many parts have it; without a shape: the length of the garbage queue
-	RowIndex     = 'X' // single row: how far the index is built
+	// layout properties (objects.Shape): counts the parts that have them; with no more key: counts garbage entries
+	RowTally = 'Y'
+	RowIndex = 'X' // single row: how far the index is built
 
-	// Values of Meta.Format. Formats 1 and 2 are no longer readable: format 1 had no RowCount, and format 2 had no
-	// appendable objects and no RowUsage. Formats 3 and 4 both belong to cluster version 1. A registry changes
-	// from 3 to 4 when it writes its first RowRest. Each later cluster version has exactly one format; see
-	// FormatOf.
+	// These are values of Meta.Format, the version of the stored format. Formats 1 and 2 are no longer readable.
+	// Formats 3 and 4 both belong to cluster version 1. A registry changes from 3 to 4 when it writes its first
+	// RowRest. Each later cluster version has exactly one format; see FormatOf.
 	OldestFormat = 3
 	RestFormat   = 4
 )
@@ -92,8 +100,8 @@ const (
 func RowKey(kind byte, id []byte) []byte    { return append([]byte{kind}, id...) }
 func RequestKey(id layout.RequestID) []byte { return RowKey(RowRequest, id[:]) }
 
-// RefusalKey returns the key that stores the refusal of a command that is identified by a new upload ID instead of
-// a request ID.
+// RefusalKey returns the key under which the error result of a failed command is stored, so that a duplicate of
+// the command fails too. It is for commands that have no request ID and are identified by a new upload ID.
 func RefusalKey(id layout.UploadID) []byte { return append(RowKey(RowRequest, id[:]), 'u') }
 
 // AttemptRefusalKey is like RefusalKey for a command that is identified by an attempt ID.
@@ -119,9 +127,10 @@ func Successor(prefix []byte) []byte {
 	return nil
 }
 
-// Meta holds the position and counters of the state machine. Every committed batch rewrites its row.
+// Meta holds the log position and the counters of the state machine. Its row is rewritten whenever log entries are
+// applied.
 type Meta struct {
-	Format          uint8  // the format of the rows; lower values are stored as OldestFormat
+	Format          uint8  // the version of the stored format; 0, as in a new registry, is written as OldestFormat
 	Index           uint64 // the index of the last applied log entry
 	Term            uint64 // the term of that entry
 	Time            layout.RegistryTime

@@ -12,6 +12,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// The registry's state is a set of rows, which are key-value pairs in Pebble. A node proposes a command again if
+// the outcome is unknown, so the log may contain duplicates of a command. Most commands carry a request ID, under
+// which the state machine stores the result that it returns for a duplicate.
+
 // AttemptLifetime is how long an attempt (one try to upload a part) may be committed after it began. Results of
 // commands are stored for the same time. It is measured in registry time, the monotonic clock that log entries
 // carry. Every node must use the same value, because the state machine's decisions depend on it.
@@ -19,7 +23,7 @@ const AttemptLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 const (
 	MaxParts         = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
-	expiriesPerBatch = 2*MaxBatchCommands + 64 // more expiring rows than one log entry can add
+	expiriesPerBatch = 2*MaxBatchCommands + 64 // the limit for one call of Expire; exceeds the number of expiring rows that one log entry can add
 )
 
 // Machine is the lowest layer of the state machine. It reads and writes rows, and stores the results of commands.
@@ -40,22 +44,23 @@ type Machine struct {
 	Meta  Meta
 	Now   time.Time // the proposer's wall clock in the command being applied; zero if it has none
 
-	Origin       Origin // the origin of the command being applied
-	ClockTrusted bool   // ClockedCommand.Trusted of the command being applied
+	Origin Origin // the client request that caused the command being applied
+	// whether the proposer of that command has the setting trust_clock, which lets Now alone end object locks
+	ClockTrusted bool
 
 	Index        indexer
-	Touched      [Tables]bool // the cached tables that were written since the last RaiseGenerations
-	FeedsTouched bool         // a change feed or a consumer was written since then
+	Touched      [Tables]bool // which groups of cached rows were written since RaiseGenerations last invalidated the caches
+	FeedsTouched bool         // whether a change feed or one of its consumers was written in the same period
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
-	absent     []byte              // a key that is known to have no row; see noteAbsent
+	absent     []byte              // a key that was just found to have no row, so that a following write need not look it up again
 	nextExpiry layout.RegistryTime // no row expires before this time
 }
 
-// OpenMachine returns a Machine that continues from the last log entry applied to db. The caller must set Index
-// before the first write.
+// OpenMachine returns a Machine that continues from the last log entry applied to db. Before the first write, the
+// caller must set the field Index, whose hooks keep derived rows up to date.
 func OpenMachine(db *pebble.DB) (*Machine, error) {
-	m := &Machine{DB: db, Touched: [Tables]bool{true, true}} // invalidates the caches, because db may be a newly installed snapshot
+	m := &Machine{DB: db, Touched: [Tables]bool{true, true}} // marks all cached queries as outdated, because db may be a newly installed Raft snapshot
 	_, err := GetRow(db, MetaKey(), m.Meta.Code)
 	return m, err
 }
@@ -82,15 +87,16 @@ func (m *Machine) Once(id layout.RequestID, decide func() (Result, error)) (Resu
 	return m.remember(RequestKey(id), true, decide)
 }
 
-// Firmly is like Once, but stores only a refusal, under the given key. It is for commands that can recognize their
-// own earlier success from other rows. The refusal must be stored because a delayed duplicate of the command must
-// not succeed after the client was told that the command failed.
+// Firmly is like Once, but stores the result only if it is a refusal, and under the given key. It is for commands
+// whose duplicates can recognize an earlier success from the rows that the success wrote. A refusal leaves no such
+// rows. It must be stored, because a delayed duplicate must not succeed after the client was told that the command
+// failed.
 func (m *Machine) Firmly(key []byte, decide func() (Result, error)) (Result, error) {
 	return m.remember(key, false, decide)
 }
 
-// remember returns the result stored under key. If there is none, it runs decide and stores the
-// result: a refusal always, a success only if successes is set.
+// remember returns the result stored under key. If there is none, it runs decide and returns that result. It
+// always stores a refusal, and stores a success only if successes is true.
 func (m *Machine) remember(key []byte, successes bool, decide func() (Result, error)) (Result, error) {
 	var r Result
 	if found, err := m.Get(key, r.Encode); found || err != nil {
@@ -137,7 +143,7 @@ func Digest16(code func(*codec.Coder)) (d [16]byte, err error) {
 	return [16]byte(sum[:16]), err
 }
 
-// Create writes a new row. If the key already has a row, it refuses with the error exists.
+// Create writes a new row. If the key already has a row, it refuses with the error given in the parameter exists.
 func (m *Machine) Create(key []byte, code func(*codec.Coder), exists error) (Result, error) {
 	if found, err := m.Has(key); err != nil {
 		return Result{}, fmt.Errorf("create: %w", err)
