@@ -231,8 +231,8 @@ func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn
 // change number. Also, no other version may have the change number of o. Violations indicate that the source has
 // lost changes, for example by restoring a backup.
 //
-// checkPosition also rejects o if old is locked. For ReplicaRecover, it further rejects o if it would replace or
-// hide a version with a later modification time.
+// checkPosition also rejects o if a retention protects old. For ReplicaRecover, it further rejects o if old has a
+// legal hold, or if o would replace or hide a version with a later modification time.
 func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	recovers := x.Op == ReplicaRecover
 	if old != nil {
