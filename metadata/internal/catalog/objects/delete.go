@@ -355,7 +355,8 @@ func nextDeletes(list []VersionDelete) (batch []VersionDeleteEntry, err error) {
 			break
 		}
 		next := VersionDeleteEntry{Key: d.Key, ID: d.ID, When: d.When}
-		// truncate it to one that can be encoded, so that a bad ID fails only this entry and not the whole command
+		// An ID that is too long cannot be encoded, and would fail the whole command. Truncate it, so that only
+		// this entry is affected.
 		if len(d.ID) > txn.MaxNameSize {
 			next.ID = d.ID[:txn.MaxNameSize]
 		}

@@ -114,7 +114,8 @@ type Retry struct {
 	Since time.Time // the time of that change
 	Error string    // the last failure; "" if the key was postponed because of a long transfer or a Rename
 
-	// if not 0, a client has deleted the key's data from before this change number; needs cluster version 8
+	// Deleted is a change number. If it is not 0, a client has deleted the data that the key had before that
+	// change. It needs cluster version 8.
 	Deleted uint64
 
 	Rename Rename // stored since cluster version 9

@@ -29,7 +29,8 @@ type Machine struct {
 	IndexState    IndexState // how far the index is built; an in-memory copy of the stored value
 	IndexStepRows int        // how many rows one step of building the index reads; only tests change it
 	Tallies       TallySet   // what the open batch adds to each counter of the index
-	// chunks of new parts that must be rebuilt because their slot moved; catalog.Machine.TakeChanges clears it
+	// Displaced lists chunks of new parts that must be rebuilt because their slot moved during the upload.
+	// catalog.Machine.TakeChanges clears the list.
 	Displaced []Displaced
 }
 

@@ -74,7 +74,8 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 		return o.Imported()
 	case t != nil:
 		return !t.ByClient
-	// clients may have renamed or appended to any object, so an old modification time does not prove the origin
+	// Between the end of a migration and its reopening, no traces are written. A client may have renamed or
+	// appended to the object then, so an old modification time does not prove that it came from the source.
 	case j.Reopening.Reopened:
 		return false
 	}

@@ -263,8 +263,8 @@ func (m *Machine) PartIsValid(p *Part) bool {
 	}
 	g := m.GroupOf(p.Layout)
 	if g.Ended && m.Meta.Version() >= txn.Version4 {
-		// the group accepts no new parts; the caller's call of ForgetMoved refuses the part with a more specific
-		// error
+		// The group no longer accepts parts. Let the part pass here, so that the caller refuses it with the more
+		// specific error ErrSlotsMoved.
 		return p.Layout.Validate() == nil
 	}
 	return g.Check(p.Layout) == nil

@@ -140,7 +140,8 @@ type BucketRights struct {
 func (r *Catalog) BucketRights(ctx context.Context, name string) (BucketRights, error) {
 	generation := r.db.Replica.Generations().Of(txn.BucketTable)
 	b, err := BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadRecent)
-	// ctx has pinned a different bucket with this name; this node's copy may just be stale, so read linearizably
+	// Pin fails if ctx has already pinned a different bucket with this name. This node's copy may just be stale,
+	// so try again with a linearizable read.
 	if err == nil && txn.Pin(ctx, b.identity(), generation) != nil {
 		if b, err = BucketRightsQuery.Run(ctx, r.db, &r.rights, name, txn.ReadCurrent); err == nil {
 			err = txn.Pin(ctx, b.identity(), generation)

@@ -56,7 +56,8 @@ type ObjectSync struct {
 
 	// These fields are set only in a replica bucket, and need cluster version 8.
 	Damaged bool // the data cannot be read, so the source must send it again
-	// when the source deleted a version that the replica keeps, or zero; lifecycle rules skip it while zero
+	// Retained is set if the source has deleted the version but the replica keeps it, and is the time at which the
+	// replica recorded that. The replica's lifecycle rules apply only to such versions.
 	Retained time.Time
 }
 

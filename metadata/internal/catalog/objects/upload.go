@@ -142,12 +142,14 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	if b.Indexing {
 		return txn.Refuse(txn.ErrBucketIndexing), nil
 	}
-	// refuse now, because a later abort cannot be refused and would add an entry to the bucket's change feed
+	// Opening an upload adds nothing to the bucket's change feed, but aborting it does, and an abort cannot be
+	// refused. So a bucket that accepts no writes must refuse the upload now.
 	if why := b.ReadOnly(); why != nil {
 		return txn.Refuse(why), nil
 	}
 	row := UploadRow{Upload: x.Upload}
-	// validated only now; the object gets this lock even if the retention has ended when the upload completes
+	// The object lock is validated only now. The object gets it even if its retention has ended by the time the
+	// upload is completed.
 	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK {
 		return r, nil
 	}

@@ -184,7 +184,8 @@ func (b *BucketState) Save() error {
 	}
 	net := b.Minus(b.saved.Usage).Charge()
 	b.saved = b.UsageRow
-	// ChargeOwner must run first: it may recompute the owner's total from the stored rows, and then adds net
+	// ChargeOwner must run before the Put. It may recompute the owner's total from the stored usage rows before it
+	// adds net, and would count the change twice if this bucket's row were already updated.
 	return errors.Join(b.M.ChargeOwner(b.Owner, net), b.M.Put(UsageKey(b.Name), b.UsageRow.Code))
 }
 
