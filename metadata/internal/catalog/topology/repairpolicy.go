@@ -19,7 +19,8 @@ type RepairPolicy struct {
 	Bandwidth uint64 // bytes per second on each node; 0 uses each node's own setting
 	Total     uint64 // bytes per second on all nodes together; 0 means no limit
 	AtOnce    uint64 // chunks rebuilt concurrently on all nodes together; 0 means no limit
-	// high priority: healing, moves and re-encoding do not slow down for client traffic; needs cluster version 6
+	// Hurries selects high priority: healing, moves and re-encoding do not slow down for client traffic. It needs
+	// cluster version 6.
 	Hurries bool
 }
 
