@@ -62,8 +62,9 @@ type BucketRestore struct {
 	Advanced layout.RegistryTime // when the last step was applied, on the registry's monotonic clock
 	Problem  string              // why the next step failed, if it did
 
-	// keys that were examined, given an old version, given a delete marker, or left alone because their old
-	// version is gone
+	// These count keys. Checked counts all keys that were examined. Restored keys got an old version back, and
+	// Deleted keys got a delete marker. Skipped keys were left unchanged because their old version no longer
+	// exists.
 	Checked, Restored, Deleted, Skipped int64
 }
 
@@ -212,7 +213,8 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil || !valid {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	// keeps Push from changing b.Stamp, which still equals r.Stamp because the bucket is closed to other writes
+	// Setting Stamped keeps b.Push from choosing a new modification time (b.Stamp) for the versions. b.Stamp still
+	// equals r.Stamp, because the bucket is closed to other writes.
 	b.Stamped = true
 	for i := range versions {
 		if err := r.push(m, b, &versions[i]); err != nil {

@@ -57,7 +57,8 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	switch {
 	case err != nil || b.Migrating || !none && !x.Reuse:
 		return txn.Refuse(txn.ErrBucketNotEmpty), err
-	// the bucket replicates to another, probably its future source, and the two must not replicate to each other
+	// The bucket is itself replicated to another bucket. That is probably its future source, and the two would
+	// then replicate to each other.
 	case !none && b.Replicated:
 		return txn.Refuse(txn.ErrReplicated), nil
 	case !none:

@@ -37,8 +37,8 @@ const (
 type ReplicaWrite struct {
 	Op     ReplicaOp
 	Source objects.FeedID
-	// the ID in the replica's checkpoint (see ReplicaState), which a source that has lost changes cannot supply;
-	// needs cluster version 8
+	// Link must equal the ID in the checkpoint that the replica last accepted from its source; see ReplicaState.
+	// This rejects a source that has lost changes. It needs cluster version 8.
 	Link layout.RequestID
 	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
 	Version objects.Object

@@ -31,7 +31,8 @@ type RestoreChange struct {
 	Key    string
 	Delete bool   // add a delete marker; the fields below are then zero
 	Seq    uint64 // the change number of the noncurrent version to copy
-	// the key that encrypts the version's data, itself encrypted; the caller may re-encrypt it before StepRestore
+	// DataKey is the key that encrypts the version's data, in its stored (encrypted) form. The caller may
+	// re-encrypt it before it passes the plan to StepRestore.
 	DataKey []byte
 
 	// Version and Upload describe the version to copy. They are not encoded in the command.

@@ -70,7 +70,8 @@ type Description struct {
 	Headers objects.Headers
 	Tags    objects.Tags
 	Lock    objects.Lock // the retention date may be in the past
-	// optional; a checksum of part checksums (Composite) is ignored, because the local parts may have other sizes
+	// Checksum is optional. It is ignored if it was computed from the checksums of parts (Composite), because the
+	// local parts may have other sizes than the source's.
 	Checksum objects.Checksum
 }
 
