@@ -17,7 +17,8 @@ import (
 type table int
 
 const (
-	// users, access keys, policies, user groups, identity providers, and targets of notifications or replication
+	// AccessTable holds users, access keys, policies, user groups and identity providers. It also holds targets,
+	// the configured external endpoints such as webhooks.
 	AccessTable table = iota
 	BucketTable       // buckets and their settings
 	Tables

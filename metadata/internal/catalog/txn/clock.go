@@ -19,8 +19,8 @@ type ClockedCommand struct {
 	Pinned  bool // refuse the command if one of Buckets was deleted and created again; needs cluster version 8
 	Buckets []BucketIdentity
 
-	// the proposer has the setting trust_clock, so a retention ends as soon as Now passes its date; needs cluster
-	// version 8
+	// Trusted is true if the proposer has the setting trust_clock. An Object Lock retention then ends as soon as
+	// Now passes its date, without also waiting for the monotonic clock. It needs cluster version 8.
 	Trusted bool
 }
 

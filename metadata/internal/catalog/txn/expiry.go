@@ -21,8 +21,8 @@ func (m *Machine) Expire() error {
 	if m.nextExpiry > m.Meta.Time {
 		return nil
 	}
-	// start after the entries that earlier calls deleted, so that the scan need not step over their Pebble
-	// tombstones
+	// Start after the entries that earlier calls deleted, so that the scan need not step over the tombstones that
+	// Pebble keeps for them.
 	from := Be64([]byte{RowExpiry}, uint64(m.nextExpiry))
 	var due [][]byte
 	m.nextExpiry = ^layout.RegistryTime(0)

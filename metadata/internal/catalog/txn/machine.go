@@ -45,7 +45,8 @@ type Machine struct {
 	Now   time.Time // the proposer's wall clock in the command being applied; zero if it has none
 
 	Origin Origin // the client request that caused the command being applied
-	// whether the proposer of that command has the setting trust_clock, which lets Now alone end object locks
+	// ClockTrusted is true if the proposer of the command being applied has the setting trust_clock. Now alone
+	// then decides whether an S3 Object Lock retention has ended.
 	ClockTrusted bool
 
 	Index        indexer
