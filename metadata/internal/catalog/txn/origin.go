@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// maxOriginField limits each string of an Origin, in bytes. It is small because the origin is written to the log
-// with every change.
+// maxOriginField limits each string of an Origin, in bytes. The limit is small because the origin is written to
+// the Raft log with every change.
 const maxOriginField = 128
 
 func (o *Origin) texts() [4]*string {
@@ -26,8 +26,9 @@ func (o *Origin) Code(c *codec.Coder) {
 
 type originKey struct{}
 
-// WithOrigin returns a context that attaches o to the commands proposed with it. Each string is truncated to 128
-// bytes. The origin does not identify a command, so a retry may have a different origin.
+// WithOrigin returns a context that attaches o to the commands that are proposed with that context. Each string is
+// truncated to 128 bytes. The registry ignores the origin when it detects duplicate commands, so a retry of a
+// command may have a different origin.
 func WithOrigin(ctx context.Context, o Origin) context.Context {
 	for _, text := range o.texts() {
 		*text = TruncateText(*text, maxOriginField)
@@ -57,7 +58,8 @@ const (
 	CauseRequest   Cause = iota // a client's request, other than a form upload
 	CauseForm                   // a browser form upload
 	CauseLifecycle              // a lifecycle rule
-	CauseCopy                   // a copy that rewrites the data, and is therefore committed as a put; since Version9
+	// a server-side copy that writes the data again, and so is committed like a PUT; since cluster version 9
+	CauseCopy
 )
 
 // Origin describes the request that caused a change, for event notifications. Unknown fields are empty.

@@ -13,21 +13,24 @@ import (
 )
 
 // While a request is running, its bucket can be deleted and created again by another owner. The request must not
-// act on the new bucket. It therefore pins each bucket that it is authorized for: it records the bucket's identity
-// in its context. Every command and query with that context refuses a different bucket of the same name. The
-// checks are in Client.Propose and Client.View, which no method bypasses.
+// act on the new bucket. The request therefore pins each bucket that it is authorized for, which means that it
+// records the bucket's identity in its context. Every command and query with that context then refuses a different
+// bucket of the same name. All commands and queries go through Client, so callers need no check of their own.
 //
-// A node's copy of the registry may lag, so a request can pin a bucket that was replaced just before the request
-// arrived. To keep such requests working, a pin also accepts a bucket that has the same owner and was created
-// before the request began. Safety does not depend on this comparison of clocks. A new bucket with the same owner
-// is equivalent to a change of the bucket's policy, and a long-running request is authorized again anyway.
+// A node's copy of the registry may lag. If a bucket was replaced just before a request arrived, the request may
+// therefore pin the old bucket, although the client means the new bucket. To keep such a request working, a pin
+// also accepts a bucket that has the same owner and was created before the request began.
+//
+// That rule compares the clocks of two nodes, so it may wrongly accept a bucket that was created during the
+// request. This is harmless because the owner is the same. For the request, it is as if the owner had changed the
+// policy of the old bucket, which can happen at any time.
 
-// maxPins limits how many buckets one request may pin. The request that needs the most is for an image with ten
-// watermarks, each of which may be in another bucket.
+// maxPins limits how many buckets one request may pin. The most that a request needs is for image processing,
+// which can overlay an image with ten watermarks from different buckets.
 const maxPins = 32
 
-// BucketIdentity distinguishes a bucket from all earlier and later buckets with the same name. The value of a
-// bucket's row begins with the same encoding.
+// BucketIdentity distinguishes a bucket from all earlier and later buckets with the same name. The record of a
+// bucket in the registry's database begins with an encoded BucketIdentity.
 type BucketIdentity struct {
 	Name, Owner string
 	Created     time.Time
@@ -40,13 +43,13 @@ func (id *BucketIdentity) Code(c *codec.Coder) {
 }
 
 // accepts reports whether the pin id accepts b, a bucket with the same name. In a pin, Created is the latest
-// acceptable creation time.
+// acceptable creation time: the later of the pinned bucket's creation and the start of the request.
 func (id *BucketIdentity) accepts(b *BucketIdentity) bool {
 	return b.Owner == id.Owner && b.Created.UnixMicro() <= id.Created.UnixMicro()
 }
 
 // replaced reports whether the pinned name now belongs to a bucket that the pin does not accept. It returns false
-// if no bucket has the name, because the command or query reports that itself.
+// if no bucket has the name, because the command or query then reports the missing bucket itself.
 func (id *BucketIdentity) replaced(rows pebble.Reader) (bool, error) {
 	var stored BucketIdentity
 	found, err := GetRow(rows, BucketKey(id.Name), func(c *codec.Coder) {
@@ -63,21 +66,25 @@ type Pins struct {
 	mu      sync.Mutex
 	Buckets []BucketIdentity // append-only, so a copy of the slice can be read without mu
 
-	// generation is the generation of BucketTable (see Generations) from before any of the pinned buckets was
-	// read. While the table still has that generation, no bucket has changed.
+	// generation is the value that a change counter had before any of the pinned buckets was read. The counter
+	// (BucketTable in Generations) increases whenever a bucket or a bucket setting changes. As long as it has this
+	// value, no pinned bucket can have been replaced.
 	generation uint64
 }
 
 type PinsKey struct{}
 
-// PinBuckets returns a context for a request that began at the given time. When Catalog.BucketRights or
-// Catalog.CreateBucket is called with that context, it pins the bucket, unless its name is already pinned. Later
-// commands and queries with the context return ErrBucketReplaced if the name then belongs to another bucket.
+// PinBuckets returns a context in which a request can pin buckets. began is the time at which the request arrived;
+// a pin also accepts a bucket of the same owner that was created before then.
+//
+// A bucket is pinned when it is first looked up for authorization (Catalog.BucketRights) or created
+// (Catalog.CreateBucket) with the context. Later commands and queries with the context return ErrBucketReplaced if
+// the name then belongs to another bucket.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return context.WithValue(ctx, PinsKey{}, &Pins{began: began})
 }
 
-// pinsOf returns the buckets that are pinned so far, and their generation.
+// pinsOf returns the buckets that are pinned in ctx so far, and Pins.generation.
 func pinsOf(ctx context.Context) ([]BucketIdentity, uint64) {
 	p, _ := ctx.Value(PinsKey{}).(*Pins)
 	if p == nil {
@@ -88,9 +95,9 @@ func pinsOf(ctx context.Context) ([]BucketIdentity, uint64) {
 	return p.Buckets, p.generation
 }
 
-// Pin pins a bucket in ctx. The argument generation is the generation of BucketTable from before the bucket was
-// read. If the name is already pinned, Pin only checks that the existing pin accepts the bucket. It does nothing
-// if ctx does not come from PinBuckets.
+// Pin pins a bucket in ctx. generation is the value of the change counter (see Pins.generation) from before the
+// bucket was read. If the name is already pinned, Pin only checks that the existing pin accepts the bucket. Pin
+// does nothing if ctx does not come from PinBuckets.
 func Pin(ctx context.Context, id BucketIdentity, generation uint64) error {
 	p, _ := ctx.Value(PinsKey{}).(*Pins)
 	if p == nil {
@@ -114,7 +121,8 @@ func Pin(ctx context.Context, id BucketIdentity, generation uint64) error {
 }
 
 // SuspectPins returns the pinned buckets that the caller must check with AnyReplaced. It returns nil if no bucket
-// has changed since they were pinned. Call it after reading the rows, or after taking their snapshot.
+// has changed since the buckets were pinned. Call it after reading the database or taking a snapshot of it. An
+// earlier call could miss a change that the read then sees.
 func (r *Client) SuspectPins(ctx context.Context) []BucketIdentity {
 	buckets, generation := pinsOf(ctx)
 	if len(buckets) == 0 || r.Replica.Generations().unchanged(BucketTable, generation) {

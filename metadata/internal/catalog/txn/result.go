@@ -15,12 +15,12 @@ type Result struct {
 
 type resultCode uint8
 
-// The codes are sent between nodes and stored in rows, so they must not change.
+// The codes are sent between nodes and stored in the registry's database, so they must not change.
 const (
 	CodeOK      resultCode = 0
 	codeLocked  resultCode = 82  // its payload is a LockedError
 	codeQuota   resultCode = 87  // its payload is a QuotaError
-	CodeUnknown resultCode = 255 // this node does not know the outcome; the caller must propose again
+	CodeUnknown resultCode = 255 // this node does not know whether the command was applied; the caller must propose it again
 )
 
 // resultErrors maps result codes to errors, and errors to codes.
@@ -119,7 +119,7 @@ var resultErrors = []struct {
 // resultErrors.
 func Refuse(err error) Result {
 	for _, row := range resultErrors {
-		if row.err == err { //nolint:errorlint // identity of our own sentinels, not a chain
+		if row.err == err { //nolint:errorlint // err must be the sentinel error itself, not an error that wraps it
 			return Result{Code: row.code}
 		}
 	}

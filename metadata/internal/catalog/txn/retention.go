@@ -14,8 +14,8 @@ type LockMode uint8
 
 // The values are stored and must not change.
 const (
-	Governance LockMode = iota + 1 // a user with the bypass permission can end it early
-	Compliance                     // it cannot be ended early
+	Governance LockMode = iota + 1 // a user with the permission s3:BypassGovernanceRetention can end the period early
+	Compliance                     // no user can end the period early
 )
 
 // String returns the name that S3 uses, or "" for no retention.
@@ -29,7 +29,7 @@ func (m LockMode) String() string {
 	return ""
 }
 
-// Retention protects a version until a date. The zero value is no retention.
+// Retention protects an object version from deletion until a date. The zero value means no retention.
 type Retention struct {
 	Mode  LockMode
 	Until time.Time
@@ -52,15 +52,16 @@ func (r *Retention) Code(c *codec.Coder) {
 	}
 }
 
-// LockedError is an ErrObjectLocked that says what protects the version. Its text is meant for clients.
+// LockedError is an ErrObjectLocked that says what protects the object version. Its text is meant for clients.
 type LockedError struct {
-	Hold      bool // a legal hold is on
+	Hold      bool // the version has a legal hold, which protects it until the hold is removed
 	Retention      // zero if only the legal hold blocks the operation
-	// Left is how long the retention still lasts, at most 292 years. It exceeds the time to Until
-	// if the cluster was down or its clocks moved forward since the retention was set.
+	// Left is how long the retention still lasts, up to the maximum Duration of 292 years. Left can exceed the
+	// time that remains before Until. The registry measures a retention in the time for which the cluster has been
+	// running, so neither downtime nor setting the clocks forward brings the end closer.
 	Left time.Duration
-	// Ends is when a compliance retention ends if the cluster keeps running. It is set, from
-	// Version8 on, only if that is noticeably later than Until.
+	// Ends is the time at which a retention in compliance mode ends if the cluster keeps running. It is zero
+	// unless that time is noticeably later than Until. It is always zero before cluster version 8.
 	Ends time.Time
 }
 

@@ -9,6 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file has helpers for reading rows, which are the key-value pairs in the registry's Pebble database. The
+// first byte of a key gives the kind of row, such as bucket or object.
+
 // GetRow reads the row with the given key, decodes it with code, and reports whether it exists. If code is nil,
 // the row is not decoded.
 func GetRow(r pebble.Reader, key []byte, code func(*codec.Coder)) (bool, error) {
@@ -29,11 +32,12 @@ func GetRow(r pebble.Reader, key []byte, code func(*codec.Coder)) (bool, error) 
 	return true, nil
 }
 
-// ErrStop is returned by a visitor to end a scan early. The scan succeeds.
+// ErrStop can be returned by the visit function of Scan or ScanRange to end the scan early. The scan then does not
+// return ErrStop as an error.
 var ErrStop = errors.New("stop")
 
-// Scan visits every row with the prefix in order. The slices are only valid
-// during the visit.
+// Scan calls visit for every row whose key starts with prefix, in key order. key and value are valid only until
+// visit returns.
 func Scan(r pebble.Reader, prefix []byte, visit func(key, value []byte) error) error {
 	return ScanRange(r, prefix, Successor(prefix), visit)
 }
@@ -54,7 +58,7 @@ func ScanRange(r pebble.Reader, lower, upper []byte, visit func(key, value []byt
 	return it.Close()
 }
 
-// Each decodes and visits every row of a kind in order.
+// Each decodes every row of the given kind with code, and passes the results to visit in key order.
 func Each[T any](r pebble.Reader, kind byte, code func(*T, *codec.Coder), visit func(T)) error {
 	return Scan(r, []byte{kind}, func(_, value []byte) error {
 		var row T

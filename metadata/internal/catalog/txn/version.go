@@ -9,37 +9,39 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Version is a cluster version. It determines which commands, fields, rows, files and messages the nodes may
-// write. The cluster has one version, which is stored in the registry.
+// Version is a cluster version. It determines which commands, fields, database rows, files and messages the nodes
+// may write. The cluster has one version, which is stored in the registry.
 //
 // Nothing that belongs to a newer version may be written to the log or to disk, or be sent to another node,
 // because some member may run a binary that cannot read it. The leader raises the version once every member
 // supports the next one. The version never decreases.
 type Version uint8
 
-// The cluster versions, each with an example of what it added. docs/design/formats.md lists their formats, and the
-// commit that froze each version. Nothing may be added to a frozen version.
+// These are the cluster versions, each with an example of what it added. docs/design/formats.md lists the formats
+// of each version. It also names the Git commit at which the version was frozen, after which no format may be
+// added to that version.
 const (
-	Version1 Version = 1 // everything that no later version added
+	Version1 Version = 1 // the original formats
 	Version2 Version = 2 // the RaiseVersion command
 	Version3 Version = 3 // the AddGroups command
 	Version4 Version = 4 // the CloseClass command
 	Version5 Version = 5 // the field AccessKey.Configured
-	Version6 Version = 6 // the priority of the repair policy (RepairHurry)
+	Version6 Version = 6 // the priority setting for drains and re-encoding (RepairHurry)
 	Version7 Version = 7 // versioning, object lock and quotas
-	Version8 Version = 8 // checkpoints of replica buckets
-	Version9 Version = 9 // a slot that is reassigned repeatedly remembers its first drive
+	Version8 Version = 8 // the checkpoints with which a replica bucket tracks the history of its source
+	Version9 Version = 9 // a slot that is reassigned repeatedly keeps a record of the drive that first held it
 
 	// Known is the newest version that this binary supports.
 	Known = Version9
 
-	// Never is higher than any real version. A command kind that was not assigned a version requires Never, so it
-	// cannot be proposed.
+	// Never is higher than any real version. If a kind of command has not been assigned a version by mistake, it
+	// requires Never, and so cannot be proposed.
 	Never Version = 255
 )
 
-// Needs records that the value being encoded or decoded requires cluster version v. Call it for a new field or
-// value in an existing kind of command. The command is then refused until the cluster has reached v.
+// Needs records that the value that c is encoding or decoding requires cluster version v. Call it when a later
+// version adds a field or a value to an existing kind of command. A command that uses the addition is then refused
+// until the cluster has reached v.
 func Needs(c *codec.Coder, v Version) { c.Needs = max(c.Needs, uint8(v)) }
 
 // NeedsForPolicy requires Version8 for a policy document that uses the condition key aws:groups, which older
@@ -59,11 +61,12 @@ var (
 	ErrNewer = errors.New("the registry needs a newer release")
 )
 
-// FormatOf returns the row format (Meta.Format) of a cluster version. Version1 has two formats, and FormatOf
-// returns the later one.
+// FormatOf returns the number of the database format that belongs to a cluster version. The registry stores this
+// number, in Meta.Format, instead of the version. Version1 has two formats, of which FormatOf returns the later,
+// RestFormat. Each later version adds 1.
 func FormatOf(v Version) uint8 { return uint8(v) + RestFormat - 1 }
 
-// Version returns the cluster version, which is derived from the row format.
+// Version returns the cluster version, which is derived from m.Format; see FormatOf.
 func (m *Meta) Version() Version { return Version(max(m.Format, RestFormat) - RestFormat + 1) }
 
 // Require returns ErrNotYet if the current cluster version, now, is lower than v.
@@ -74,8 +77,8 @@ func Require(now, v Version) error {
 	return nil
 }
 
-// NewerError wraps err in ErrNewer if err reports data that cannot be decoded although it is not damaged. It
-// returns other errors unchanged.
+// NewerError wraps err in ErrNewer if err reports data that cannot be decoded although it is not damaged. Such
+// data is assumed to come from a newer binary. NewerError returns other errors unchanged.
 func NewerError(err error) error {
 	if !errors.Is(err, codec.ErrMalformed) || errors.Is(err, disk.ErrDamaged) || errors.Is(err, ErrNewer) {
 		return err

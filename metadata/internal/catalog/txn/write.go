@@ -7,8 +7,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// The state machine keeps an index that is derived from the primary rows (see PrimaryKinds). All writes of primary
-// rows go through this file, which updates the index with each of them. A test in internal/lint enforces that.
+// The state machine stores its state as rows, which are key-value pairs in a Pebble database. The first byte of a
+// key gives the kind of row. Changes are collected in a Pebble batch, Machine.Batch, until they are committed.
+//
+// The rows of objects, versions, parts and garbage entries are called primary rows (see PrimaryKinds), because a
+// secondary index is derived from them. All writes of primary rows go through this file, which updates the index
+// with each write. A test in internal/lint enforces that.
 
 // An indexer maintains the index. It is called before each change of a primary row.
 type indexer interface {
@@ -16,7 +20,7 @@ type indexer interface {
 	BeforeDelete(key []byte) error
 }
 
-// Put encodes a value with code, and writes it to the open batch.
+// Put encodes a value with code, and writes it to m.Batch under key.
 func (m *Machine) Put(key []byte, code func(*codec.Coder)) error {
 	c := &m.encoder
 	*c = codec.Coder{Buf: c.Buf[:0]}
@@ -63,13 +67,14 @@ func (m *Machine) DeleteSpan(from, to []byte) error {
 	return m.Batch.DeleteRange(from, to, nil)
 }
 
-// noteAbsent remembers that a read has just found no row with the given key. Most commands read a key before they
-// create its row. The indexer also needs the row's old value, and can then skip its own read.
+// noteAbsent remembers that a read has just found no row with the given key. This saves a second read: most
+// commands look up a key before they create its row, and the indexer would then look up the same key for its old
+// value. Only the most recent key is remembered.
 func (m *Machine) noteAbsent(key []byte) {
 	if Indexed(key) {
 		m.absent = append(m.absent[:0], key...)
 	}
 }
 
-// KnownAbsent reports whether key is known to have no row, taking the open batch into account.
+// KnownAbsent reports whether key is the key that noteAbsent last recorded, and has not been written since.
 func (m *Machine) KnownAbsent(key []byte) bool { return bytes.Equal(key, m.absent) }
