@@ -14,9 +14,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Audit computes the SHA-256 digest of all rows in a snapshot of the registry, and checks that the rows are
-// consistent with each other. It needs a second scan only to identify inconsistent rows. After every 256 KiB of
-// rows it calls pace with the time that they took, so that the caller can throttle the scan.
+// Audit computes the SHA-256 digest of all rows (key-value pairs) in a snapshot of the registry, and checks that
+// the rows are consistent with each other. One scan does both. If that scan finds an inconsistency, Audit may scan
+// the rows again to identify the bad ones.
+//
+// After every 256 KiB of rows, Audit calls pace with the time that it spent on those rows. pace can sleep to
+// throttle the scan, or return an error to abort it.
 func Audit(rows pebble.Reader, pace func(took time.Duration) error) (digest [32]byte, result maintenance.AuditResult, err error) {
 	const stretch = 256 << 10 // bytes of rows between calls of pace
 	at, err := txn.ReadPosition(rows)

@@ -41,7 +41,7 @@ const (
 	BackupHeaderSize = 41
 	frameHeader      = 8
 	FrameTarget      = 256 << 10
-	frameMax         = FrameTarget + txn.MaxCommandSize + 64<<10 // the last row of a frame may extend past FrameTarget
+	frameMax         = FrameTarget + txn.MaxCommandSize + 64<<10 // a frame ends after the row that reaches FrameTarget, so it can be larger by one row
 )
 
 // BackupInfo holds the fields of a backup's header.
@@ -70,7 +70,7 @@ func (info BackupInfo) header() []byte {
 	return binary.LittleEndian.AppendUint32(header, crc32.Checksum(header, codec.Castagnoli))
 }
 
-// writeBackupRows writes a backup of the rows that scan passes to add. They must be in key order.
+// writeBackupRows writes a backup of the rows that scan passes to add. scan must pass the rows in key order.
 func writeBackupRows(w io.Writer, info BackupInfo, scan func(add rowVisitor) error) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	if _, err := out.Write(info.header()); err != nil {
@@ -129,8 +129,8 @@ func ReadBackupHeader(r io.Reader) (info BackupInfo, err error) {
 	return info, nil
 }
 
-// CheckBackup verifies the checksums of a backup. It is faster than VerifyBackup, because it does not compare rows
-// with each other.
+// CheckBackup verifies the checksums and the framing of a backup. Unlike VerifyBackup, it does not decode the rows
+// or check that they are consistent with each other, so it is faster.
 func CheckBackup(r io.Reader) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A delta is an incremental backup of the registry. It holds the rows in which a backup differs from an earlier
-// backup, called the base. A delta consists of:
+// A delta is an incremental backup of the registry. It holds the rows (key-value pairs) in which a backup differs
+// from an earlier backup, called the base. A delta consists of:
 //
 //   - the magic "PSBD"
 //   - the header of the base

@@ -13,20 +13,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// BackupVisitor holds the callbacks to which ScanBackup passes the contents of a registry backup. Each may be nil.
+// BackupVisitor holds the callbacks to which ScanBackup passes the contents of a registry backup. Each callback
+// may be nil.
 type BackupVisitor struct {
-	// Part is called for each part that has chunks and belongs to an object version or an open upload. g is the
-	// placement group that contains the part, after any group splits.
+	// Part is called for each part that has chunks and belongs to an object version or an open upload. l says
+	// where the part's chunks are. g is the part's placement group. If the group in l has been split since the
+	// part was written, g is the new group that has the part now.
 	Part func(upload layout.UploadID, l layout.Layout, g layout.Group) error
 	// Version is called for each object version, current or not, that is not a delete marker.
 	Version func(o objects.Object) error
-	// Secret is called for each value that is encrypted with one of the cluster's key-encryption keys: the data
-	// keys of objects and uploads, the secrets of access keys, and the credentials of targets.
+	// Secret is called for each value that is encrypted with one of the cluster's key-encryption keys. These
+	// values are the data keys of objects and uploads, the secrets of access keys, and the credentials for
+	// targets, which are external servers for notifications, replication or migration.
 	Secret func(encrypted []byte)
 }
 
-// ScanBackup reads a whole backup and passes its contents to v. It verifies the checksums, but unlike VerifyBackup
-// it does not compare rows with each other.
+// ScanBackup reads a whole backup and passes its contents to v. It verifies the checksums. Unlike VerifyBackup, it
+// does not check that the backup's rows (key-value pairs) are consistent with each other.
 func ScanBackup(r io.Reader, v BackupVisitor) error {
 	if _, err := ReadBackupHeader(r); err != nil {
 		return err
@@ -35,8 +38,12 @@ func ScanBackup(r io.Reader, v BackupVisitor) error {
 	return ReadBackupRows(r, s.row)
 }
 
-// backupScan is the state of ScanBackup. It relies on the key order of the rows: placement groups and garbage
-// entries, which list deleted parts, come before the parts.
+// backupScan is the state of ScanBackup. To handle a part, it must know the placement groups, and the entries of
+// the garbage queue, which say which parts have been deleted. It relies on the key order of a backup, in which
+// both come before the parts.
+//
+// discarded holds the uploads whose parts are all deleted. partlyKept holds the garbage entry of each completed
+// upload whose object uses only some of the parts.
 type backupScan struct {
 	visitor    BackupVisitor
 	groups     []layout.Group
@@ -114,7 +121,7 @@ func (s *backupScan) garbage(value []byte) error {
 		return err
 	}
 	switch g.Extent() {
-	case objects.GarbagePart: // a replaced part has no part row that would need to be skipped
+	case objects.GarbagePart: // the entry is for a single replaced part, whose own row is already gone
 	case objects.GarbageRest:
 		s.partlyKept[g.Upload] = &g
 	default:

@@ -7,15 +7,15 @@ import (
 )
 
 // Pending lists the background work in a registry backup that would need an operator's attention after a restore.
-// This work either does not resume automatically, or depends on another object store. The lists of buckets are
+// Such work either does not resume automatically, or depends on another object store. The lists of buckets are
 // sorted.
 type Pending struct {
-	Notifications, Replications []string          // buckets with notifications and with replication; a restore pauses both
-	PausedMigrations            map[string]string // maps each bucket with a paused migration to the target that it copies from
+	Notifications, Replications []string          // the buckets that have notifications, and those that are replicated; a restore pauses both
+	PausedMigrations            map[string]string // maps each bucket whose migration is paused to the name of the store that it copies from
 	HealingPaused, SchemePaused bool
 
-	// Unmigrated lists the buckets that have object versions whose data has not been copied from the source of a
-	// migration yet.
+	// Unmigrated lists the buckets that are being migrated from another object store, and that still need data
+	// from that store.
 	Unmigrated []string
 }
 

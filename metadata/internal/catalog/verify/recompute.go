@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// correction is the correct content of a derived row. A derived row is a counter or lookup row that can be
-// recomputed from the other rows of the registry.
+// correction is the correct content of a derived row. A row is a key-value pair of the registry. A derived row is
+// a row that can be recomputed from other rows, such as a counter or an entry for looking up a version by its ID.
 type correction struct {
 	key  []byte
 	code func(*codec.Coder) // encodes the row's value; nil if the row must be deleted
@@ -30,7 +30,8 @@ func (c correction) apply(db *pebble.DB) error {
 	return db.Set(c.key, value, pebble.NoSync)
 }
 
-// derivedProblem reports a wrong or missing derived row, and records its correction.
+// derivedProblem records that the consistency check has found a wrong or missing derived row. fix is the
+// correction for that row.
 func (k *rowCheck) derivedProblem(fix correction, format string, args ...any) {
 	k.corrections = append(k.corrections, fix)
 	if len(k.DerivedProblems) < maxProblems {
@@ -38,15 +39,16 @@ func (k *rowCheck) derivedProblem(fix correction, format string, args ...any) {
 	}
 }
 
-// unsafeDerivedProblem is like derivedProblem, but also records that the rows do not reliably show which chunks
-// are in use, so no chunks may be deleted.
+// unsafeDerivedProblem is like derivedProblem, for a row on which garbage collection relies. It also sets
+// k.unsafe, which means that no chunks may be deleted, because chunks that are in use could appear to be unused.
 func (k *rowCheck) unsafeDerivedProblem(fix correction, format string, args ...any) {
 	k.unsafe = true
 	k.derivedProblem(fix, format, args...)
 }
 
-// Recompute corrects the derived rows in db, and then checks all rows again. No registry may have db open. If the
-// check finds a problem that has no correction, Recompute returns an error that wraps disk.ErrDamaged.
+// Recompute checks all rows in db, corrects the derived rows that are wrong, and then checks all rows again. db
+// must not be in use by a running registry. If the check finds a problem that has no correction, Recompute returns
+// an error that wraps disk.ErrDamaged.
 func Recompute(db *pebble.DB) error {
 	at, err := txn.ReadPosition(db)
 	if err != nil {

@@ -13,13 +13,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// CorrectCount is the command that fixes the reference count of an upload. Copies of an object share the parts of
-// one upload, and the count says how many object versions do. When it reaches zero, the upload enters the garbage
-// queue to be deleted. The command also undoes the effect that a wrong count had on that queue.
+// CorrectCount is the command that fixes the reference count of an upload. Parts are stored under the ID of the
+// upload that wrote them, and copies of an object share the parts of the original's upload. The reference count is
+// the number of object versions that share them. When the count reaches zero, the upload enters the garbage queue
+// to be deleted. If a wrong count has put the upload into that queue or kept it out, the command corrects that
+// too.
 //
-// Objects is the count that a scan of all objects found. The command is rejected unless the secondary index gives
-// the same count. An error in only one of the two therefore cannot delete data, and a count that a concurrent copy
-// or delete has made stale is not stored. A duplicate changes nothing.
+// The right count is determined twice. The proposer scans all objects, and puts its result in Objects. Apply
+// counts the references in the registry's secondary index, which lists what references each upload. Apply rejects
+// the command unless the two counts are equal. An error in only one of them therefore cannot delete data. The
+// comparison also rejects the command if an object was copied or deleted after the scan. Applying the command
+// twice has the same effect as applying it once.
 type CorrectCount struct {
 	Upload  layout.UploadID
 	Objects uint64 // current and noncurrent object versions that reference the upload
@@ -59,12 +63,12 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, m.DiscardUpload(x.Upload) // a count that was too high kept the upload out of the queue
 }
 
-// references returns how many object versions reference the upload according to the index. It also returns the
-// keys of the garbage entries that would delete the whole upload.
+// references returns how many object versions reference the upload according to the secondary index. It also
+// returns the keys of the entries in the garbage queue that would delete the whole upload.
 func (x *CorrectCount) references(m *objects.Machine) (count uint64, queued [][]byte, err error) {
 	err = txn.Scan(m.Batch, objects.ReferencesPrefix(x.Upload), func(key, _ []byte) error {
 		_, row, ok := objects.SplitReferenceKey(key)
-		if !ok || row[0] != txn.RowGarbage { // count a malformed index row too, because it may be an object's
+		if !ok || row[0] != txn.RowGarbage { // a malformed index entry counts too, because it may stand for an object
 			count++
 			return nil
 		}
@@ -78,9 +82,9 @@ func (x *CorrectCount) references(m *objects.Machine) (count uint64, queued [][]
 	return count, queued, err
 }
 
-// Recount scans all rows, and corrects the reference counts that do not match the objects. It returns how many it
-// corrected. It corrects nothing while the index is incomplete, and skips an upload that is copied or deleted
-// during the scan.
+// Recount scans the whole registry, and corrects the reference counts that do not match the objects. It returns
+// how many counts it corrected. It corrects nothing while the secondary index is still being built. It skips an
+// upload whose number of objects changes during the scan.
 func (r *Catalog) Recount(ctx context.Context) (corrected int, err error) {
 	wrong, err := txn.Query(ctx, r.db, func(rows pebble.Reader) ([]CorrectCount, error) { return FindMiscounts(ctx, rows) })
 	if err != nil {
@@ -96,8 +100,9 @@ func (r *Catalog) Recount(ctx context.Context) (corrected int, err error) {
 	return corrected, nil
 }
 
-// FindMiscounts returns corrections for wrong reference counts. It does not use the index. If very many are wrong,
-// it returns only some, because the memory of a Checker is limited.
+// FindMiscounts returns corrections for wrong reference counts. It counts the objects themselves, and does not use
+// the secondary index. If very many counts are wrong, it returns only some corrections, because the consistency
+// check (Checker) examines only a limited number of uploads individually.
 func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCount, err error) {
 	source := func(prefix []byte, visit func(key, value []byte) error) error {
 		return txn.Scan(rows, prefix, func(key, value []byte) error {
@@ -125,9 +130,10 @@ func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCoun
 	return wrong, nil
 }
 
-// mayLackObjects reports whether an object lacks parts, or a bucket's counters disagree with its objects. In that
-// case, unreferenced parts may belong to an object whose row was damaged or lost. They must not be deleted,
-// because a backup could restore that row.
+// mayLackObjects reports whether the record of some object may have been damaged or lost. The signs of that are an
+// object that has fewer parts than it should, and a bucket whose object counters differ from the objects found.
+// Parts that no object references may then belong to the damaged or lost object. They must not be deleted, because
+// the object could still be restored from a backup.
 func (k *rowCheck) mayLackObjects() bool {
 	for _, u := range k.uploads.tracked {
 		if u.object != nil && u.object.Parts > u.parts {

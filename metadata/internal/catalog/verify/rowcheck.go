@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// RowCounts holds the number of registry rows of each kind.
+// RowCounts holds the number of rows of each kind in the registry. A row is a key-value pair in its database.
 type RowCounts struct {
 	Buckets  int `json:"buckets"`
 	Settings int `json:"settings"` // bucket settings and custom domains
@@ -30,12 +30,12 @@ type RowCounts struct {
 	Parts    int `json:"parts"`                  // parts of open uploads and of objects
 	Objects  int `json:"objects"`
 	Versions int `json:"versions,omitempty"`     // noncurrent versions and delete markers
-	Feed     int `json:"feed_entries,omitempty"` // entries of change feeds, and keys that wait for a retry
+	Feed     int `json:"feed_entries,omitempty"` // entries of change feeds, and object keys whose replication waits for a retry
 	Garbage  int `json:"garbage"`                // entries in the queue of data to be deleted
 	Members  int `json:"members"`                // registered nodes
 	Stores   int `json:"stores"`                 // registered drives
 	Groups   int `json:"groups"`                 // placement groups
-	Memory   int `json:"memory"`                 // temporary rows that detect duplicate commands
+	Memory   int `json:"memory"`                 // temporary rows that remember past commands, so that duplicates are detected
 	Internal int `json:"internal"`               // all other rows, such as indexes and counters
 }
 
@@ -82,14 +82,19 @@ const maxProblems = 100
 // rowCheck is one pass of the registry's consistency check. It reads all rows in key order and reports those that
 // contradict each other. The first byte of a key gives the kind of row; ../txn/DESIGN.md lists the kinds.
 //
-// The check keeps nothing in memory for each object, version or part. It compares those rows through the hash sums
-// of a Ledger, or uses Cursors to reread a kind of row that sorts earlier. See "The row check" in DESIGN.md.
+// Objects, versions and parts are too numerous to keep in memory, so the check compares their rows in two other
+// ways. A Ledger compares two sets of rows through sums of their hashes. Cursors reread an earlier kind of row
+// side by side with the kind that is being checked. See "The row check" in DESIGN.md.
+//
+// The findings are in three lists. IndexProblems are in the secondary index, which can be rebuilt. DerivedProblems
+// are in other rows that can be recomputed, such as counters, and corrections holds their right values. Problems
+// has all other findings.
 type rowCheck struct {
 	Counts        RowCounts
 	servers       []byte // Raft's encoded configuration
 	Problems      []string
 	IndexProblems []string
-	unsafe        bool // the rows do not reliably show which chunks are in use
+	unsafe        bool // a problem could make chunks that are in use appear unused
 
 	DerivedProblems []string
 	corrections     []correction
@@ -116,7 +121,7 @@ type rowCheck struct {
 	replicas  []string
 	histories []objects.FeedRef
 	restores  []transfer.BucketRestore // point-in-time restores whose bucket has not been read yet
-	compared  []string                 // buckets with stored comparison results
+	compared  []string                 // the buckets that have stored results of "partctl bucket verify"
 
 	repair       topology.RepairPolicy
 	schemePaused bool
@@ -137,14 +142,15 @@ func (k *rowCheck) problem(format string, args ...any) {
 	}
 }
 
-// unsafeProblem is like problem, but also records that the rows do not reliably show which chunks are in use, so
-// no chunks may be deleted.
+// unsafeProblem is like problem, for a problem that could make chunks that are in use appear unused. It sets
+// k.unsafe, which means that no chunks may be deleted.
 func (k *rowCheck) unsafeProblem(format string, args ...any) {
 	k.unsafe = true
 	k.problem(format, args...)
 }
 
-// Row checks the next row. It returns an error only if the row cannot be decoded.
+// Row checks the next row. It records any inconsistency in k, and returns an error only if the row cannot be
+// decoded.
 func (k *rowCheck) Row(key, value []byte) error {
 	if len(key) == 0 {
 		return fmt.Errorf("%w: row without a key", codec.ErrMalformed)
@@ -243,7 +249,7 @@ var rowChecks = map[byte]func(k *rowCheck, key, value []byte) error{
 		return err
 	},
 	txn.RowDriveState: func(_ *rowCheck, _, value []byte) error { return codec.Decode(value, new(topology.Duty).Code) },
-	txn.RowServers:    func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // Raft defines this encoding
+	txn.RowServers:    func(k *rowCheck, _, value []byte) error { k.servers = bytes.Clone(value); return nil }, // not decoded, because the encoding belongs to the Raft library
 
 	txn.RowProvision: (*rowCheck).provisionRecord,
 
@@ -372,8 +378,8 @@ func (k *rowCheck) expiry(key, value []byte) error {
 	return k.nothing(key, value)
 }
 
-// finish runs the checks that need all rows to have been read. index is the Raft log index that the rows should be
-// at.
+// finish runs the checks that need all rows to have been read. index is the index of the last Raft log entry that
+// the rows are expected to include.
 func (k *rowCheck) finish(index uint64) {
 	if k.meta.Index != index {
 		k.problem("the rows are at log entry %d, but the backup header says %d", k.meta.Index, index)
@@ -426,11 +432,12 @@ func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 	})
 }
 
-// eventCheck holds the stored sequence number of the last event in the cluster's event log, and the numbers of the
-// first and last event that were found.
+// eventCheck holds what the check has found in the cluster's event log, whose events have sequence numbers. stored
+// is the value of the counter that should equal the number of the last event. first and last are the numbers of
+// the first and last event that were found.
 type eventCheck struct{ stored, first, last uint64 }
 
-// event checks a row of the event log: either an event, or the sequence number of the last one.
+// event checks a row of the event log. The row with an empty key is the counter, and all other rows are events.
 func (k *rowCheck) event(key, value []byte) error {
 	if len(key) == 0 {
 		return codec.Decode(value, func(c *codec.Coder) { c.Uint(&k.events.stored) })

@@ -12,14 +12,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
 // accessCheck is the state with which a rowCheck verifies references between users, access keys and items. An item
-// is a named policy, user group, OIDC provider or target. Rows arrive in key order: items first, then users, then
-// access keys.
+// is a named policy, a user group, an OIDC provider or a target. A target is an external server for notifications,
+// replication or migration. The rows of items come first, then those of users, and then those of access keys.
 type accessCheck struct {
 	items     map[string]bool // the row keys of all items
 	providers []*access.Provider
-	groups    []access.UserGroup // checked at the end, because groups sort before their policies
-	targets   []access.Target    // checked at the end, because targets sort before their users
+	groups    []access.UserGroup // checked after the last row, because a group comes before the policies that it references
+	targets   []access.Target    // checked after the last row, because a target comes before the users that may use it
 	roles     map[string]bool
 }
 
@@ -84,8 +88,9 @@ func (k *rowCheck) references(from string, kind access.ItemKind, names []string)
 	}
 }
 
-// provisionRecord checks the row that records which revision of a provisioning file was last applied to an item.
-// The row stays when its item is deleted, so the item need not exist.
+// provisionRecord checks a row that belongs to provisioning, which creates buckets, users and other resources from
+// a file. The row records which revision of that file was last applied to one resource. The row stays when the
+// resource is deleted, so the resource need not exist.
 func (k *rowCheck) provisionRecord(key, value []byte) error {
 	if len(key) < 2 {
 		return codec.ErrMalformed

@@ -11,16 +11,23 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A rowSource visits the registry rows whose keys start with prefix, in key order, until visit returns
-// txn.ErrStop. It must yield the same rows every time, and allow several scans to be in progress.
+// A rowSource visits the registry's rows (key-value pairs) whose keys start with prefix, in key order, until visit
+// returns txn.ErrStop. It must yield the same rows every time, and allow several scans to be in progress.
 type rowSource func(prefix []byte, visit func(key, value []byte) error) error
 
-// Cursors lets a rowCheck reread rows that it has already passed. The check reads all rows in key order, and the
-// first byte of a key is the kind of row. If two kinds are sorted by the same key, such as current and noncurrent
-// object versions, a cursor over the earlier kind can advance in step with the later kind, as in a merge join.
+// Cursors lets the registry's consistency check (rowCheck) reread rows that it has already passed. The check reads
+// all rows in key order. The first byte of a key is the kind of row, so all rows of one kind come before those of
+// the next kind.
+//
+// Some kinds must be compared with each other, and have the same order after the first byte. For example, current
+// and noncurrent object versions are both ordered by bucket and object key. While the check reads the later kind,
+// it advances a cursor over the earlier kind to the matching row, as in a merge join.
+//
+// A backup that arrives as a stream cannot be reread. For a stream, Remember saves what the cursors will need in
+// one list for each kind, called a tape, and the cursors read the tapes instead.
 type Cursors struct {
 	source rowSource      // nil if the rows come from a stream, which cannot be reread
-	Tapes  map[byte]*tape // for a stream: the keys and summaries that were saved, by kind of row
+	Tapes  map[byte]*tape // used only for a stream; keyed by the kind of row
 	stops  []func()
 	err    error // errors from reading the source or a tape
 }
@@ -28,13 +35,15 @@ type Cursors struct {
 // A cursor iterates over the rows of one kind.
 type cursor struct {
 	valid      bool
-	Key, value []byte // Key lacks the first byte
+	Key, value []byte // the current row; Key omits the byte that gives the kind
 	next       func() ([]byte, []byte, bool)
-	Summary    func() uint64 // returns the result of summarize for the current row
+	Summary    func() uint64 // returns the summary of the current row; see summarize
 }
 
-// summarize reduces a row to the one number that the checks of later rows need. For a reference count row, that is
-// the count. For a current object or delete marker, it is the result of summaryOf.
+// summarize reduces a row to its summary, a single number that holds all that the checks of later rows need from
+// it. If the row is the reference count of an upload, the summary is that count. If the row is the current version
+// of an object key, the summary combines the version's sequence number with a bit that says whether its version ID
+// is "null"; see summaryOf.
 func summarize(kind byte, value []byte) (summary uint64, err error) {
 	if kind == txn.RowRefCount {
 		err = codec.Decode(value, func(c *codec.Coder) { c.Uint(&summary) })
@@ -45,8 +54,8 @@ func summarize(kind byte, value []byte) (summary uint64, err error) {
 	return summaryOf(&o), err
 }
 
-// Remember saves the key and summary of a row if the rows come from a stream. The caller must call it for every
-// row that a cursor will need.
+// Remember saves the key and summary of a row on a tape. It does nothing unless the rows come from a stream. The
+// check must call it for every row that a cursor will need.
 func (c *Cursors) Remember(kind byte, key []byte, summary uint64) {
 	if c.source != nil {
 		return
@@ -82,7 +91,7 @@ func (c *Cursors) Open(kind byte) *cursor {
 			}))
 		}
 		at.Summary = func() uint64 {
-			summary, _ := summarize(kind, at.value) // the check already reported the row if it is malformed
+			summary, _ := summarize(kind, at.value) // the check has already reported a malformed row, when it first read it
 			return summary
 		}
 	}
@@ -104,7 +113,9 @@ func (c *Cursors) Close() error {
 	return c.err
 }
 
-// namingHint returns the suffix for a message about bad rows that the check could count but not identify.
+// namingHint returns the end of a message that gives a number of bad rows without saying which rows they are.
+// Identifying the rows takes a second pass, which is impossible for a stream and covers only a limited number of
+// rows.
 func (c *Cursors) namingHint() string {
 	if c.source == nil {
 		return "; save the backup to a file and run partctl registry verify to name them"

@@ -11,12 +11,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
 // feedCheck is the state with which a rowCheck verifies one change feed. A feed lists a bucket's undelivered
-// changes, and has one consumer for each notification or replication target. The rows arrive in this order: feeds,
-// consumers, the consumers' rules, feed entries, and the object keys that consumers will retry.
+// changes as entries. Each entry is keyed by its change number, which increases with every change of the bucket.
+// The feed has one consumer for each destination of notifications or replication. A consumer has a cursor into the
+// feed, rules that select the changes to deliver, and a list of object keys whose delivery it will retry.
+//
+// The rows arrive in this order: feeds, consumers, rules, entries, and retries.
 type feedCheck struct {
 	objects.FeedRow
-	next      objects.FeedOffset // the offset that the next entry must have
+	next      objects.FeedOffset // the number and total size of the entries that precede the next entry
 	consumers map[string]*consumerCheck
 }
 
@@ -26,8 +33,8 @@ type consumerCheck struct {
 	found    feeds.RetrySummary
 }
 
-// feed checks the row of a feed. The row with an empty key instead holds the highest change number of any feed
-// that has ended.
+// feed checks the row of a feed. One row of this kind, with an empty key, is not a feed. It holds the highest
+// change number that any removed feed had reached.
 func (k *rowCheck) feed(key, value []byte) error {
 	if len(key) == 0 {
 		return codec.Decode(value, objects.CodeSeq(new(uint64)))
@@ -62,8 +69,8 @@ func (k *rowCheck) consumer(key, value []byte) error {
 	return nil
 }
 
-// consumerOf returns the consumer that a rules or retry row belongs to. If there is none, it reports a problem and
-// returns nil.
+// consumerOf returns the consumer to which a row of rules or a retry belongs, given the row's key. If that
+// consumer does not exist, consumerOf reports a problem and returns nil.
 func (k *rowCheck) consumerOf(key []byte) (*consumerCheck, error) {
 	ref, rest, err := objects.SplitFeedKey(key)
 	target, _, _ := bytes.Cut(rest, []byte{0})
@@ -93,7 +100,8 @@ func (k *rowCheck) retry(key, value []byte) error {
 	return err
 }
 
-// entry checks a feed entry. Each entry stores how many entries and bytes precede it, which reveals gaps.
+// entry checks a feed entry. Each entry stores the number and total size of the entries before it, so a mismatch
+// shows that an entry is missing.
 func (k *rowCheck) entry(key, value []byte) error {
 	var e objects.EntryRow
 	ref, rest, err := objects.SplitFeedKey(key)
@@ -112,7 +120,7 @@ func (k *rowCheck) entry(key, value []byte) error {
 	return nil
 }
 
-// finishFeeds compares each feed with its entries, its consumers and its bucket.
+// finishFeeds runs after the last row. It compares each feed with its entries, its consumers and its bucket.
 func (k *rowCheck) finishFeeds() {
 	replicated := map[objects.FeedRef]bool{}
 	for ref, f := range k.feeds {

@@ -10,19 +10,27 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// indexCheck is the state with which a rowCheck compares the registry's secondary index with the primary rows
-// (objects, versions, parts and garbage entries) that it is derived from. The index can be rebuilt, so even a
-// malformed index row is only reported as a problem and does not abort the check.
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
+// indexCheck is the state with which a rowCheck verifies the registry's secondary index. The index is derived from
+// the primary rows, which are those of objects, versions, parts and entries in the garbage queue. The index can be
+// rebuilt, so even a malformed index row is only reported as a problem and does not abort the check.
 //
-// The index has four kinds of rows. Messages call them by the first byte of their keys:
+// The index has four kinds of rows. Messages and comments call them by the first byte of their keys:
 //
-//   - j: an object version or garbage entry that references an upload
-//   - y: a part that needs healing or re-encoding
-//   - Y: a counter of parts or garbage entries
-//   - X: the progress of building the index
+//   - j: points from an upload back to an object version or garbage entry that references the upload
+//   - y: marks a part that needs healing or re-encoding
+//   - Y: counts parts or garbage entries
+//   - X: records how far the index has been built
+//
+// The comparison uses a Ledger, which sums amounts by key and finds the keys whose sum is not zero. For each
+// primary row, the check adds amounts for the index rows that should exist. For each index row that does exist, it
+// subtracts an amount. A key with a nonzero sum is therefore a wrong index row.
 type indexCheck struct {
-	state objects.IndexState // the value of row X, which sorts before all primary rows
-	sums  *Ledger            // for each index key, the expected row minus the stored row
+	state objects.IndexState // the value of row X, which is read before all primary rows
+	sums  *Ledger            // the Ledger that is described above
 	key   []byte             // reusable buffer
 }
 
@@ -32,8 +40,8 @@ func (k *rowCheck) indexProblem(format string, args ...any) {
 	}
 }
 
-// amountOf returns the amount that a row j or y adds to the Ledger: a count of one and a hash of its value. sign
-// is 1 for an expected row and -1 for a stored row.
+// amountOf returns the amount that represents a row j or y in the Ledger: a count of one, and a hash of the row's
+// value. Both are multiplied by sign, which is 1 for a row that should exist and -1 for a row that does exist.
 func amountOf(value []byte, sign int64) objects.Tally {
 	if len(value) == 0 {
 		return objects.Tally{Count: sign}
@@ -41,7 +49,8 @@ func amountOf(value []byte, sign int64) objects.Tally {
 	return objects.Tally{Count: sign, Bytes: sign * int64(maphash.Bytes(ledgerSeed, value))}
 }
 
-// expectDerived adds to the Ledger the index rows that a primary row should have produced.
+// expectDerived adds to the Ledger the index rows that should exist for the given row. It adds nothing unless the
+// row is a primary row that the building of the index has already reached.
 func (k *rowCheck) expectDerived(key, value []byte) error {
 	if !k.index.state.Covers(key) {
 		return nil
@@ -60,13 +69,13 @@ func (k *rowCheck) purposeOf(id layout.GroupID) layout.Purpose {
 	switch {
 	case int64(id) >= int64(len(k.groups)):
 		return layout.Purpose{}
-	case k.groups[id].Scheme == layout.Scheme{}: // the group uses the cluster's initial scheme
+	case k.groups[id].Scheme == layout.Scheme{}: // a group without its own scheme uses the scheme with which the cluster was bootstrapped
 		return layout.Purpose{Scheme: k.meta.Scheme}
 	}
 	return k.groups[id].Purpose
 }
 
-// indexRow checks the row X.
+// indexRow decodes the row X into k.index.state.
 func (k *rowCheck) indexRow(key, value []byte) error {
 	var s objects.IndexState
 	if err := codec.Decode(value, s.Code); err != nil || len(key) != 0 {
@@ -77,14 +86,14 @@ func (k *rowCheck) indexRow(key, value []byte) error {
 	return nil
 }
 
-// derivedRow checks a row j or y.
+// derivedRow subtracts a stored row j or y from the Ledger. finishIndex reports any mismatch.
 func (k *rowCheck) derivedRow(kind byte, key, value []byte) error {
 	k.index.key = append(append(k.index.key[:0], kind), key...)
 	k.index.sums.Add(k.index.key, amountOf(value, -1))
 	return nil
 }
 
-// tallyRow checks a row Y.
+// tallyRow decodes a stored row Y, and subtracts its counters from the Ledger.
 func (k *rowCheck) tallyRow(key, value []byte) error {
 	var stored, amount objects.Tally
 	whole := txn.RowKey(txn.RowTally, key)

@@ -13,19 +13,23 @@ const (
 	ledgerBits    = 12
 	LedgerBuckets = 1 << ledgerBits
 
-	// FocusRows is the approximate number of rows that a second pass may keep in memory for each Ledger.
+	// FocusRows is the approximate number of keys that a Ledger may track individually in a second pass.
 	FocusRows = 200_000
 )
 
-// ledgerSeed differs in each process, so a client cannot choose keys whose errors cancel out.
+// ledgerSeed seeds the hashes. It is random in each process, so a client cannot choose object keys for which two
+// errors would cancel each other in a checksum.
 var ledgerSeed = maphash.MakeSeed()
 
-// A Ledger checks in constant memory that the amounts added for each key sum to zero, in any order. To compare two
-// sets of rows, the caller adds an amount for each row of one set and subtracts it for each row of the other.
+// A Ledger checks in constant memory that the amounts added for each key sum to zero. The order of the additions
+// does not matter. The registry's consistency check uses it to compare two sets of database rows: it adds an
+// amount for each row of one set, and subtracts the amount for each row of the other set. An amount is an
+// objects.Tally, which serves here only as four integers. A key is called wrong if its amounts do not sum to zero.
 //
-// The Ledger hashes each key to one of LedgerBuckets buckets, and keeps one checksum for each bucket. A first pass
-// can therefore tell that a bucket contains a wrong key, but not which key. A second pass can then focus on those
-// buckets, which means that it tracks each of their keys exactly; see FocusOn.
+// The Ledger hashes each key to one of LedgerBuckets hash buckets, and keeps one checksum for each bucket. A first
+// pass over the rows can therefore tell that a bucket contains a wrong key, but not which key. A second pass, with
+// a new Ledger, can then focus on those buckets, which means that it keeps a separate sum for each of their keys;
+// see FocusOn.
 type Ledger struct {
 	sums    [LedgerBuckets]uint64
 	focus   [LedgerBuckets]bool
@@ -44,7 +48,8 @@ func (l *Ledger) Add(key []byte, amount objects.Tally) {
 	h := maphash.Bytes(ledgerSeed, key)
 	bucket := bucketOfHash(h)
 	if !l.focus[bucket] {
-		// The factor is odd, so a nonzero amount stays nonzero modulo 2^64.
+		// Each of the four integers is multiplied by its own hash of the key. The hash is made odd, so that the
+		// product of a nonzero integer is nonzero modulo 2^64.
 		for i, n := range [...]int64{amount.Count, amount.Bytes, amount.ChunkBytes, amount.Overhead} {
 			if n != 0 {
 				l.sums[bucket] += uint64(n) * (maphash.Comparable(ledgerSeed, h+uint64(i)) | 1)
@@ -59,8 +64,8 @@ func (l *Ledger) Add(key []byte, amount objects.Tally) {
 	}
 }
 
-// Unnamed returns the number of buckets that contain a wrong key but are not in focus, so that the key cannot be
-// identified.
+// Unnamed returns the number of buckets that contain a wrong key but are not focused on. The wrong keys in those
+// buckets cannot be identified.
 func (l *Ledger) Unnamed() (n int) {
 	for _, sum := range l.sums {
 		if sum != 0 {
@@ -81,9 +86,9 @@ func (l *Ledger) named() iter.Seq2[string, objects.Tally] {
 	}
 }
 
-// FocusOn prepares the empty Ledger l for a second pass, by focusing on buckets that were wrong in first. rows is
-// the number of rows that the first pass read. FocusOn selects as many buckets as FocusRows allows, and at least
-// one.
+// FocusOn prepares the empty Ledger l for a second pass. first is the Ledger of the first pass, and rows is the
+// number of rows that the first pass read. FocusOn makes l focus on buckets that contain a wrong key according to
+// first. It selects as many of them as FocusRows allows, and at least one.
 func (l *Ledger) FocusOn(first *Ledger, rows int) {
 	l.Entries = map[string]objects.Tally{}
 	left := max(1, FocusRows/(rows/LedgerBuckets+1))

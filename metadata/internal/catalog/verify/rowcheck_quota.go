@@ -6,8 +6,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// userQuota decodes the row with a user's quota and usage. The row sorts before the users and buckets that it must
-// agree with, so finishQuotas compares them at the end.
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind. The methods whose names start with finish run after the last row.
+
+// userQuota decodes the row with a user's quota and usage. This row must agree with the rows of users and buckets,
+// which have not been read yet, so finishQuotas compares them later.
 func (k *rowCheck) userQuota(key, value []byte) error {
 	var q objects.UserQuota
 	err := codec.Decode(value, q.Code)
@@ -16,8 +20,10 @@ func (k *rowCheck) userQuota(key, value []byte) error {
 }
 
 // finishUsage compares the stored usage counters of each bucket with the object versions and open uploads that the
-// check found. It also checks that the bucket's change number, a counter that orders its writes, is not lower than
-// any in its versions or change feed.
+// check found.
+//
+// It also checks the bucket's change counter, which gives each write a sequence number, called its change number.
+// The counter must be at least as high as every change number in the bucket's object versions and change feed.
 func (k *rowCheck) finishUsage() {
 	for name, b := range k.versions.buckets {
 		stored, actual := k.stored[name], k.actual[name]
@@ -40,7 +46,7 @@ func (k *rowCheck) finishUsage() {
 		const behind = "bucket %q has change number %d, but its counter is at %d"
 		switch {
 		case want.Seq == stored.Seq:
-		case stored.Seq == 0: // the row's timestamps are lost too, and cannot be recomputed
+		case stored.Seq == 0: // not correctable: the timestamps that are stored with the counter are lost too
 			k.problem(behind, name, want.Seq, stored.Seq)
 		default:
 			k.derivedProblem(fix, behind, name, want.Seq, stored.Seq)

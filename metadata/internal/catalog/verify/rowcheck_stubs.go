@@ -10,14 +10,21 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
 // stubCheck is the state with which a rowCheck verifies migrations from other object stores. A stub is an object
-// version whose data has not been copied from the source yet. Each stub must have an entry in its migration's list
-// of stubs, and must be included in the migration's counters.
+// version whose data has not been copied from the source yet. A migration keeps a list of its stubs, with one row
+// for each, and counts the stubs that are left and those that failed to be copied. The list and the counters must
+// match the stubs that exist.
+//
+// The maps are keyed by bucket name. jobs holds the stored migrations, and left and failed hold the actual counts.
 type stubCheck struct {
 	jobs   map[string]objects.Migration
 	left   map[string]objects.Amount
 	failed map[string]int64
-	rows   *Ledger // adds 1 for each stub, and subtracts 1 for each entry in a list of stubs
+	rows   *Ledger // sums +1 for each stub and -1 for each list entry, by key; a nonzero sum is a mismatch
 }
 
 func newStubCheck() stubCheck {
@@ -34,7 +41,8 @@ func (k *rowCheck) migration(key, value []byte) error {
 	return nil
 }
 
-// stubRow checks an entry in a migration's list of stubs.
+// stubRow records an entry in a migration's list of stubs. The entry's value is the error of the last attempt to
+// copy the stub, or empty.
 func (k *rowCheck) stubRow(key, value []byte) error {
 	var failure string
 	err := codec.Decode(value, objects.CodeFailure(&failure))
@@ -45,8 +53,9 @@ func (k *rowCheck) stubRow(key, value []byte) error {
 	return err
 }
 
-// trace checks a trace row, which records what happened to an object version during a migration. The rows of
-// migrations sort before it, so they have been read.
+// trace checks a trace row, which records what happened to one object version during a migration, such as its
+// deletion by a client. The migration must exist, and all migrations have been read by now. The trace rows of a
+// finished migration must be gone, except those that list a version as unverified.
 func (k *rowCheck) trace(key, value []byte) error {
 	bucket, rest, _ := bytes.Cut(key, []byte{0})
 	j, found := k.stubs.jobs[string(bucket)]

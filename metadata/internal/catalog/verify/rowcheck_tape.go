@@ -9,16 +9,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A tape is an append-only list of ascending keys, each with a number, that can be replayed. The consistency check
-// uses it to reread keys from a backup that is a stream. Keys are prefix-compressed: each record holds the length
-// of the prefix shared with the previous key, the length of the suffix, the suffix, and the number.
+// A tape is an append-only list of ascending keys, each with a number, that can be read many times. The registry's
+// consistency check needs some keys of a backup twice. If the backup is a stream that can be read only once, the
+// check saves those keys on a tape.
 //
-// Full pages go to a temporary file. If that file cannot be created or written, as in a container with a read-only
-// root, the pages stay in memory.
+// Each key is stored as one record with four fields: the length of the prefix that the key shares with the
+// previous key, the length of the remaining suffix, the suffix, and the number. Records are collected in pages of
+// TapePageSize bytes, and full pages go to a temporary file. If that file cannot be created or written, as in a
+// container with a read-only root file system, the pages stay in memory.
 type tape struct {
 	File   *os.File
-	Stored []storedPage // size and checksum of the first pages, which are in File
-	Pages  [][]byte     // the remaining pages, which are in memory
+	Stored []storedPage // the size and checksum of each page in File
+	Pages  [][]byte     // the pages in memory, which follow those in File
 	last   []byte
 }
 
@@ -31,7 +33,7 @@ const TapePageSize = 256 << 10
 
 func (t *tape) add(key []byte, n uint64) {
 	if len(t.Pages) == 0 || len(t.Pages[len(t.Pages)-1])+len(key)+3*binary.MaxVarintLen64 > TapePageSize {
-		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // after a failed write, len(t.Pages) > 1, so the file is not tried again
+		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // after a failed write, Pages always has several pages, so the file is not tried again
 			t.Pages[0] = t.Pages[0][:0]
 		} else {
 			t.Pages = append(t.Pages, make([]byte, 0, TapePageSize))
@@ -55,7 +57,7 @@ func (t *tape) store(page []byte) bool {
 			return false
 		}
 		t.File = f
-		_ = os.Remove(f.Name()) // so that a killed process leaves no object keys behind
+		_ = os.Remove(f.Name()) // unlink the open file, so that a killed process leaves no object keys on disk
 	}
 	if _, err := t.File.Write(page); err != nil {
 		return false
@@ -67,7 +69,7 @@ func (t *tape) store(page []byte) bool {
 func (t *tape) close() {
 	if t.File != nil {
 		_ = t.File.Close()
-		_ = os.Remove(t.File.Name()) // Windows cannot remove an open file
+		_ = os.Remove(t.File.Name()) // needed on Windows, where store could not remove the file while it was open
 	}
 }
 

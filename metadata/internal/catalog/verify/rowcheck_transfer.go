@@ -9,7 +9,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// comparisonsRow checks the row with the results of comparing a bucket with buckets in other object stores.
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind. The methods whose names start with finish run after the last row.
+
+// comparisonsRow checks the row with a bucket's results of "partctl bucket verify", which compares the bucket with
+// a bucket in another object store.
 func (k *rowCheck) comparisonsRow(key, value []byte) error {
 	k.compared = append(k.compared, string(key))
 	return codec.Decode(value, new(transfer.Comparisons).Code)
@@ -23,7 +28,8 @@ func (k *rowCheck) finishComparisons() {
 	}
 }
 
-// history checks the row with the checkpoints that a bucket has sent to its replicas in other clusters.
+// history checks the row with the history of a bucket that is replicated to other clusters. The history lists the
+// checkpoints (positions in the bucket's sequence of changes) that the bucket last sent to its replicas.
 func (k *rowCheck) history(key, value []byte) error {
 	ref, rest, err := objects.SplitFeedKey(key)
 	if len(rest) > 0 {
@@ -33,14 +39,15 @@ func (k *rowCheck) history(key, value []byte) error {
 	return cmp.Or(err, codec.Decode(value, new(transfer.History).Code))
 }
 
-// replica checks the row with the state of a replica, which is a read-only copy of a bucket in another cluster.
+// replica checks the row with the state of a replica. A replica is a read-only bucket in this cluster that is a
+// copy of a bucket in another cluster.
 func (k *rowCheck) replica(key, value []byte) error {
 	k.replicas = append(k.replicas, string(key))
 	return codec.Decode(value, new(transfer.ReplicaState).Code)
 }
 
-// finishReplicas checks that each replica state and checkpoint history belongs to an existing bucket. A history
-// may outlive its bucket while the bucket's change feed is still being delivered.
+// finishReplicas checks that each replica state and each history belongs to an existing bucket. As an exception,
+// the history of a deleted bucket may exist as long as the bucket's change feed does.
 func (k *rowCheck) finishReplicas() {
 	for _, name := range k.replicas {
 		if !k.buckets[name] {
@@ -54,8 +61,8 @@ func (k *rowCheck) finishReplicas() {
 	}
 }
 
-// restore decodes the row of a bucket's point-in-time restore. These rows sort before the buckets, so restoreOf
-// checks them later.
+// restore decodes the row of a bucket's point-in-time restore, which returns the bucket's objects to their state
+// at an earlier time. The buckets have not been read yet, so restoreOf checks the row later.
 func (k *rowCheck) restore(key, value []byte) error {
 	var r transfer.BucketRestore
 	if err := codec.Decode(value, r.Code); err != nil || r.Bucket != string(key) {
@@ -65,7 +72,7 @@ func (k *rowCheck) restore(key, value []byte) error {
 	return nil
 }
 
-// restoreOf checks that a bucket is marked as Restoring if and only if its restore is running.
+// restoreOf checks that b.Restoring is set if and only if a point-in-time restore of the bucket is running.
 func (k *rowCheck) restoreOf(b *objects.Bucket) {
 	running := false
 	if i := slices.IndexFunc(k.restores, func(r transfer.BucketRestore) bool { return r.Bucket == b.Name }); i >= 0 {

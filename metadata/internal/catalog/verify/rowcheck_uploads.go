@@ -13,33 +13,42 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
 // uploadsCheck is the state with which a rowCheck compares the part rows of each upload with the rows that
-// reference them. Parts are keyed by upload ID, and belong either to an open upload, to one or more object
-// versions, or to an entry in the garbage queue, which lists data to be deleted. The relevant rows arrive in this
-// order:
+// reference them. Parts stay keyed by their upload ID even after the upload has become an object. They belong
+// either to an open upload, to one or more object versions, or to an entry in the garbage queue, which lists data
+// to be deleted. If an upload was completed with only some of its parts, the others are called unused, and have
+// their own garbage entry. The relevant rows arrive in this order:
 //
 //   - RowRefCount: the reference count of an upload that several versions share
-//   - RowRest: the key of the garbage entry for parts that a completed upload left unused
+//   - RowRest: the key of the garbage entry for an upload's unused parts
 //   - RowCount: the number and size of the parts of an open upload
 //   - RowGarbage: a garbage entry
 //   - RowListing: an open upload, listed by bucket and key
 //   - RowObject, RowPart, RowUpload and RowVersion: current objects, parts, open uploads and noncurrent versions
 //
-// Most uploads belong to objects, and are checked only through the Ledger sums. Each version adds a hash of its
-// part count and size under its upload ID. The part rows subtract the same hash, multiplied by the reference
-// count. The secondary index is not used, so damage to it cannot hide a problem.
+// Most uploads belong to objects, and are too numerous to keep in memory. They are checked through the field sums,
+// a Ledger, which adds up amounts by upload ID and detects totals that are not zero. Each version adds a hash of
+// its part count and size. The upload's part rows subtract the hash of their actual count and size, multiplied by
+// the reference count. If a total is not zero, the check makes a second pass over the rows to identify the upload.
+//
+// The registry's secondary index also lists the references to each upload. It is not used here, so damage to the
+// index cannot hide a problem.
 type uploadsCheck struct {
 	sums      *Ledger
 	discarded uploadSet // uploads that are entirely in the garbage queue
 
 	// tracked holds the uploads that are checked individually instead of through sums. These are open uploads,
-	// uploads with unused parts or no parts, and the uploads that a second pass examines because their sums were
-	// wrong.
+	// uploads with unused parts, and uploads without parts. In a second pass, they also include the uploads that
+	// may have caused a nonzero total in the first pass.
 	tracked map[layout.UploadID]*uploadCheck
 
 	last  layout.UploadID   // the upload of the last part row
 	parts objects.Reference // number and size of that upload's parts so far
-	refs  *cursor           // rereads the reference counts in step with the part rows
+	refs  *cursor           // reads the RowRefCount rows again, side by side with the part rows
 }
 
 func newUploadsCheck() uploadsCheck {
@@ -62,8 +71,8 @@ type uploadCheck struct {
 	unused      int              // how many part rows that entry covers
 }
 
-// uploadSet is a set of upload IDs that takes 16 bytes for each. It is split into the same hash buckets as a
-// Ledger, so that it grows in small allocations.
+// uploadSet is a set of upload IDs that takes 16 bytes for each ID. The IDs are spread by hash over many slices,
+// so that growing the set never needs a large allocation.
 type uploadSet struct {
 	buckets [LedgerBuckets][]layout.UploadID
 	sorted  [LedgerBuckets]bool
@@ -104,8 +113,8 @@ func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
 }
 
 // tracked returns the state of an upload that is checked individually, or nil if the upload is checked through the
-// sums. An upload without parts, such as an empty appendable object's, is always tracked, because it has no part
-// row that would balance the object in the sums.
+// sums. parts is the upload's number of parts. An upload without parts, such as that of an empty appendable
+// object, is always checked individually. In the sums, no part row would subtract the amount that its object adds.
 func (k *rowCheck) tracked(id layout.UploadID, parts int) *uploadCheck {
 	if parts == 0 || k.uploads.sums.focusesOn(id[:]) {
 		return k.upload(id)
@@ -208,7 +217,8 @@ func (k *rowCheck) refCount(key, value []byte) error {
 	}
 	refs, err := summarize(txn.RowRefCount, value)
 	if err == nil && refs < 2 {
-		// If several versions do share the upload, finishUploadCounters adds a correction that overrides this one.
+		// A count below 2 is never stored, so the correction deletes the row. If several versions do share the
+		// upload, finishUploadCounters adds a later correction with the right count.
 		k.unsafeDerivedProblem(correction{key: objects.RefCountKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
 	}
 	k.cursors.Remember(txn.RowRefCount, key, refs)
@@ -240,7 +250,8 @@ func (k *rowCheck) part(key, value []byte) error {
 	return err
 }
 
-// endParts accounts for an upload after its last part row has been read.
+// endParts passes the totals of the current upload (k.uploads.last) to account. It is called after the upload's
+// last part row has been read.
 func (k *rowCheck) endParts() {
 	c := &k.uploads
 	if c.parts.Parts > 0 {
@@ -249,9 +260,9 @@ func (k *rowCheck) endParts() {
 	}
 }
 
-// refCountUpTo advances the cursor over the reference counts to the upload id, and returns that upload's count, or
-// 0 if it has none. The counts that it skips belong to uploads without parts, and it accounts for those. If id is
-// nil, it advances to the end.
+// refCountUpTo reads the RowRefCount rows up to the upload id, and returns the reference count of that upload, or
+// 0 if it has no such row. Any earlier rows on the way belong to uploads that have no parts, and refCountUpTo
+// passes them to account. If id is nil, it reads all remaining rows.
 func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	if k.uploads.refs == nil {
 		k.uploads.refs = k.cursors.Open(txn.RowRefCount)
@@ -268,14 +279,15 @@ func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	return 0
 }
 
-// account records the parts and the stored reference count of an upload.
+// account records the actual parts and the stored reference count of an upload, either in the upload's individual
+// state or in the sums. refs is 0 if no count is stored.
 func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, refs uint64) {
 	if u := k.tracked(id, parts.Parts); u != nil {
 		u.parts, u.bytes, u.refs = parts.Parts, parts.Size, refs
 	} else if !k.uploads.isDiscarded(id) {
 		k.uploads.sum(id, parts, -int64(max(refs, 1)))
 	} else if refs != 0 {
-		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // a deleted upload must have no count; force a mismatch
+		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // an upload in the garbage queue must have no reference count, so make its total nonzero
 	}
 }
 
@@ -304,8 +316,11 @@ func (k *rowCheck) finishUploads() {
 }
 
 // finishUploadCounters adds the open uploads to the computed usage of their buckets, and checks the counters of
-// all tracked uploads. A single wrong counter can be corrected. But if the counters of both an upload and its
-// bucket are too high, they are taken to be right, and rows have been lost.
+// all tracked uploads.
+//
+// If only one counter disagrees with the rows, the counter is assumed to be wrong, and gets a correction. If the
+// counters of both an upload and a bucket are too high, they confirm each other. A part or an object is then
+// assumed to be lost, which cannot be corrected.
 func (k *rowCheck) finishUploadCounters() {
 	for _, u := range k.uploads.tracked {
 		if u.listed != nil {
@@ -369,8 +384,8 @@ func (u *uploadCheck) trueCount() *objects.PartCount {
 	return &count
 }
 
-// miscounted reports whether the stored reference count differs from the number of versions found. A count of 1 is
-// not stored.
+// miscounted reports whether the stored reference count differs from the number of versions found. An upload with
+// one version normally has no stored count, so u.refs is then 0.
 func (u *uploadCheck) miscounted() bool {
 	return u.objects != u.refs && (u.objects != 1 || u.refs != 0)
 }

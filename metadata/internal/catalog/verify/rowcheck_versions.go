@@ -10,30 +10,39 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
+// This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
+// without that byte, to the method for its kind.
+
 // versionCheck is the state with which a rowCheck verifies object versions. The relevant rows arrive in this
-// order: current delete markers, buckets, version ID lookup rows, current objects, and noncurrent versions. Some
-// versions precede their bucket, so they are compared with it at the end, in finishVersions.
+// order: current delete markers, buckets, version ID lookup rows, current objects, and noncurrent versions. The
+// delete markers come before their bucket, so all versions are compared with their buckets after the last row, in
+// finishVersions.
 //
-// A version's change number (Seq) orders it among the versions of its key. Most version IDs contain that number. A
-// noncurrent version with any other ID needs a lookup row that maps the ID to the number.
+// Each version has a change number (Seq), a sequence number that orders the versions of an object key. The row of
+// a noncurrent version is found by that number. Most version IDs contain the number, but the ID "null" and IDs
+// that were imported from another store do not. A noncurrent version with such an ID needs a lookup row that maps
+// the ID to the number.
 type versionCheck struct {
 	buckets map[string]objects.Bucket
 	found   map[string]*bucketVersions // a summary of the versions in each bucket
-	byID    *Ledger                    // the versions that need a lookup row, minus the lookup rows
+	byID    *Ledger                    // compares the lookup rows that are needed with those that exist
 
-	markersOfObjects *cursor // rereads current delete markers in step with current objects
-	markers, objects *cursor // reread both kinds of current version in step with noncurrent ones
+	markersOfObjects *cursor // reads the current delete markers again, to find a key that also has a current object
+	markers, objects *cursor // read the current versions again, to find the one that belongs to a noncurrent version
 	lastKey          []byte  // the bucket and object key of the last noncurrent version
 	last             *keyVersions
 }
 
 type bucketVersions struct {
 	lastSeq   uint64
-	versioned bool // some version is possible only in a versioned bucket
+	versioned bool // the bucket has a version that can exist only if versioning has been enabled
 	locked    bool // some version has a retention or a legal hold
 }
 
 // keyVersions holds the facts about an object key that each of its noncurrent versions is checked against.
+// currentSeq is the change number of the key's current version. hasNull is true if a version with the ID "null"
+// has been found.
 type keyVersions struct {
 	currentSeq uint64
 	hasNull    bool
@@ -91,8 +100,8 @@ func (k *rowCheck) current(key, value []byte, marker bool) error {
 	return nil
 }
 
-// summaryOf encodes the keyVersions of a current version as one number. The lowest bit is hasNull, which says that
-// the version has the ID "null", and the other bits are currentSeq.
+// summaryOf encodes the keyVersions for the current version o as one number. The lowest bit is hasNull, and the
+// other bits are currentSeq.
 func summaryOf(o *objects.Object) uint64 {
 	if o.VersionID == "" {
 		return o.Seq<<1 | 1
@@ -100,8 +109,9 @@ func summaryOf(o *objects.Object) uint64 {
 	return o.Seq << 1
 }
 
-// currentOf returns the keyVersions for the key of a noncurrent version, or nil if the key has no current version.
-// Current and noncurrent versions are sorted by bucket and key alike, so the cursors only move forward.
+// currentOf returns the keyVersions for the object key of the noncurrent version v, or nil if the key has no
+// current version. It finds the current version with the cursors in versionCheck. They only need to move forward,
+// because current and noncurrent versions are both ordered by bucket and object key.
 func (k *rowCheck) currentOf(v *objects.VersionRow) *keyVersions {
 	c, key := &k.versions, objects.ObjectKey(v.Bucket, v.Key)[1:]
 	if bytes.Equal(key, c.lastKey) {
@@ -130,7 +140,7 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	if !bytes.Equal(key, objects.VersionKey(v.Bucket, v.Key, v.Seq)[1:]) {
 		problem("is stored under a different key")
 		k.version(&v.Object, false)
-		return nil // seeking to the wrong key could make the cursors skip rows
+		return nil // skip currentOf: this row is out of order, and could move the cursors past rows that are still needed
 	}
 	if v.Appendable {
 		problem("is noncurrent and appendable")
@@ -152,7 +162,8 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	return nil
 }
 
-// versionID checks a version ID lookup row.
+// versionID subtracts a version ID lookup row from k.versions.byID, to which noncurrent adds the rows that are
+// needed. finishVersions reports any difference.
 func (k *rowCheck) versionID(key, value []byte) error {
 	var seq uint64
 	err := codec.Decode(value, objects.CodeSeq(&seq))
@@ -160,8 +171,9 @@ func (k *rowCheck) versionID(key, value []byte) error {
 	return err
 }
 
-// version adds an object version or delete marker to its bucket's summary and computed usage, and records its
-// reference to an upload.
+// version adds an object version or delete marker to its bucket's summary and computed usage. It then passes the
+// version to the check of its data: k.stub if the data has not been migrated from another store yet, and otherwise
+// k.object, which checks its parts.
 func (k *rowCheck) version(o *objects.Object, current bool) {
 	found := k.versions.found[o.Bucket]
 	if found == nil {

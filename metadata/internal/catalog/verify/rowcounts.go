@@ -14,16 +14,17 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// countedRows is how many rows of one kind addKind counts before it estimates the rest. The limit applies only to
-// the kinds of internal rows that grow with the number of objects or requests.
+// countedRows is how many rows (key-value pairs) of one kind addKind counts before it estimates the rest. The
+// limit applies only to the kinds of bookkeeping rows whose number grows with the number of objects or requests.
 const countedRows = 4096
 
-// RowCounts counts the rows in this node's copy of the registry, at a cost that does not depend on the number of
-// objects. The numbers of objects, versions, parts, garbage entries and feed entries come from stored counters. If
-// estimated is true, n.Memory and n.Internal were extrapolated from the size of their rows on disk.
+// RowCounts counts the rows in this node's copy of the registry. Its cost normally does not depend on the number
+// of objects, because the numbers of objects, versions, parts, garbage entries and feed entries come from stored
+// counters. Bookkeeping rows, which are reported in n.Memory and n.Internal, have no counters. If there are many,
+// their number is extrapolated from their size on disk, and estimated is true.
 //
-// Some of the counters are part of the secondary index. While that index is incomplete or damaged, RowCounts reads
-// every row.
+// Some of the counters are part of the registry's secondary index. While that index is incomplete or damaged,
+// RowCounts reads every row instead.
 func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, err error) {
 	db, err := r.db.Replica.Acquire()
 	if err != nil {
@@ -49,7 +50,7 @@ func (r *Catalog) RowCounts(ctx context.Context) (n RowCounts, estimated bool, e
 	return n, estimated, err
 }
 
-// addCounters adds the kinds of rows that have a stored counter.
+// addCounters adds to n the number of rows of each kind that has a stored counter.
 func (n *RowCounts) addCounters(rows pebble.Reader) error {
 	garbage, err := objects.GarbageCount(rows)
 	n.Garbage += int(garbage)

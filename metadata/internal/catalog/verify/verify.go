@@ -13,19 +13,20 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// BackupReport is the result of verifying a backup of the registry.
+// BackupReport is the result of verifying a backup of the registry. A backup consists of the registry's rows,
+// which are the key-value pairs of its database.
 type BackupReport struct {
 	BackupInfo
 	Time     layout.RegistryTime
 	Rows     RowCounts
-	Problems []string // rows that contradict each other; at most maxProblems
+	Problems []string // descriptions of rows that contradict each other; at most maxProblems
 
 	// IndexProblems describes up to maxProblems wrong rows in the secondary index. They do not prevent a restore,
 	// because the index is rebuilt afterwards.
 	IndexProblems []string
 
-	// DerivedProblems describes up to maxProblems wrong counters and missing lookup rows. They do not prevent a
-	// restore, which recomputes them from the other rows.
+	// DerivedProblems describes up to maxProblems other wrong or missing rows that can be recomputed, such as
+	// counters. They do not prevent a restore, which recomputes them.
 	DerivedProblems []string
 
 	LockBuckets []string // the buckets with object lock, sorted
@@ -39,8 +40,10 @@ type BackupReport struct {
 // far.
 //
 // If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, because some rows are read
-// twice. With any other reader and a large backup, the object keys of versioned buckets are saved in a temporary
-// file, or in memory if no file can be written. Some bad rows are then only counted, not identified.
+// twice. Any other reader is a stream. A small stream is buffered in memory. A stream of maxBufferedBackup bytes
+// or more has two drawbacks. First, the object keys of versioned buckets must be saved in a temporary file, or in
+// memory if no file can be written. Second, for some kinds of problem, the report says only how many rows are bad,
+// and not which.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	if report.BackupInfo, err = ReadBackupHeader(r); err != nil {
 		return report, err
@@ -50,8 +53,8 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 }
 
 // VerifyRows is like VerifyBackup, but the caller has already read the header into report. If dest is not nil, it
-// must be an empty database, and the rows are copied to it. VerifyRows returns the Raft log position and the
-// encoded Raft configuration that the rows contain.
+// must be an empty database, and the rows are copied to it. VerifyRows returns two values that are stored in the
+// backup: the position of the last applied Raft log entry, and the encoded Raft configuration.
 func VerifyRows(r io.Reader, report *BackupReport, progress func(rows int), dest *pebble.DB) (at txn.Position, servers []byte, err error) {
 	rows := 0
 	count := func(_, _ []byte) error {
@@ -107,7 +110,7 @@ func openBackupRows(r io.Reader) (source rowSource, stream io.Reader, err error)
 	return nil, io.MultiReader(bytes.NewReader(head), r), nil
 }
 
-// BackupSource returns a rowSource for a backup whose first frame is at offset start in file.
+// BackupSource returns a rowSource for a backup in file. start is the offset at which the backup's header ends.
 func BackupSource(file io.ReaderAt, start int64) rowSource {
 	return func(prefix []byte, visit func(key, value []byte) error) error {
 		err := ReadBackupRows(io.NewSectionReader(file, start, math.MaxInt64-start), func(key, value []byte) error {
@@ -129,15 +132,16 @@ func BackupSource(file io.ReaderAt, start int64) rowSource {
 // A Checker runs the consistency check (rowCheck) on all rows of a registry or backup.
 type Checker struct {
 	Source rowSource
-	Stream io.Reader // the frames of a backup; used if Source is nil
-	Index  uint64    // the log index that the rows should have
+	Stream io.Reader // a backup without its header; used only if Source is nil
+	Index  uint64    // the index of the last Raft log entry that the rows are expected to include
 
 	Visit   func(key, value []byte) error // called once for each row; may be nil
 	lenient bool                          // report a row that cannot be decoded as a problem, instead of failing
 }
 
-// Run checks all rows. The first pass compares most rows only through hash sums (see Ledger). If a sum is wrong
-// and the rows can be reread, Run makes a second pass to identify the bad rows.
+// Run checks all rows. To save memory, the first pass compares most rows only through sums of their hashes (see
+// Ledger), which show that rows are bad but not which. If a sum is wrong and c.Source is set, Run makes a second
+// pass to identify the bad rows.
 func (c Checker) Run() (*rowCheck, error) {
 	first := NewRowCheck(c.Source)
 	rows, err := c.pass(first)
