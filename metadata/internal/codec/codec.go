@@ -13,24 +13,23 @@ import (
 	"time"
 )
 
-// ErrMalformed reports bytes that are not a valid encoding, or a value that cannot be encoded. Callers of the
-// registry see it only wrapped in ErrInvalid, or as the reason why a node stopped.
+// ErrMalformed reports bytes that are not a valid encoding, or a value that cannot be encoded.
 var ErrMalformed = errors.New("malformed encoding")
 
 // Castagnoli is the table for CRC-32C, the checksum that all formats of the registry use.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // A Coder encodes or decodes one value, depending on Decoding. Each encodable type has a single Code method that
-// passes its fields to the Coder in order, so its encoder and decoder cannot drift apart. The first error is kept
-// in Err, and the result must then be discarded. Encoding does not modify the value, so several goroutines may
-// encode the same value concurrently, each with its own Coder.
+// passes its fields to the Coder in order. That method serves for both directions, so the type's encoder and
+// decoder always match. The first error is kept in Err, and the result must then be discarded. Encoding does not
+// modify the value, so several goroutines may encode the same value concurrently, each with its own Coder.
 //
 // Decoding accepts exactly what encoding writes: integers in their shortest form, map keys in ascending order, and
 // no trailing bytes. Equal values therefore have equal bytes, and a digest of the bytes identifies the value.
 type Coder struct {
 	Buf      []byte // the output when encoding; the unread input when decoding
 	Decoding bool
-	Needs    uint8 // the lowest cluster version (data format version) that can decode the value
+	Needs    uint8 // the lowest cluster version in which the value may be written; raised by Code methods
 	Err      error // the first error
 }
 
@@ -154,7 +153,8 @@ func (c *Coder) Size(v *int64) {
 	Uint(c, v, math.MaxInt64)
 }
 
-// Count encodes the length n of a list, or decodes a length, and returns it. It fails if the length exceeds limit.
+// Count encodes or decodes the length of a list. When encoding, it writes and returns n. When decoding, it ignores
+// n and returns the decoded length. It fails if the length exceeds limit.
 func (c *Coder) Count(n, limit int) int { return int(c.uintMax(uint64(n), uint64(max(0, limit)))) }
 
 // Bytes encodes or decodes a slice of at most limit bytes. Empty and nil slices have the same encoding.

@@ -15,9 +15,10 @@ import (
 // generation.
 type Generation uint32
 
-// Server identifies a Raft server, which is one generation of a node. Its Raft ID and its Raft address are the
-// same string: the node ID in hex, a dot, and the generation. The transport resolves the node ID to a network
-// address when it dials, so a new IP address needs no change to Raft's configuration.
+// Server identifies a Raft server, which is a node together with one generation of its copy of the registry. The
+// server's Raft ID and its Raft address are the same string: the node ID in hex, a dot, and the generation. The
+// Raft transport resolves the node ID to a network address when it dials, so a new IP address needs no change to
+// Raft's configuration.
 type Server struct {
 	Node       layout.NodeID
 	Generation Generation
@@ -67,7 +68,7 @@ func ServerOf(id raft.ServerID) Server {
 // NodeOf returns the node in a Raft server ID, or the zero NodeID if the ID is invalid.
 func NodeOf(id raft.ServerID) layout.NodeID { return ServerOf(id).Node }
 
-// Owner identifies the cluster and the Raft server that a registry directory belongs to.
+// Owner identifies the cluster and the Raft server to which a copy of the registry on disk belongs.
 type Owner struct {
 	Cluster layout.ClusterID
 	Server  Server
