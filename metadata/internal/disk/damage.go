@@ -10,10 +10,10 @@ import (
 	"runtime/debug"
 )
 
-// ErrDamaged reports stored data that is corrupt or missing. I/O errors and a full disk are not damage.
+// ErrDamaged reports stored data that is corrupt or missing. A failed write and a full disk are not damage.
 var ErrDamaged = errors.New("registry damaged")
 
-// ErrLost reports that a registry that should exist is missing entirely.
+// ErrLost reports that this node's copy of the registry should exist, but is missing entirely.
 var ErrLost = errors.New("the registry is missing")
 
 // Damaged returns an error that wraps both ErrDamaged and err. The argument what names the damaged file or

@@ -14,7 +14,7 @@ func MakeDir(fs vfs.FS, path string) error {
 	return SyncDir(fs, fs.PathDir(path))
 }
 
-// SyncDir syncs a directory, so that files that were created, renamed or removed in it stay so after a power loss.
+// SyncDir syncs a directory, so that the creation, renaming and removal of its files survive a power loss.
 func SyncDir(fs vfs.FS, path string) error {
 	d, err := fs.OpenDir(path)
 	if err != nil {

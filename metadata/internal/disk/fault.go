@@ -14,8 +14,8 @@ import (
 // be temporary.
 var ErrFault = errors.New("disk fault")
 
-// Fault wraps a system call error in ErrFault. It returns err unchanged if it is not a system call error, or is
-// already ErrDamaged or ErrFault.
+// Fault wraps a system call error in ErrFault. It returns err unchanged if err is not a system call error, or
+// already wraps ErrDamaged or ErrFault.
 func Fault(err error) error {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrFault) {
@@ -24,8 +24,9 @@ func Fault(err error) error {
 	return fmt.Errorf("%w: %w", ErrFault, err)
 }
 
-// OpenFault is like Fault, but wraps only the errors that IsFault accepts. It is used when opening files, where
-// other errors, such as a missing permission, will not go away without an operator.
+// OpenFault is like Fault, but wraps only the errors for which IsFault is true. It is used for errors from opening
+// files. ErrFault makes the node retry, which is pointless for other errors at that point, such as a missing
+// permission.
 func OpenFault(err error) error {
 	if IsFault(err) {
 		return Fault(err)

@@ -7,9 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// LinkFS is a file system whose Link method copies the file if it cannot create a hard link, as on FAT and on some
-// network and overlay file systems. Snapshots of the registry hard-link Pebble's table files. On such file
-// systems, each snapshot takes the space and time of a full copy of the database.
+// LinkFS is a file system whose Link method copies the file if it cannot create a hard link. Hard links are
+// missing on FAT and on some network and overlay file systems. Snapshots of the registry normally consist of hard
+// links to the files of its Pebble database. Without hard links, each snapshot takes the space and time of a full
+// copy of the database.
 type LinkFS struct{ vfs.FS }
 
 // Unwrap implements vfs.FS.

@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A sector is a small record that is overwritten in place. It has 512 bytes, which a drive writes atomically. The
+// A sector is a small file that is overwritten in place. It has 512 bytes, which a drive writes atomically. The
 // last four bytes are the CRC-32C of the payload before them. The file never grows, so it can be written when the
 // disk is full.
 const (
@@ -22,7 +22,7 @@ const (
 	SectorPayload = SectorSize - 4
 )
 
-// Sector is an open file that holds one sector. The field what describes the contents in error messages.
+// Sector is an open sector file. Its field named what describes the file's contents in error messages.
 type Sector struct {
 	f    vfs.File
 	what string
@@ -109,7 +109,7 @@ func decodeSector(b []byte) ([]byte, error) {
 	return b[:SectorPayload], nil
 }
 
-// CheckKind checks that a record begins with the four-byte magic string, followed by the version byte.
+// CheckKind checks that b begins with the four bytes of magic, followed by the byte version.
 func CheckKind(b []byte, magic string, version byte) error {
 	switch {
 	case len(b) < 5 || string(b[:4]) != magic:
