@@ -14,15 +14,19 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// boltFile reads a bbolt file directly, without using bbolt, and validates its B+tree. bbolt trusts whatever it
-// reads. A page that points back to itself crashes the process with an endless recursion. If the newest meta page
-// is damaged, bbolt silently falls back to the previous meta page and loses the last transaction. boltLog
-// therefore uses boltFile to validate pages before bbolt follows them.
+// boltFile reads a bbolt file directly, without using bbolt, and validates its B+tree. This is needed because
+// bbolt trusts whatever it reads. A page that points back to itself crashes the process with an endless recursion.
+// If the newest meta page is damaged, bbolt silently falls back to the previous meta page and loses the last
+// transaction. boltLog, which stores the Raft log in bbolt, therefore uses boltFile to validate pages before bbolt
+// reads them.
 //
-// The format is version 2 of bbolt's file format. The file consists of pages of logPageSize bytes. The first two
-// are meta pages, which are written alternately: a transaction writes the changed parts of the tree to free pages,
-// and then overwrites the older meta page. Numbers are in native byte order. Sizes in bytes are given in
-// parentheses.
+// The format is version 2 of bbolt's file format. The file consists of pages of logPageSize bytes. A page whose
+// contents do not fit continues in the pages after it, called overflow pages. The first two pages are meta pages,
+// which point to the root of the tree and are written alternately: a transaction writes the changed parts of the
+// tree to free pages, and then overwrites the older meta page. Keys are grouped in buckets, each with its own
+// tree, and the root bucket lists the other buckets.
+//
+// Numbers are in native byte order. Sizes in bytes are given in parentheses.
 //
 //	page      page number (8), kind (2), number of elements (2), number of overflow pages (4),
 //	          the elements (16 each), and then their keys and values
@@ -291,8 +295,8 @@ func (f *boltFile) path(m boltMeta, bucket string, key []byte) error {
 	return err
 }
 
-// bucket parses the value of a bucket element and returns the bucket's root page number. If the bucket is stored
-// inline, bucket passes its page to the function inline and returns 0.
+// bucket parses value, which describes a bbolt bucket, and returns the number of that bucket's root page. If the
+// bucket's only page is stored within value, the method calls inline with that page and returns 0.
 func (f *boltFile) bucket(value []byte, inline func(boltPage) error) (root uint64, err error) {
 	if len(value) < 16 {
 		return 0, disk.Damagef("log", "bucket of %d bytes", len(value))

@@ -21,9 +21,10 @@ import (
 
 // boltLog stores the entries of the Raft log in a bbolt file. bbolt syncs every change.
 //
-// bbolt does not detect corruption, so boltLog validates pages with boltFile before bbolt follows them, and checks
-// after each change that the transaction has reached the file. A panic or a memory fault inside bbolt is reported
-// as disk.ErrDamaged.
+// bbolt does not detect corruption. boltLog therefore also reads the file directly, through boltFile, to validate
+// the pages of the B+tree before bbolt reads them. After each change, it checks that the transaction has reached
+// the file. For that it reads the meta pages, the two header pages in which bbolt records its latest transactions.
+// A panic or a memory fault inside bbolt is reported as disk.ErrDamaged.
 type boltLog struct {
 	store *raftboltdb.BoltStore
 	file  *boltFile
@@ -42,8 +43,8 @@ const logsBucket = "logs"
 // errInDoubt reports a failed change of the log that may or may not have taken effect.
 var errInDoubt = errors.New("outcome unknown")
 
-// OpenFile validates and opens the bbolt log at path. If the file does not exist, OpenFile creates it durably if
-// create is true, and returns disk.ErrDamaged otherwise.
+// OpenFile validates and opens the bbolt log at path. If the file does not exist and create is true, OpenFile
+// creates it durably. If the file does not exist and create is false, OpenFile returns disk.ErrDamaged.
 func OpenFile(path string, create bool) (File, error) {
 	l, err := openBoltLog(path, create)
 	if err != nil {
@@ -135,7 +136,8 @@ func checkBoltFile(path string) error {
 	return errors.Join(err, f.Close())
 }
 
-// current returns the newest meta page, which must belong to the last transaction that l has written.
+// current returns the newest meta page. It reports damage if that page is not from the last transaction that l has
+// written.
 func (l *boltLog) current() (boltMeta, error) {
 	m, err := l.file.meta()
 	if err == nil && m.txid != l.txid {
@@ -188,7 +190,8 @@ func (l *boltLog) DeleteRange(first, last uint64) error {
 	return l.change(l.file.checkTree, func() error { return l.store.DeleteRange(first, last) })
 }
 
-// GetLog implements raft.LogStore. It does not verify the entry's checksum; Log does that.
+// GetLog implements raft.LogStore. It does not verify the entry's checksum. The type Log, which wraps boltLog,
+// does that.
 func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 	check := func() error {
 		m, err := l.file.meta()
@@ -210,7 +213,8 @@ func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 	return l.get(index, entry)
 }
 
-// get is like GetLog, but does not validate any pages. The caller must just have validated them.
+// get is like GetLog, but does not validate any pages. The caller must have just validated the pages that lead to
+// the entry.
 func (l *boltLog) get(index uint64, entry *raft.Log) error {
 	var fresh raft.Log // decode into a zero value, because the decoder does not reset absent fields
 	err := disk.Guarded("log", func() error { return l.store.GetLog(index, &fresh) })

@@ -11,8 +11,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// SegmentsName is the directory that holds the log in the segment format (see segmentLog), in place of the bbolt
-// file LogName. Only a mirror, which is a second copy of the journal on another drive, uses this format.
+// A journal is the Raft log, term and vote of one server. Its log has one of two formats: a single bbolt file, or a
+// directory of preallocated files called segments (see segmentLog). Only a mirror, which is a second copy of the
+// journal on another drive, uses segments. This file opens a log of either format, and converts a mirror's log from
+// bbolt to segments.
+
+// SegmentsName is the name of the directory that holds the segments. It takes the place of the bbolt file,
+// LogName.
 const SegmentsName = "mirror-log"
 
 // openFile opens the log in whichever format exists on disk. An interrupted conversion can leave both formats. In
@@ -41,8 +46,8 @@ func (cfg Config) openFile(create bool) (File, error) {
 }
 
 // ConvertToSegments converts the log of a mirror from bbolt to segments. It does nothing if the log already uses
-// segments. Appends block during the conversion, so the mirror never misses an entry. The caller must not read or
-// close the journal concurrently.
+// segments. Appends block during the conversion, so the mirror never misses an entry. No other goroutine may read
+// or close the journal during the call.
 func (j *Journal) ConvertToSegments(ctx context.Context) error {
 	if _, done := j.log.(*segmentLog); done {
 		return nil

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrOtherHistory reports diverged metadata: the other servers lack an entry that this server has applied, or have
-// a different entry in its place. This is not treated as damage to the local copy, because a server cannot decide
-// which side is right. An operator must do that.
+// ErrOtherHistory reports diverged metadata: the other Raft servers lack a log entry that this server has applied,
+// or have a different entry in its place. Unlike corruption, this does not make the server discard its copy of the
+// registry, because the server cannot know which side is right. An operator must decide that.
 var ErrOtherHistory = errors.New("the copies of the registry have diverged")
 
 // Divergedf returns an error that wraps ErrOtherHistory and describes the evidence.
@@ -17,9 +17,10 @@ func Divergedf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrOtherHistory, fmt.Sprintf(format, args...))
 }
 
-// NoteApplied records in the witness file (see witness.go) that the entry with this index and term has been
-// applied, so that clients may have seen its effect. The state machine's own applied index is not enough, because
-// it is not synced and may go backwards in a crash.
+// NoteApplied records that the entry with this index and term has been applied, which means that clients may have
+// seen its effect. The record goes to the witness file, a small file beside the log (see witness.go). The state
+// machine has its own applied index, but keeps recent changes only in memory, so that index may go backwards when
+// the process crashes.
 func (c *Log) NoteApplied(index, term uint64) error {
 	if c.witness.current().applied >= index {
 		return nil
@@ -27,9 +28,9 @@ func (c *Log) NoteApplied(index, term uint64) error {
 	return c.witness.change(false, func(s *witnessState) { s.applied, s.appliedTerm = index, term })
 }
 
-// Applied returns the index that NoteApplied last recorded, or 0 if the log does not hold that entry with the
-// recorded term. That can happen after a snapshot is restored. The snapshot's state may be ahead of the log, and
-// the log may still hold a different, uncommitted entry at that index.
+// Applied returns the index that NoteApplied last recorded. It returns 0 if the log has no entry with that index
+// and the recorded term. Such a mismatch can follow the restore of a snapshot: the restored state may include an
+// entry that the log lacks, or for which the log still holds an uncommitted entry of another term.
 func (c *Log) Applied() (index uint64, err error) {
 	seen := c.witness.current()
 	if !c.has(seen.applied) {
@@ -42,8 +43,8 @@ func (c *Log) Applied() (index uint64, err error) {
 	return l.Index, nil
 }
 
-// checkNotApplied returns ErrOtherHistory if any entry at or after the given index has been applied. Raft must
-// not truncate such entries.
+// checkNotApplied returns ErrOtherHistory if any entry at or after the index from has been applied. It is called
+// before Raft truncates the log at that index, because an applied entry must never be replaced.
 func (c *Log) checkNotApplied(from uint64) error {
 	applied, err := c.Applied()
 	if err != nil || applied < from {

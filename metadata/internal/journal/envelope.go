@@ -10,7 +10,7 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// An envelope holds the checksums of a log entry. Every entry, of any type, carries an envelope in
+// An envelope holds the checksums of a Raft log entry. Every entry, of any type, carries an envelope in
 // raft.Log.Extensions, both on disk and on the network:
 //
 //	offset  size  field
@@ -19,11 +19,12 @@ import (
 //	5       4     checksum of this entry
 //
 // The checksum is the CRC-32C of bytes 0-4 of the envelope, followed by the entry's index (8 bytes), term (8
-// bytes), type (1 byte) and data. A result of 0 is replaced by 1. All numbers are little-endian.
+// bytes), type (1 byte) and data. A result of 0 is replaced by 1, because 0 means unknown. All numbers are
+// little-endian.
 //
 // The leader that creates an entry computes the checksum once, so the entry has the same checksum on all nodes.
-// Because the checksums are chained, each checksum also covers the preceding entries. The previous checksum is
-// unknown only if the leader's log was empty, for example just after it installed a snapshot.
+// Each checksum includes the previous checksum, and so also covers the preceding entries. The previous checksum is
+// unknown only if the leader's log was empty, for example just after the leader installed a snapshot.
 type envelope struct{ prev, sum uint32 }
 
 const (
@@ -65,6 +66,6 @@ func sumEntry(head []byte, l *raft.Log) uint32 {
 	return max(1, crc32.Update(crc32.Checksum(b, codec.Castagnoli), codec.Castagnoli, l.Data))
 }
 
-// follows reports whether an entry with envelope e may directly follow an entry whose checksum is sum. An unknown
-// checksum, 0, matches any checksum.
+// follows reports whether an entry with envelope e may directly follow an entry whose checksum is sum. If sum or
+// e.prev is 0, which means unknown, follows returns true.
 func (e envelope) follows(sum uint32) bool { return sum == 0 || e.prev == 0 || e.prev == sum }

@@ -19,12 +19,12 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// The names of a journal's files in the registry's directory. The log file holds the entries. The witness file
-// records how far the log and the vote have advanced, so that a loss of recent writes is detected (see
-// witness.go). The vote file holds the term, the vote and the journal's owner.
+// These are the names of a journal's files in the registry's directory. The log file holds the entries. The
+// witness file records the last entry of the log and the last write to the vote file, so that Open notices if
+// either file has lost recent writes (see witness.go). The vote file holds the term, the vote and Config.Owner.
 //
-// Format creates the files in this order. A directory without a vote file has therefore either never been used, or
-// has lost that file.
+// Format creates the files in this order, the vote file last. If the vote file is missing, then either Format has
+// never finished, or the file was lost later.
 const (
 	LogName     = "raft.db"
 	WitnessName = "witness"
@@ -38,8 +38,8 @@ type Config struct {
 	// Owner identifies the server and its cluster. Open rejects a journal with a different owner.
 	Owner codec.Owner
 
-	// Existing is true if the journal is known to have been created before. Format then reports a missing journal
-	// as disk.ErrLost instead of creating it.
+	// Existing is true if the caller knows that the journal was created before. If the journal's files are
+	// missing, Format then returns an error instead of creating them.
 	Existing bool
 
 	// FS is the file system for all files except the bbolt log, which must be a real file because bbolt maps it
@@ -47,8 +47,8 @@ type Config struct {
 	FS      vfs.FS
 	OpenLog func(path string, create bool) (File, error)
 
-	// Segments makes Format create the log as a segmentLog instead of calling OpenLog. It is set for a mirror,
-	// which is a second copy of the journal on another drive.
+	// Segments makes Format create the log as a directory of preallocated files (see segmentLog) instead of a
+	// bbolt file. It is set for a mirror, which is a second copy of the journal on another drive.
 	Segments bool
 
 	// Accept is called for each entry before the entry is stored. It returns an error to reject the entry.
@@ -75,7 +75,7 @@ type Journal struct {
 	log           File
 	witness, vote *disk.Sector
 
-	abandon chan struct{} // signaled by Abandon
+	abandon chan struct{} // receives a value from Abandon, if this journal is a mirror; see mirror.go
 }
 
 // Format durably creates an empty journal, unless the directory already has a journal. It calls none of the
@@ -86,8 +86,8 @@ func Format(cfg Config) error {
 		return err
 	}
 	if _, err := cfg.FS.Stat(filepath.Join(cfg.Dir, LogName)); cfg.Existing && errors.Is(err, os.ErrNotExist) {
-		// Both the log and the vote are gone. A failing drive is unlikely to remove all files, so this is not
-		// reported as damage.
+		// Both the log and the vote are gone. A failing drive is unlikely to lose both files, so report the
+		// journal as lost and not as damaged.
 		return fmt.Errorf("%w from %s", disk.ErrLost, cfg.Dir)
 	}
 	if err := cfg.FS.MkdirAll(cfg.Dir, 0o700); err != nil {
@@ -105,8 +105,8 @@ func Format(cfg Config) error {
 	return disk.SyncDir(cfg.FS, filepath.Dir(cfg.Dir))
 }
 
-// checkUnused is called if the vote file is missing. It creates an empty log if there is no log, and returns an
-// error if the journal has been used before.
+// checkUnused is called if the vote file is missing. It returns an error if the journal has been used before,
+// because the vote has then been lost. As a side effect, it creates an empty log if there is no log.
 func checkUnused(cfg Config) error {
 	l, err := cfg.openFile(true)
 	if err != nil {
@@ -169,7 +169,8 @@ func Open(cfg Config) (_ *Journal, err error) {
 
 // bootstrapTerm is the term that Raft stores when it bootstraps a cluster, just before it stores the first entry.
 // A crash between the two writes leaves this term and an empty log, and Raft would then refuse to bootstrap again.
-// Open resets the term to 0 in that case. This is safe because no election takes place in the bootstrap term.
+// Open resets the term to 0 in that case. Lowering the term is safe here because no election takes place in the
+// bootstrap term, so no vote can be forgotten.
 const bootstrapTerm = 1
 
 // Close releases the files.

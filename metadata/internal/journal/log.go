@@ -12,28 +12,32 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Log implements raft.LogStore on top of an underlying store that it does not trust. It writes every entry with an
-// envelope, which holds chained checksums (see envelope.go). It verifies the checksum and the index of every entry
-// that it reads. At open, it checks that the log contains everything that the witness file has recorded (see
-// witness.go).
+// Log implements raft.LogStore on top of an underlying store that may return corrupt or outdated data. Log detects
+// such damage in two ways:
+//
+//   - It writes every entry with an envelope, which holds the checksums of the entry and of the previous entry
+//     (see envelope.go). It verifies the checksum and the index of every entry that it reads.
+//   - It records the last entry in a separate small file, the witness (see witness.go). At open, it checks that
+//     the log still reaches that entry.
 //
 // Log reports the first sign of damage to Config.Fail, which takes this server's copy of the registry out of
-// service. After a change has failed with damage or with an unknown outcome, Log refuses all further changes.
+// service. If a change runs into damage, or fails in a way that leaves its outcome unknown, Log refuses all
+// further changes.
 //
-// The log has no gaps. Raft would leave a gap when it installs a snapshot that is ahead of the log, so the next
-// append removes the entries before that gap.
+// The log has no gaps. After Raft has installed a snapshot that is ahead of the log, its next append would leave a
+// gap. Log therefore removes all existing entries before such an append.
 type Log struct {
 	inner   raft.LogStore
 	witness *witness
 	cfg     Config
 
-	first, last atomic.Uint64 // the index range, or 0 and 0 if the log is empty; written only under writeMu
+	first, last atomic.Uint64 // the indexes of the first and last entry, or 0 if the log is empty; written only under writeMu
 
-	writeMu   chanMutex // serializes changes, and guards the fields below it except down
+	writeMu   chanMutex // serializes changes, and guards the fields from term to truncated
 	term      uint64    // the term of the last entry
 	sum       uint32    // the checksum of the last entry, or 0 if unknown
 	broken    error
-	mirror    *mirror // the copy on another drive, or nil; see mirror.go
+	mirror    *mirror // a second journal on another drive that receives every append, or nil; see mirror.go
 	truncated bool    // entries were removed from the end, and no append has succeeded since
 
 	down atomic.Bool // true once broken is set; can be read without writeMu
@@ -100,9 +104,9 @@ func load(get func(uint64, *raft.Log) error, index uint64, l *raft.Log) (envelop
 }
 
 // GetLog implements raft.LogStore. Raft panics if it cannot read an entry that it expects to exist. GetLog
-// therefore returns no error for a damaged entry, or for an entry that is missing after a failed change. It
-// returns a placeholder with an invalid envelope instead. The placeholder is harmless: this server is out of
-// service by then and applies nothing, and other servers reject the envelope.
+// therefore returns no error for a damaged entry, or for an entry that is missing after Log has stopped accepting
+// changes. It returns a placeholder with an invalid envelope instead. The placeholder is harmless: this server is
+// out of service by then and applies nothing, and other servers reject the envelope.
 func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	if !c.has(index) {
 		return c.missing(index, l)
@@ -175,13 +179,13 @@ func (c *Log) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l}) }
 // StoreLogs adds it. Entries received from a leader already have their envelopes.
 //
 // In two cases, a failed append leaves Raft relying on entries that the log does not have. StoreLogs then reports
-// disk.ErrFault to Config.Fail, so that the registry is reopened from what the log really contains:
+// disk.ErrFault to Config.Fail, so that the node restarts Raft from what the log really contains. The cases are:
 //
-//   - Raft has truncated conflicting entries, and the append of the leader's entries fails. Raft still believes
-//     that the truncated entries exist, and panics when it cannot read them.
-//   - The entries contain this leader's own configuration change. Raft adopts the configuration even if the append
-//     fails, and reverts it only if a later leader overwrites that index. Until then, Raft would compute quorums
-//     from a configuration that is in no log.
+//   - Raft has just truncated entries that conflict with the leader's, and the append of the leader's entries
+//     fails. Raft still believes that the truncated entries exist, and panics when it cannot read them.
+//   - This server is the leader, and the entries contain a configuration change that it has created. Raft adopts
+//     the configuration even if the append fails, and reverts it only if a later leader overwrites that index.
+//     Until then, Raft would compute quorums from a configuration that is in no log.
 func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -205,9 +209,9 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	return err
 }
 
-// ChangesServers reports whether logs contains a configuration change that this server has created as the leader,
-// which it recognizes by the missing envelope. The bootstrap configuration at index 1 does not count, because Raft
-// adopts it only after it has been stored.
+// ChangesServers reports whether logs contains a configuration change that this server has created as the leader.
+// Such an entry is recognized by having no envelope yet. The bootstrap configuration at index 1 does not count,
+// because Raft adopts that configuration only after storing it successfully.
 func ChangesServers(logs []*raft.Log) bool {
 	return slices.ContainsFunc(logs, func(l *raft.Log) bool {
 		return l.Type == raft.LogConfiguration && len(l.Extensions) == 0 && l.Index > 1
@@ -228,8 +232,8 @@ func (c *Log) store(logs []*raft.Log) error {
 			return err
 		}
 		last, term, sum = l.Index, l.Term, e.sum
-		// Drop the timestamp AppendedAt. Nothing needs it, and it would be the only field that the checksum does
-		// not cover.
+		// Copy the entry without its timestamp, AppendedAt. Nothing needs the timestamp, and the checksum does not
+		// cover it.
 		stored[i] = &raft.Log{Index: l.Index, Term: l.Term, Type: l.Type, Data: l.Data, Extensions: l.Extensions}
 	}
 	err := c.mirror.writeBoth(func(to *Journal) error { return to.Log.StoreLogs(stored) }, func() error { return c.inner.StoreLogs(stored) })
@@ -247,8 +251,8 @@ func (c *Log) store(logs []*raft.Log) error {
 	return nil
 }
 
-// accept checks that l may follow the previous entry, whose index, term and checksum are given, and that
-// Config.Accept allows l. If l has no envelope, accept adds it.
+// accept checks that l may follow the previous entry, whose index, term and checksum are last, term and sum. It
+// also checks l with Config.Accept. If l has no envelope, accept adds one.
 func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, error) {
 	var e envelope
 	if len(l.Extensions) == 0 {
@@ -266,8 +270,9 @@ func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, erro
 }
 
 // DeleteRange implements raft.LogStore. Raft removes either a prefix that a snapshot covers, or a suffix that
-// conflicts with the leader's log. DeleteRange refuses to remove a suffix that contains an applied entry, unless
-// it is the whole log and a snapshot covers it.
+// conflicts with the leader's log. DeleteRange refuses to remove a suffix that contains an applied entry, because
+// clients may have seen that entry's effect. As an exception, it allows the removal of the whole log if a snapshot
+// covers all its entries.
 func (c *Log) DeleteRange(first, last uint64) error {
 	c.writeMu.lock()
 	defer c.writeMu.unlock()

@@ -18,15 +18,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A mirror is a second journal on another drive of the same node. After Journal.Mirror has attached it, every
-// append and every change of the term or vote is written to both journals in parallel, and returns only when both
-// writes have finished.
+// A mirror is a second journal (Raft log, term and vote) on another drive of the same node. The journal that Raft
+// uses is called the primary. After Journal.Mirror has attached a mirror, every append and every change of the
+// term or vote is written to both journals in parallel, and returns only when both writes have finished.
 //
-// If the mirror fails or is too slow, the primary journal detaches it and continues alone. The mirror is then out
-// of date but still valid, and Journal.Mirror can bring it up to date later.
+// If the mirror fails or is too slow, the primary detaches it and continues alone. The mirror is then out of date
+// but still valid, and Journal.Mirror can bring it up to date later.
 type mirror struct {
 	*Journal
-	// how long to wait for the mirror after the primary write, given the time since the mirror's last write
+	// timeout returns how long to wait for the mirror's write once the primary's write has finished. idle is the
+	// time since the mirror's previous write, after which its drive may have to spin up.
 	timeout func(idle time.Duration) time.Duration
 	lost    func(error)
 
@@ -42,8 +43,8 @@ var (
 	// snapshot before it can catch up.
 	ErrGap = errors.New("a snapshot is missing between the mirror and the log")
 
-	// ErrOlder reports that the primary journal is older than its mirror, and cannot be reconciled with it
-	// automatically.
+	// ErrOlder reports that the mirror has newer entries than the primary, and that the two logs cannot be
+	// reconciled automatically.
 	ErrOlder = errors.New("the registry is older than its mirror")
 
 	// ErrMirrorLate reports that the primary journal has stopped waiting for a write to the mirror.
@@ -70,9 +71,9 @@ func (m *mirror) end() {
 	m.writes.Wait()
 }
 
-// writeBoth runs do, which writes to the primary journal, and concurrently runs store on the mirror. If m is nil
-// or detached, it runs only do. It returns the error of do. If either write fails, or the mirror's write takes too
-// long, writeBoth detaches the mirror.
+// writeBoth performs one write on both journals concurrently. It calls do to write to the primary, and calls store
+// with the mirror's journal. If m is nil or detached, it calls only do. It returns the error of do. If either
+// write fails, or the mirror's write takes too long, writeBoth detaches the mirror.
 func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 	if m == nil {
 		return do()
@@ -104,8 +105,8 @@ func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 	return err
 }
 
-// Abandon is called on the journal of a mirror. It makes the primary journal stop waiting for a current or future
-// write to j, and detach j.
+// Abandon is called on a mirror's journal j whose drive does not respond. If the primary is waiting for a write to
+// j, it stops waiting and detaches j. If it is not waiting, it does so at its next write.
 func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
 // detach stops mirroring and reports err as the reason. It does nothing if err is nil.
@@ -115,11 +116,12 @@ func (m *mirror) detach(err error) {
 	}
 }
 
-// Mirror brings another journal (the parameter to) up to date with j, and then attaches it as the mirror of j.
-// Where the two logs conflict, j wins.
+// Mirror brings the journal in the parameter to up to date with j, and then attaches that journal as the mirror of
+// j. Entries of the mirror that conflict with those of j are removed. timeout limits the wait for each write to
+// the mirror; see mirror.timeout.
 //
-// If the mirror is detached later, lost is called once with the reason. It is called while j is locked, so it must
-// not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
+// If the mirror is detached later, lost is called once with the reason. lost is called while j is locked, so it
+// must not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
 // progress. end is never nil, even if Mirror fails.
 func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
@@ -155,11 +157,13 @@ func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle tim
 	return end, nil
 }
 
-// CatchUpFromMirror copies to j the entries and the term that mirror has and j lacks. The mirror can be ahead if a crash came
-// between the two parallel writes, or if j is a stale copy, for example from a VM snapshot. The logs are compared
-// as in a Raft election: the log with the higher last term is newer, and for equal terms the longer log is newer.
-// Learn returns ErrOlder if the mirror is newer but does not continue the log of j. It must be called before Raft
-// starts.
+// CatchUpFromMirror copies to j the entries and the term that mirror has and j lacks. It must be called before
+// Raft starts. The mirror can be ahead if a crash came between the two parallel writes, or if j is a stale copy,
+// for example from a VM snapshot.
+//
+// The logs are compared as in a Raft election: the log with the higher last term is newer, and for equal terms the
+// longer log is newer. If the mirror's log is newer but does not continue from the last entry of j,
+// CatchUpFromMirror returns ErrOlder.
 func (j *Journal) CatchUpFromMirror(mirror *Journal) error {
 	ours, theirs := j.Log, mirror.Log
 	term, last := ours.term, ours.Last()
@@ -212,9 +216,9 @@ func (c *Log) lastCommonIndex(other *Log) (uint64, error) {
 	return 0, nil
 }
 
-// truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. Up to one
-// batch of such entries can result from an append that failed on the primary. If there are more, the primary must
-// have lost entries, and truncateToMatch returns ErrOlder instead.
+// truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. One append
+// that succeeded on the mirror and failed on the primary can leave up to maxBatchEntries such entries. If there
+// are more, the primary must have lost entries. truncateToMatch then removes nothing and returns ErrOlder.
 func (c *Log) truncateToMatch(primary *Log) error {
 	if c.Last() < primary.First() {
 		return nil // the logs do not overlap, so they cannot be compared
@@ -233,8 +237,9 @@ func (c *Log) truncateToMatch(primary *Log) error {
 // entries that Raft appends at once.
 const maxBatchEntries = 64
 
-// copyFrom appends to c the entries that c lacks from another log, one batch at a time. The other log may keep
-// growing meanwhile. copyFrom returns after the first batch that reaches its end.
+// copyFrom appends to c the entries of the log from that follow the end of c, one batch at a time. The source log
+// may keep growing meanwhile. copyFrom returns as soon as a batch includes the entry that was the source's last
+// when that batch began.
 func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()
@@ -260,8 +265,8 @@ func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 }
 
 // restoredTerms is added to the term when a journal is restored from a mirror or rebuilt from a damaged journal.
-// The original journal may have reached later terms than the surviving data shows, and the new term must exceed
-// all of them.
+// The original journal may have reached later terms than the surviving data shows. The new term must exceed all of
+// those terms, so that the server does not vote or lead twice in one term.
 const restoredTerms = 1 << 20
 
 // Restore fills the empty journal j with the entries and the vote of mirror, and raises the term by restoredTerms.
@@ -274,14 +279,16 @@ func (j *Journal) Restore(mirror *Journal) error {
 	return j.Votes.adopt(v)
 }
 
-// Summary summarizes a journal: its owner, its current term, and a lower bound for its last log index.
+// Summary describes a journal. Owner is the cluster and server that it belongs to, and Term is its current term.
+// Last is a lower bound for the index of its last entry.
 type Summary struct {
 	Owner codec.Owner
 	Term  uint64
 	Last  uint64
 }
 
-// ReadSummary returns a summary of the journal in dir. It reads only the vote and witness files.
+// ReadSummary returns a summary of the journal in dir, without opening its log. It reads only two small files: the
+// vote file, and the witness file, which records the log's last index (see witness.go).
 func ReadSummary(fs vfs.FS, dir string) (s Summary, err error) {
 	b, err := readSector(fs, dir, VoteName)
 	if err != nil {

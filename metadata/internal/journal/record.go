@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A record is the on-disk form of one change to a segmentLog. It is either an append, which contains entries, or a
-// removal, which contains none.
+// A record is the on-disk form of one change to a segmentLog, which stores a Raft log as a sequence of records in
+// files called segments. A record is either an append, which contains the new log entries, or a removal. A removal
+// contains no entries, and only gives the log's new first and last index.
 //
 //	offset  size  field
 //	0       4     magic "PSRM"
@@ -21,7 +22,8 @@ import (
 //	28      ...   entries: size of the data (4), index (8), term (8), type (1), envelope (9), data
 //
 // The envelope holds the entry's checksums; see envelope.go. Numbers are little-endian. The record is padded with
-// zeros to a multiple of blockSize, so that an interrupted write cannot damage the previous record.
+// zeros to a multiple of blockSize. Two records therefore never share a disk block, and an interrupted write
+// cannot damage the previous record.
 type record struct {
 	first, last uint64
 	entries     []*raft.Log

@@ -12,17 +12,19 @@ import (
 
 // Renew makes the registry directory dir safe to use again after a disk error.
 //
-// After a failed sync, the contents of the disk are unknown. The page cache may show an entry or a vote that never
-// reached the disk, and later syncs may still report success. A server that trusted such data could acknowledge it
-// and then lose it in a power failure.
+// After a failed sync, the contents of the disk are unknown. The page cache may show a Raft log entry or a vote
+// that never reached the disk, and later syncs may still report success. A server that trusted such data could
+// acknowledge it and then lose it in a power failure.
 //
-// Renew therefore copies the log, witness and vote to new files, syncs them, and renames them over the originals.
-// Everything that the server has acknowledged was synced successfully before the error. If any of that is missing,
-// Open reports damage.
+// Renew therefore rewrites the three files of the journal: the log, the vote, and the witness, which records how
+// far the other two have advanced. It copies them to new files, syncs the copies, and renames them over the
+// originals. Everything that can be read from the files is then really on disk. Data that the server acknowledged
+// earlier was synced before the error, so the copies should include it. If they do not, the next Open reports
+// damage.
 //
-// The other files, which hold the state machine's database and its snapshots, are not rewritten. No
-// acknowledgement depends on them, and Pebble writes a new manifest whenever it opens the database. Renew only
-// checks that they can be read.
+// The other files, which hold the state machine's Pebble database and its snapshots, are not rewritten. No
+// acknowledgement depends on them, and Pebble itself rewrites its manifest whenever it opens the database. Renew
+// only checks that those files can be read.
 func Renew(fs vfs.FS, dir string) error {
 	if err := tryWrite(fs, filepath.Join(dir, "probe"+disk.NewSuffix)); err != nil {
 		return err

@@ -17,18 +17,24 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Remains holds whatever could be read from a journal that may be damaged, or whose files were copied at different
-// times.
+// This file recovers what it can from a damaged journal. A journal consists of three files: the Raft log, the vote
+// file with the term and vote, and the witness file, which records how far the log has advanced (see witness.go).
+// The log is normally a bbolt database. Each entry carries an envelope with its own checksum and that of the
+// previous entry (see envelope.go), so an intact entry can be recognized wherever it is found.
+
+// Remains holds whatever could be read from a journal. The journal may be corrupt, or its files may be
+// inconsistent because they were copied at different times.
 type Remains struct {
 	// Last is the highest index that is known to have been stored, even if that entry is unreadable.
 	Last uint64
-	// End is the index of the last entry in the log file. It is valid only if EndKnown is true, which means that
-	// the path to the last entry in the bbolt tree is intact, and that there is no evidence of later entries.
+	// End is the index of the last entry in the log file. It is valid only if EndKnown is true. EndKnown requires
+	// that the pages from the root of the bbolt tree to the last entry are intact, and that neither the witness
+	// nor an unreadable entry suggests that the log was longer.
 	End      uint64
 	EndKnown bool
 	// Term is the highest term found.
 	Term uint64
-	// Damage lists the errors for the parts that could not be read.
+	// Damage lists the errors that occurred while the files were read.
 	Damage []error
 
 	entries    map[uint64]raft.Log
@@ -36,7 +42,8 @@ type Remains struct {
 }
 
 // Salvage reads what it can of the journal in dir, without modifying it. Damage is recorded in Remains.Damage and
-// is not an error. Salvage fails only if a file cannot be opened for another reason, such as missing permissions.
+// is not an error. Salvage fails only if the process lacks a permission or a resource to read a file (see
+// disk.IsRefusal).
 func Salvage(fs vfs.FS, dir string) (*Remains, error) {
 	r := &Remains{entries: map[uint64]raft.Log{}}
 	errs := []error{r.readEntries(fs, dir), r.readWitness(fs, dir), r.readVote(fs, dir)}
@@ -78,8 +85,9 @@ func (r *Remains) readVote(fs vfs.FS, dir string) error {
 	return err
 }
 
-// readEntries reads the log, which is either a bbolt file or a directory of segments (see segmentLog). For
-// segments, EndKnown stays false, because a damaged last record looks the same as an interrupted write.
+// readEntries reads the log. A mirror, which is a second copy of the journal on another drive, may have a
+// directory of segment files (see segmentLog) instead of a bbolt file. For segments, EndKnown stays false, because
+// a completed last write that was later damaged looks the same as a write that was interrupted.
 func (r *Remains) readEntries(fs vfs.FS, dir string) error {
 	path := filepath.Join(dir, SegmentsName)
 	segments, err := listSegments(fs, path)
@@ -228,8 +236,9 @@ func (r *Remains) After(index, term uint64) (entries []raft.Log) {
 	}
 }
 
-// Replace creates a new journal that holds entries. It is only for a server that is the sole voter. The damaged
-// journal may have lost its latest term, so the new term is far higher than any term that was found.
+// Replace creates a new journal that holds entries. It may be used only for a server that is the sole voter. The
+// damaged journal may have reached a later term than any that was found, so the new journal's term is r.Term plus
+// a large number, restoredTerms.
 func (r *Remains) Replace(cfg Config, entries []raft.Log) (err error) {
 	if err := Format(cfg); err != nil {
 		return err

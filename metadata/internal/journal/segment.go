@@ -13,12 +13,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A segment is one file of a segmentLog, and holds a sequence of records (see record.go). The file is filled with
-// zeros before it is used. Writing a record then allocates no blocks, so syncing the record does not have to wait
-// for the file system's journal.
+// A segment is one file of a segmentLog, which stores a Raft log. The file holds a sequence of checksummed
+// records, one for each change of the log (see record.go). The file is filled with zeros before it is used.
+// Writing a record then allocates no disk blocks, so syncing the record does not have to wait for the file system
+// to commit metadata.
 type segment struct {
 	number uint64 // increases with each new segment
-	// a random seed for the checksums, so that client data inside a torn record cannot be mistaken for a record
+	// salt is a random seed for the checksums of the records. After a damaged record, scan searches the following
+	// bytes for the next record, and those bytes may include data that a client chose. A client does not know the
+	// salt, so its data cannot pass as a record.
 	salt uint32
 }
 
@@ -74,9 +77,10 @@ func (s segment) read(fs vfs.FS, dir string) ([]byte, error) {
 
 // scan calls visit for every intact record, including records that follow a damaged record.
 //
-// size is the file offset up to which new records may be written, which is normally the file size. It is 0 if a
-// torn (partly written) record follows the last intact record. A torn record must not be overwritten: if the new
-// write has similar data and is also torn, the two parts could combine into a valid record.
+// size is the file offset up to which new records may be written, which is normally the file size. If a torn
+// (partly written) record follows the last intact record, size is 0, so that nothing more is written to this
+// segment. A torn record must not be overwritten. If the new write had similar data and were torn too, the remains
+// of the two writes could combine into a valid record.
 func (s segment) scan(fs vfs.FS, dir string, visit func(r record, offset int)) (size int, err error) {
 	b, err := s.read(fs, dir)
 	end := 0

@@ -14,13 +14,15 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// segmentLog is a log store for a mirror, which is a second copy of the journal on another drive. It keeps the
-// entries in a directory of preallocated files, called segments. Each change is one record (see record.go), and
-// costs one write and one sync. The newest intact record gives the log's first and last index.
+// segmentLog is a Raft log store for a mirror, which is a second copy of the server's Raft state on another drive.
+// It keeps the entries in a directory of preallocated files, called segments. Each append or removal is written as
+// one checksummed record (see record.go), and costs one write and one sync. Every record states the log's first
+// and last index, and the newest intact record is the one that counts.
 //
-// When the log is opened, segmentLog skips unreadable records, whether they are damaged or were only torn by a
-// crash. The type Log, which wraps it, tells the two cases apart. If a later record or the witness file (see
-// witness.go) shows that the write had completed, Log reports the missing entries as damage.
+// When the log is opened, segmentLog skips unreadable records. Such a record is harmless if a crash interrupted
+// its write, but is damage if the write had completed. The type Log, which wraps segmentLog, tells the two cases
+// apart. It reports damage if entries are missing that a later record includes in the log's range, or that are
+// recorded in the witness, a separate file with the log's last index (see witness.go).
 type segmentLog struct {
 	fs   vfs.FS
 	dir  string
@@ -44,15 +46,17 @@ type location struct {
 	offset  int
 }
 
-// tail is the position at which the next record is written, if it fits below size. It is the zero value until the
-// log has a record.
+// tail is the position at which the next record is written. size is the offset up to which the segment may be
+// filled; a record that would end beyond it goes to a new segment. A tail is the zero value until the log has a
+// record.
 type tail struct {
 	segment      segment
 	file         vfs.File
 	offset, size int
 }
 
-// ErrInUse reports that a mirror is still open, for example because a write to it is blocked.
+// ErrInUse reports that the mirror's directory is locked because the mirror is still open, for example because a
+// write to it is blocked.
 var ErrInUse = errors.New("the mirror is in use")
 
 // openSegmentLog opens the log in dir. An empty directory is an empty log.
@@ -71,8 +75,8 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 	return l, nil
 }
 
-// flock locks or unlocks the directory by calling change with its file descriptor. vfs.FS.Lock is not used because
-// it holds a process-wide mutex while it waits for the drive.
+// flock locks or unlocks the directory by calling change with the directory's file descriptor. vfs.FS.Lock is not
+// used because it holds a process-wide mutex during its I/O, so one hung drive would block locking on all others.
 func (l *segmentLog) flock(change func(fd uintptr) error) error {
 	if l.lock.Fd() == vfs.InvalidFd { // an in-memory file system has no file descriptors
 		return nil
@@ -109,8 +113,8 @@ func (l *segmentLog) replay() error {
 	if l.tail.file, err = l.fs.OpenReadWrite(filepath.Join(l.dir, l.tail.segment.name()), vfs.WriteCategoryUnspecified); err != nil {
 		return err
 	}
-	// Rewrite and sync the latest record. After a failed sync or a killed process, it may exist only in the page
-	// cache.
+	// Rewrite and sync the latest record. If its sync failed, or the process was killed before the sync, the
+	// record may exist only in the page cache.
 	return l.write(*latest)
 }
 
@@ -195,13 +199,16 @@ func (l *segmentLog) DeleteRange(from, to uint64) error {
 		return err
 	}
 	if err := l.removeUnused(); err != nil {
-		return fmt.Errorf("%w: %w", errInDoubt, err) // any other error would mean that the log is unchanged
+		// the removal is already recorded, but callers take any error except errInDoubt to mean that the log is
+		// unchanged
+		return fmt.Errorf("%w: %w", errInDoubt, err)
 	}
 	return nil
 }
 
 // removeUnused deletes the segments that precede the segment of the log's first entry. The directory needs no
-// sync: if a deleted segment reappears after a crash, later records override its records.
+// sync. If a deleted segment reappears after a crash, its entries are ignored, because later records say that they
+// were removed.
 func (l *segmentLog) removeUnused() error {
 	oldest := l.tail.segment
 	if l.first > 0 {

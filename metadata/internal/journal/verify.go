@@ -11,6 +11,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
+// This file checks an open journal for lost or corrupt files. A journal consists of the Raft log and two files of
+// one disk sector each: the vote, and the witness, which records how far the log has advanced. The log is either a
+// bbolt file (boltLog), or a directory of files called segments (segmentLog). A segment holds checksummed records,
+// one for each change of the log.
+
 // Present returns an error if one of the files that the journal writes to has been deleted. It only calls Stat,
 // which the kernel normally serves from its cache without accessing the drive.
 func (j *Journal) Present() (err error) {
@@ -38,8 +43,8 @@ func (l *segmentLog) tailName() string {
 	return l.tail.segment.name()
 }
 
-// Verify reads the whole journal from disk and verifies its checksums. Entries may be appended concurrently, but
-// must not be removed.
+// Verify reads the whole journal from disk and verifies its checksums. Other goroutines may append entries during
+// the call, but must not remove any.
 func (j *Journal) Verify(ctx context.Context) error {
 	if err := j.verifySectors(); err != nil {
 		return err
@@ -68,7 +73,7 @@ func (j *Journal) verifySectors() error {
 }
 
 // verify checks that every entry is in an intact record at its expected location, so that reopening the log would
-// find it. It does not block appends while it reads.
+// find the entry. verify does not block appends while it reads.
 func (l *segmentLog) verify(ctx context.Context) error {
 	l.mu.lock()
 	missing := maps.Clone(l.locations)

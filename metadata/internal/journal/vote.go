@@ -74,8 +74,9 @@ func decodeVote(b []byte) (v vote, err error) {
 	return v, nil
 }
 
-// Votes implements raft.StableStore. Each change is synced to the vote file before the call returns. Its sequence
-// number is then recorded in the witness file (see witness.go), so that an outdated vote file can be detected.
+// Votes implements raft.StableStore. Each change is synced to the vote file before the call returns. The sequence
+// number of that write is then recorded in a separate file, the witness (see witness.go). If the vote file later
+// reverts to an older state, the witness reveals that.
 type Votes struct {
 	file    *disk.Sector
 	witness *witness
@@ -99,7 +100,8 @@ const (
 	keyCandidate = "LastVoteCand"
 )
 
-// openVote reads the vote file, and checks that it is not older than the witness has recorded.
+// openVote reads the vote file. It reports damage if the file's sequence number is lower than the number that the
+// witness has recorded.
 func openVote(file *disk.Sector, w *witness, fail func(error)) (*Votes, error) {
 	b, err := file.Read()
 	if err != nil {
@@ -134,7 +136,9 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	switch string(key) {
 	case keyTerm:
 		if value == s.current().term {
-			return nil // avoid termMu, because InTerm may hold it while Raft stores the unchanged term
+			// return without locking termMu: Raft may store the unchanged term from within a callback of InTerm,
+			// which holds termMu
+			return nil
 		}
 		s.termMu.lock()
 		err = s.change(func(v *vote) { v.term = value })
@@ -162,8 +166,8 @@ func (s *Votes) InTerm(term uint64, do func()) bool {
 	return true
 }
 
-// change applies a function to the vote, and durably writes the result to the vote file. If the journal has a
-// mirror on another drive, change writes the vote there too.
+// change calls its argument to modify a copy of the vote, and durably writes the result to the vote file. If a
+// mirror (a second copy of the Raft state on another drive) is attached, change writes the vote there too.
 func (s *Votes) change(change func(*vote)) error {
 	s.writeMu.lock()
 	defer s.writeMu.unlock()
@@ -181,8 +185,8 @@ func (s *Votes) change(change func(*vote)) error {
 		err = s.witness.voted(next.sequence)
 	}
 	if err != nil {
-		// The contents of the file are now unknown. Refuse all further changes, so that no later response can
-		// contradict what may be on disk.
+		// The file may now hold either the old or the new vote. Refuse all further changes, so that this server
+		// cannot promise another server something that contradicts the file.
 		s.broken = err
 		s.fail(err)
 	}

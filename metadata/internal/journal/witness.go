@@ -10,10 +10,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// witness manages the file "witness", which records how far the Raft log and the vote have advanced. A log or vote
-// file that has reverted to an older state is still consistent in itself. Only a record in a separate file can
-// show that it has lost acknowledged writes. The file is a disk.Sector, a single checksummed sector that is
-// overwritten in place:
+// witness manages the file "witness", which records how far the Raft log and the vote file (the server's term and
+// vote) have advanced. If the log or the vote file reverts to an older state, its own checksums are still valid.
+// Only a record in a separate file can show that acknowledged writes were lost. The witness file is a disk.Sector,
+// a single checksummed sector that is overwritten in place:
 //
 //	offset  size  field
 //	0       4     magic "PSRW"
@@ -28,9 +28,10 @@ import (
 //
 // Numbers are little-endian. Earlier releases write zeros in the last two fields.
 //
-// The witness may lag behind the log, but is never ahead of it, even after a power loss. For an append, the
-// witness is written after the entries are durable, and is not synced. For a removal, it is written and synced
-// before the entries are removed. The applied index is not synced either, so it is only a lower bound.
+// The witness never records an entry that an intact log lacks, even after a power loss. For an append, the witness
+// is written only after the entries are durable. That write is not synced, so the witness may lag behind the log.
+// For a removal, the witness is written and synced before the entries are removed. Updates of the applied index
+// are not synced, so that index is only a lower bound.
 type witness struct {
 	file *disk.Sector
 
@@ -99,8 +100,8 @@ func openWitness(file *disk.Sector) (*witness, error) {
 	return w, err
 }
 
-// change applies the function change to the witness's state and writes the result. It syncs the file only if sync
-// is true.
+// change calls its second argument to modify a copy of the witness's state, and writes the result. It syncs the
+// file only if sync is true.
 func (w *witness) change(sync bool, change func(*witnessState)) error {
 	w.writeMu.lock()
 	defer w.writeMu.unlock()
