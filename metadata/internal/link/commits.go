@@ -6,13 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// commitNotifier tells members promptly that entries are committed. hashicorp/raft sends the commit index only
-// with the next entries or, if none follow, after its CommitTimeout. That is too long for a read on a follower
-// that waits for a recent write. The notifier therefore sends an extra AppendEntries request without entries.
+// commitNotifier lets the leader tell members promptly that entries are committed. hashicorp/raft sends the commit
+// index only with the next entries or, if none follow, after its CommitTimeout. That delay is too long for a read
+// on a follower that waits for a recent write. The notifier therefore sends an extra AppendEntries request that
+// has the commit index but no entries.
 //
-// That request may overtake Raft's own requests, which is safe. Its previous entry is the last one that the member
-// acknowledged. By Raft's log matching property, a log that contains this entry is identical to the leader's up to
-// it.
+// The extra request may overtake Raft's own requests. This is safe because its PrevLogEntry is the last entry that
+// the member has acknowledged. The member accepts the request only if it has that entry. By Raft's log matching
+// property, the member's log is then identical to the leader's up to that entry, and the commit index that is sent
+// is never higher.
 type commitNotifier struct {
 	cfg  Config
 	send func(raft.ServerID, *raft.AppendEntriesRequest) error
@@ -25,7 +27,7 @@ type commitNotifier struct {
 
 // memberProgress is what the leader knows about one member's log and commit index.
 type memberProgress struct {
-	end     raft.AppendEntriesRequest // an empty request whose previous entry is the last one that the member acknowledged
+	end     raft.AppendEntriesRequest // the template of the extra request; PrevLogEntry is the member's last acknowledged entry
 	known   uint64                    // the commit index that the member has received
 	wanted  uint64                    // the commit index that the member needs to learn
 	sending bool
@@ -51,9 +53,9 @@ func (c *commitNotifier) acknowledged(id raft.ServerID, args *raft.AppendEntries
 	})
 }
 
-// update applies change to a member's progress. It then sends the wanted commit index, if the member has stored
-// that entry but does not know that it is committed. A commit index never becomes invalid, but only the current
-// leader may send it, so leadership is checked last, just before sending.
+// update applies change to a member's progress. If the member has stored the entry at the wanted commit index, but
+// does not know that the entry is committed, update then sends that index. It sends nothing while this server's
+// disk is stuck, or if this server is no longer the leader of the term in which the member acknowledged the entry.
 func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,8 +82,8 @@ func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) 
 	})
 }
 
-// close waits for the requests in flight. The caller must close the network transport first, which makes them
-// fail.
+// close waits for the requests in flight. The caller must close the network transport first, so that those
+// requests fail instead of blocking.
 func (c *commitNotifier) close() {
 	c.mu.Lock()
 	c.closed = true

@@ -2,16 +2,20 @@ package link
 
 import "github.com/hashicorp/raft"
 
-// In Raft, the configuration in the candidate's log decides whether it may be elected. That is safe because a
-// voter only votes for a candidate whose log is at least as up to date as its own. hashicorp/raft also checks the
-// voter's configuration, and rejects a candidate that is not a voter there. This can block elections. Voters that
-// missed a membership change reject the new voter, and it rejects them because their logs are shorter. No leader
-// could ever be elected, although a majority is online.
+// In the Raft algorithm, only the configuration in a candidate's own log decides whether the candidate may be
+// elected. That is safe because a server votes only for a candidate whose log is at least as up to date as its
+// own. hashicorp/raft adds a check: a server that receives a vote request rejects the candidate unless the
+// candidate is a voter in the receiver's configuration.
 //
-// The transport therefore hides the candidate's ID from the library. For a vote request it clears the ID. The
-// library then skips the check, for compatibility with its old versions that sent no ID. For a pre-vote request,
-// it substitutes the ID of any known voter. Pre-votes still prevent disruptive elections, because a server that is
-// in contact with a leader rejects them, whether or not the candidate is a member.
+// That check can block elections. Suppose that server D was made a voter while voter C was offline, and that the
+// leader then fails. C rejects D, because C does not know that D is a voter. D rejects C, because C's log is
+// shorter. If C and D are both needed for a majority, no leader can ever be elected.
+//
+// The transport therefore hides the candidate's ID from the library on the receiving server. In a vote request, it
+// clears the ID. The library then skips the check, for compatibility with its old versions that sent no ID. In a
+// pre-vote request, the transport replaces the ID with that of any voter in the receiver's configuration.
+// Pre-votes still keep a removed server from disrupting the cluster, because a server that is in contact with a
+// leader rejects every pre-vote request.
 
 // hideCandidate changes the ID in a vote or pre-vote request as described above. It ignores other commands.
 func (t *Transport) hideCandidate(command any) {
@@ -27,8 +31,8 @@ func (t *Transport) hideCandidate(command any) {
 	}
 }
 
-// checkCandidate returns an error if command is a vote or pre-vote request from a candidate that Config.Electable
-// rejects.
+// checkCandidate passes the end of the candidate's log to Config.Electable if command is a vote or pre-vote
+// request. It returns an error if that callback decides that the candidate must not get votes.
 func (t *Transport) checkCandidate(command any) error {
 	if t.cfg.Electable == nil {
 		return nil

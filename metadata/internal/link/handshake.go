@@ -14,9 +14,9 @@ import (
 )
 
 // A hello is the first message on every Raft connection. It identifies both servers by node and generation. A node
-// gets a new generation when it discards its Raft log and state. Without the hello, the new generation could
-// respond to requests that are addressed to the old one. Its votes and acknowledgements would then be counted for
-// a server that never gave them.
+// gets a new generation, and so becomes a new Raft server, when it discards its Raft log and state. Without the
+// hello, the new server could respond to requests that are addressed to the node's old server. The sender would
+// count those votes and acknowledgements for the old server, whose log and vote no longer exist.
 //
 //	offset  size  field
 //	0       4     magic "PSRH"
@@ -67,8 +67,8 @@ func decodeHello(b []byte) (h hello, err error) {
 	return h, nil
 }
 
-// accepted is an incoming connection. Its first Read consumes the hello. If the hello is not addressed to this
-// server, every Read fails.
+// accepted is an incoming connection. Its first Read consumes the hello. Every Read fails if the hello is not
+// addressed to this server, or if the callback Config.Meet rejects the dialing server.
 type accepted struct {
 	net.Conn
 	cfg Config

@@ -12,12 +12,14 @@ import (
 // spareLanes is the number of extra connections that a leader keeps to each member for heartbeats.
 const spareLanes = 4
 
-// lanes sends copies of a late heartbeat on other connections. A saturated network link drops packets, and TCP
-// takes longer to retransmit a lone packet than the leader's lease allows.
+// lanes lets a Raft leader repeat a heartbeat on other connections if the response is late. A saturated network
+// link drops packets. If a heartbeat is dropped, TCP retransmits it only after a timeout. That timeout can exceed
+// the leader's lease, the time after which a leader without responses from a majority steps down.
 //
-// A lane is a transport that carries one heartbeat to each member at a time. The first lane is the transport that
-// Raft uses for all other requests. The spare lanes have their own connection pools, so that a vote or append
-// request never picks up one of their stale connections.
+// A lane is a transport that carries at most one heartbeat to each member at a time. The first lane is the
+// transport that Raft uses for all other requests. The others, called spare lanes, are idle most of the time, so
+// their connections may be broken without having been noticed. They have their own connection pools, so that a
+// vote or append request never gets such a connection.
 type lanes struct {
 	cfg        Config
 	transports []networkTransport
@@ -28,11 +30,12 @@ type lanes struct {
 	running sync.WaitGroup
 }
 
-// route is the state of the lanes to one member in one term. It is guarded by lanes.mu.
+// route is the state of the lanes to one member in one term. Its arrays are indexed by lane. It is guarded by
+// lanes.mu.
 type route struct {
 	term    uint64
 	busy    [1 + spareLanes]bool
-	open    [1 + spareLanes]bool // the lane's last heartbeat succeeded
+	open    [1 + spareLanes]bool // the lane's last heartbeat succeeded, so the lane is assumed to be connected
 	fastest time.Duration        // the shortest round trip so far
 }
 
@@ -42,7 +45,7 @@ type flight struct {
 	id      raft.ServerID
 	target  raft.ServerAddress
 	args    *raft.AppendEntriesRequest
-	results chan laneResult // holds the first result
+	results chan laneResult // receives the result that send returns; later results are dropped
 	sent    bool
 	used    [1 + spareLanes]bool
 }
@@ -52,8 +55,12 @@ type laneResult struct {
 	err  error
 }
 
-// send sends a heartbeat, and further copies while it is late. It returns the first response to any copy. If the
-// original fails before a response arrives, send returns that error.
+// send sends a heartbeat, and then sends a copy on another lane at intervals until there is a result. It returns
+// the first response to the original or to any copy. If the original fails before a response arrives, send returns
+// that error. Errors of copies are ignored.
+//
+// send sends no copies if no lane to the member is connected, if this server's disk is stuck, or if this server is
+// no longer the member's leader.
 func (l *lanes) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	l.mu.Lock()
 	r := l.routes[id]
@@ -96,9 +103,10 @@ func (l *lanes) sendCopy(f *flight) {
 	}
 }
 
-// finish runs when a heartbeat has a result. If a voter responded, finish connects one more lane to it by sending
-// a copy there. Lanes are connected in advance because a handshake on a saturated link would take too long. After
-// an error the member may have restarted, so all lanes are marked as not connected.
+// finish runs when a heartbeat has a result. If the member responded and is a voter, finish connects one more lane
+// to the member by sending a copy on that lane. Lanes are connected in advance because setting up a connection on
+// a saturated link would take too long. If the heartbeat failed, the member may have restarted, so finish marks
+// all lanes as not connected.
 func (l *lanes) finish(f *flight, err error) {
 	votes := slices.ContainsFunc(l.cfg.Servers(), func(s raft.Server) bool { return s.ID == f.id && s.Suffrage == raft.Voter })
 	l.mu.Lock()
@@ -146,8 +154,9 @@ func (f *flight) report(result laneResult) {
 	}
 }
 
-// close closes the spare lanes and waits for all copies in flight. The caller must close the first lane's
-// transport beforehand, which closes the connections of all lanes.
+// close closes the spare lanes and waits for all copies in flight. The caller must first close the transport of
+// the first lane. That closes the connections of all lanes, because the lanes share one stream layer, and so makes
+// the copies fail.
 func (l *lanes) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -158,7 +167,8 @@ func (l *lanes) close() {
 	l.running.Wait()
 }
 
-// dialOnly is the stream layer of a spare lane. It accepts no connections.
+// dialOnly is the raft.StreamLayer of a spare lane. It dials through the stream layer of the first lane, and
+// accepts no connections.
 type dialOnly struct {
 	*streams
 	done chan struct{}

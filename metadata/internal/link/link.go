@@ -3,8 +3,9 @@
 //
 //   - Only the addressed server accepts a message. A node that has discarded its Raft state counts as a different
 //     server.
-//   - The term changes only in Raft's main loop.
-//   - A voter does not learn of its demotion before the demotion is committed.
+//   - A heartbeat with a newer term is handled in Raft's main loop, so that two goroutines never race to store a
+//     term.
+//   - A voter does not learn that it is being made a non-voter before that change is committed.
 //   - No call blocks indefinitely on an offline member, an incomplete message or a stuck disk.
 package link
 
@@ -27,15 +28,16 @@ type Config struct {
 	Layer  Layer
 	Logger hclog.Logger
 
-	// Interval is the longest delay before a failed heartbeat is retried. A heartbeat without a response is
-	// repeated on another connection after half of this time.
+	// Interval controls two delays. It is the longest pause before a failed heartbeat is retried. Half of it is
+	// the shortest time after which a heartbeat without a response is repeated on another connection.
 	Interval time.Duration
 
 	// Meet is called for each connection to or from another server, before any Raft message is exchanged. If it
 	// returns an error, the connection is not used.
 	Meet func(codec.Server) error
 
-	// Admitted is closed once this server may take part in elections and accept entries.
+	// Admitted is closed once this server may take part in elections and accept entries. Until then, incoming
+	// requests and outgoing vote requests wait.
 	Admitted <-chan struct{}
 
 	// Servers returns the servers in this server's latest Raft configuration.
@@ -44,15 +46,16 @@ type Config struct {
 	// Committed returns this server's commit index.
 	Committed func() uint64
 
-	// ReplicatesTo reports whether this server must replicate to a member: it is the leader in the given term, and the
-	// member is in its configuration.
+	// ReplicatesTo reports whether this server is the leader in the given term and has the member in its
+	// configuration.
 	ReplicatesTo func(term uint64, member raft.ServerID) bool
 
 	// Stuck reports whether this server's disk is stuck, so that it cannot append to its log.
 	Stuck func() bool
 
-	// Tolerates reports whether the leader of a term may still count a member as responsive although its heartbeat
-	// response is late.
+	// Tolerates reports whether this server, as the leader in the given term, should still count a member as
+	// responsive while a heartbeat response is outstanding. If so, the Transport reports the heartbeat to Raft as
+	// successful, so that the leader does not step down when machines are merely slow.
 	Tolerates func(member raft.ServerID, term uint64) bool
 
 	// InTerm calls do if term equals the stored term, and reports whether it did. The stored term does not change
@@ -69,8 +72,8 @@ type Config struct {
 	// Heard is called for each AppendEntries request from another server, and for each response to a heartbeat.
 	Heard func(from raft.ServerID, term uint64)
 
-	// Sending is called before a snapshot is sent. The function that it returns is called afterwards, with whether
-	// the member accepted the snapshot. Sending is optional.
+	// Sending is called before a snapshot is sent. The returned function end is called after the transfer, and
+	// sent is true if the member accepted the snapshot. Sending is optional.
 	Sending func() (end func(sent bool))
 
 	// Stored is called on the leader when a member confirms that it has stored the log up to index. term is the

@@ -7,10 +7,10 @@ import (
 )
 
 // AppendEntriesPipeline implements raft.Transport, and works around a deadlock in hashicorp/raft. Once a follower
-// rejects an append or the connection breaks, Raft stops reading the pipeline's responses. If its replication
-// goroutine sends another append before it notices, it blocks forever, because the responses are no longer
-// consumed. The leader then keeps sending heartbeats but never sends that follower another entry, and shutdown
-// hangs on the blocked goroutine.
+// rejects an append or the connection breaks, Raft stops reading the pipeline's responses. Raft's replication
+// goroutine may send another append before it notices the failure. That send blocks forever, because the pipeline
+// is full of responses that are no longer read. The leader then keeps sending heartbeats but never sends that
+// follower another entry, and shutdown hangs on the blocked goroutine.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	p, err := t.networkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
@@ -56,7 +56,15 @@ func (p *pipeline) forward() {
 	}
 }
 
-// AppendEntries implements raft.AppendPipeline.
+// AppendEntries implements raft.AppendPipeline. Before it sends the request, it takes the same three steps as
+// Transport.AppendEntries:
+//
+//   - waitWhileStuck blocks while this server's disk is stuck, so that the followers elect a leader that can
+//     write.
+//   - trim drops entries from a request that is too large to arrive in time over a slow link. Raft sends them
+//     later.
+//   - delayDemotion blocks a request that would make the follower a non-voter, until that change is committed. The
+//     follower's vote may be needed until then.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	t := p.transport
 	if err := t.waitWhileStuck(); err != nil {

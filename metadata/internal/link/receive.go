@@ -8,15 +8,16 @@ import (
 
 // This file handles incoming Raft requests.
 //
-// hashicorp/raft handles heartbeats outside its main loop, so that they do not wait for the disk. But a heartbeat
-// with a newer term also stores that term, and this races with the main loop. The heartbeat handler can decide to
-// store term 5, the main loop can then store term 6, and the handler's write can land last. The server has then
-// forgotten term 6. It would vote and acknowledge entries as if term 6 had never begun. If its log has entries of
-// term 6, the lower stored term would also be mistaken for corruption.
+// hashicorp/raft handles heartbeats outside its main loop, so that they do not wait for the disk. But the handler
+// of a heartbeat with a newer term also stores that term, and this races with the main loop. The heartbeat handler
+// can decide to store term 5, the main loop can then store term 6, and the handler's write can land last. The
+// server has then forgotten term 6. It would vote and acknowledge entries as if term 6 had never begun. If its log
+// has entries of term 6, the next start would also find a stored term that is lower than the log's, and report
+// corruption.
 //
-// Therefore only a heartbeat whose term equals the stored term is handled outside the main loop, and Config.InTerm
-// keeps the term from changing meanwhile. All other heartbeats go to the main loop, which is the only place where
-// the term changes.
+// A heartbeat is therefore handled outside the main loop only if its term equals the stored term. Config.InTerm
+// checks that, and keeps the term from changing while the handler runs. All other heartbeats go to the main loop,
+// which is thus the only place where the term changes.
 
 // SetHeartbeatHandler implements raft.Transport.
 func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
@@ -57,8 +58,8 @@ func (t *Transport) consume() <-chan raft.RPC {
 	return t.toRaft
 }
 
-// CallElection makes this server start an election immediately, as in a leadership transfer. Other servers then
-// grant their votes even if they still have a leader.
+// CallElection makes this server start an election immediately, as the target of a leadership transfer does. In
+// such an election, the other servers grant their votes even if they are still in contact with a leader.
 func (t *Transport) CallElection() {
 	t.toMainLoop(raft.RPC{
 		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
@@ -91,9 +92,9 @@ func (t *Transport) toMainLoop(rpc raft.RPC) {
 
 // ErrLaterTerm rejects entries whose term is later than the term of the leader that sends them.
 //
-// A deposed leader's replication goroutines may still be running. They keep reading its log, which by now contains
-// the new leader's entries, and send those entries under the old term. A follower that stored them would have
-// entries in its log from a term later than its own current term.
+// This can happen after a leader has been deposed, while its replication goroutines are still running. They keep
+// reading the local log, which by now contains the new leader's entries, and send those entries under the old
+// term. A follower that stored them would have entries in its log from a term later than its own current term.
 var ErrLaterTerm = errors.New("entries of a later term than their sender's")
 
 func isOfALaterTerm(a *raft.AppendEntriesRequest) bool {

@@ -9,13 +9,14 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// firstRetry is the delay before the first retry of a failed heartbeat. It is short because the cause may be only
-// a stale pooled connection.
+// firstRetry is the delay before the first retry of a failed heartbeat. The delay is short because the heartbeat
+// may have failed only on a broken connection from the pool, and a new connection would work.
 const firstRetry = 10 * time.Millisecond
 
-// heartbeat sends a heartbeat, and retries until it succeeds or this server no longer replicates to the member as
-// its leader. If the failures were returned, hashicorp/raft would back off for up to five heartbeat intervals, and
-// a member that came back during that time would not know the leader.
+// heartbeat sends a heartbeat to a member. It retries until the heartbeat succeeds, or until this server is no
+// longer the member's leader. If heartbeat returned each failure, hashicorp/raft would back off for up to five
+// heartbeat intervals. A member that came back during that pause would not learn who the leader is until the pause
+// ended.
 func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	call := func(resp *raft.AppendEntriesResponse) error {
 		if err := t.lanes.send(id, target, args, resp); err != nil {
@@ -45,9 +46,10 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 
 // heartbeatSender tracks the heartbeats in flight, at most one for each member.
 //
-// The leader in hashicorp/raft steps down if a majority does not respond within its lease, and the lease cannot be
-// extended when machines are merely slow. So while Config.Tolerates allows a member to be late, send reports
-// success immediately and lets the heartbeat finish in the background.
+// A leader in hashicorp/raft steps down if a majority does not respond within a fixed time, its lease. The library
+// offers no way to extend the lease when machines are merely slow, so heartbeatSender does that instead. The
+// callback Config.Tolerates says whether a member has responded recently enough to count as responsive. As long as
+// it has, send reports success to Raft immediately, and lets the real heartbeat finish in the background.
 type heartbeatSender struct {
 	cfg Config
 
@@ -73,8 +75,9 @@ func (b *pendingHeartbeat) finished() bool {
 	}
 }
 
-// send sends a heartbeat by invoking call. If the previous heartbeat of this term is still in flight, send uses
-// its result instead of sending another.
+// send sends a heartbeat by invoking call. If the previous heartbeat of this term to the member is still in
+// flight, send does not start another. It then either reports success, if Config.Tolerates allows that, or waits
+// for the result of the previous heartbeat.
 func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
 	tolerated := b.cfg.Tolerates(id, args.Term)
 	b.mu.Lock()
@@ -105,7 +108,7 @@ func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest
 	}
 	b.mu.Unlock()
 	if tolerated {
-		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // share no slices with args: Raft decodes the next response into resp
+		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // resp must share no slices with args, because Raft decodes the next response into resp
 		return nil
 	}
 	<-beat.done
@@ -118,8 +121,8 @@ func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest
 	return beat.err
 }
 
-// close waits for the heartbeats in flight. The caller must close the network transport first, which makes them
-// fail.
+// close waits for the heartbeats in flight. The caller must close the network transport first, so that those
+// heartbeats fail instead of blocking.
 func (b *heartbeatSender) close() {
 	b.mu.Lock()
 	b.closed = true

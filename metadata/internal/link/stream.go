@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// streams adapts a Layer to raft.StreamLayer. It tracks every open connection, so that Close can interrupt calls
-// that would otherwise wait for their timeouts.
+// streams adapts a Layer, which provides the connections between nodes, to raft.StreamLayer. It tracks every open
+// connection, so that Close can interrupt calls that would otherwise wait for their timeouts.
 type streams struct {
 	cfg Config
 
@@ -93,8 +93,9 @@ func (s *streams) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, 
 	return conn, nil
 }
 
-// hangUp closes all incoming connections; the peers will reconnect. This aborts a message that has stalled
-// halfway, such as a snapshot, for which Raft would otherwise wait forever.
+// hangUp closes all incoming connections; the peers will reconnect. Its purpose is to abort an incoming message
+// whose sender has stalled, such as a partly received snapshot. Raft would otherwise wait forever for the rest of
+// the message.
 func (s *streams) hangUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,17 +24,19 @@ type networkTransport interface {
 // Transport wraps the network transport of hashicorp/raft and works around several of the library's behaviours:
 //
 //   - After each failed attempt to replicate to a member, the library backs off exponentially, up to ten seconds,
-//     and nothing interrupts that wait. A member that returns after 30 seconds could go without entries for
-//     another ten. So when an append fails, Transport waits until a heartbeat reaches the member, and then
-//     retries. Raft sends heartbeats from a separate goroutine, and Transport retries those too instead of
-//     returning their errors.
-//   - Transport sends no heartbeats or entries while this node's disk is stuck. Otherwise a leader that cannot
-//     append would stay leader forever: its heartbeats need no disk, and its main loop, which could transfer
-//     leadership, is blocked in the append.
-//   - A voter does not receive its own demotion until that is committed; see delayDemotion.
+//     and nothing interrupts that wait. A member that comes back after an outage could therefore go without
+//     entries for ten more seconds. So when an append fails, Transport does not return the error yet. It waits
+//     until a heartbeat reaches the member, and then retries the append. Heartbeats continue meanwhile, because
+//     Raft sends them from a separate goroutine. Transport also retries failed heartbeats itself, to avoid their
+//     backoff.
+//   - Transport sends no heartbeats or entries while this node's disk is stuck. Without this rule, a leader that
+//     cannot append would stay leader forever: its heartbeats need no disk, and its main loop, which could
+//     transfer leadership, is blocked in the append.
+//   - A voter does not receive the entry that makes it a non-voter (its demotion) until that entry is committed;
+//     see delayDemotion.
 //   - Heartbeats change the term only in Raft's main loop, and entries from a later term than their sender's are
 //     rejected; see receive.go.
-//   - A voter can elect a candidate that is missing from its own configuration; see election.go.
+//   - A server can vote for a candidate that is missing from the server's own configuration; see election.go.
 type Transport struct {
 	networkTransport
 	cfg     Config
@@ -59,7 +61,7 @@ func New(ctx context.Context, cfg Config) *Transport {
 	s := newStreams(cfg)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
-		MaxPool: 2, // one for heartbeats and one for appends; each has a 256 KiB buffer at both ends
+		MaxPool: 2, // one connection for heartbeats and one for appends; more would cost a 256 KiB buffer at each end
 		Timeout: CallTimeout,
 		Logger:  cfg.Logger,
 	})
@@ -102,7 +104,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.delayDemotion(id, args); err != nil {
 		return err
 	}
-	reached := t.nextHeartbeat(id) // before the call, so that a heartbeat that succeeds during it counts
+	// obtained before the append, so that a heartbeat that succeeds during the append also triggers the retry
+	reached := t.nextHeartbeat(id)
 	err := t.networkTransport.AppendEntries(id, target, args, resp)
 	if err != nil && t.awaitHeartbeat(reached, args.Term, id) {
 		err = t.networkTransport.AppendEntries(id, target, args, resp)
@@ -177,8 +180,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	return t.networkTransport.RequestVote(id, target, args, resp)
 }
 
-// awaitAdmission blocks until Config.Admitted allows this server to take part in Raft. It returns an error if the
-// transport shuts down first.
+// awaitAdmission blocks until the channel Config.Admitted is closed, which allows this server to take part in
+// Raft. It returns an error if the transport shuts down first.
 func (t *Transport) awaitAdmission() error {
 	select {
 	case <-t.cfg.Admitted:
@@ -216,8 +219,8 @@ func (t *Transport) markReached(id raft.ServerID) {
 // is still stuck.
 const pollInterval = 50 * time.Millisecond
 
-// awaitHeartbeat waits until reached is closed by a successful heartbeat, and then returns true. It returns false
-// if this server no longer replicates to the member, or shuts down.
+// awaitHeartbeat waits until a successful heartbeat closes the channel reached, and then returns true. It returns
+// false if this server stops being the member's leader in the given term, or shuts down.
 func (t *Transport) awaitHeartbeat(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
@@ -245,16 +248,23 @@ func (t *Transport) waitWhileStuck() error {
 
 var errDemotionPending = errors.New("the demotion is not committed yet")
 
-// delayDemotion blocks a request that would tell a member that it is not a voter, until that configuration is
-// committed. The member's acknowledgement is not needed for the commit. But if this leader fails before the
-// commit, the member's vote may be needed to elect the next one. A member that had stored the configuration would
-// not vote for a candidate whose log lacks it. As a non-voter, it would not become a candidate either.
+// delayDemotion blocks a request with a configuration entry in which the receiving member is a non-voter, until
+// that entry is committed. The commit does not need the member's acknowledgement, because the member is not a
+// voter in the new configuration.
 //
-// There is one exception: the entry is from an earlier term, and the member is a voter in the latest
-// configuration. A later configuration has then superseded the entry, so it is committed, even if this leader does
-// not know that yet. The leader may need this very member to advance its commit index, so waiting could deadlock.
-// The exception does not cover entries of the current term. The leader knows whether those are committed, and Raft
-// may send a new configuration just before Config.Servers reports it.
+// The delay matters if this leader fails before the commit. Servers that lack the entry still use the old
+// configuration, and may need the member's vote to elect a leader. If the member had stored the entry, it would
+// refuse to vote for those servers, because their logs are shorter. As a non-voter, it would not become a
+// candidate either.
+//
+// delayDemotion does not block if the entry is from an earlier term and the member is a voter again in the latest
+// configuration. Raft creates a configuration only after the previous one is committed, so the entry is committed,
+// even if this leader does not know that yet. The leader may need this member's acknowledgement to advance its
+// commit index, so waiting could deadlock.
+//
+// That exception must not apply to an entry of the current term. Raft may send a new configuration just before
+// Config.Servers reports it, so the member could wrongly appear to be a voter still. The exception is also not
+// needed there, because the leader knows whether its own entries are committed.
 func (t *Transport) delayDemotion(id raft.ServerID, args *raft.AppendEntriesRequest) error {
 	entry := lastDemotion(id, args.Entries)
 	if entry == nil || entry.Term < args.Term && slices.ContainsFunc(t.cfg.Servers(), func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {

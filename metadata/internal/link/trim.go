@@ -3,12 +3,13 @@ package link
 import "github.com/hashicorp/raft"
 
 // trimSize limits the total size of the entries in one AppendEntries request, in bytes. hashicorp/raft limits only
-// their number. It abandons a request after CallTimeout and then resends the same entries, so MaxEntries large
-// entries would never arrive over a slow link.
+// the number of entries. It abandons a request after a timeout (CallTimeout) and then resends the same entries, so
+// a request with many large entries would never arrive over a slow link.
 const trimSize = 1 << 20
 
-// trim drops the entries that exceed trimSize from a request, but always keeps the first. Raft continues after the
-// last entry that remains in the request, so it sends the dropped entries next.
+// trim drops entries from the end of a request until the rest fit in trimSize, but always keeps the first entry.
+// Raft reads the request again after the call to see how far it has replicated, so it sends the dropped entries
+// next.
 func trim(args *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range args.Entries {
