@@ -18,8 +18,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/snapshot"
 )
 
-// Registry offers the same commands and queries as metadata.Raft, and is safe for concurrent use. It starts empty:
-// call StartNode and CreateGroups before you commit a part that has chunks.
+// Registry offers the same commands and queries as metadata.Raft, the replicated registry, and is safe for
+// concurrent use. It starts without nodes, drives or placement groups. Before you commit a part that has chunks,
+// call StartNode to register a node with its drives, and CreateGroups to create the groups.
 type Registry struct {
 	*catalog.Catalog
 
@@ -67,31 +68,34 @@ func (r *Registry) Close() error {
 // Database returns the Pebble database of a registry.
 func Database(r *Registry) *pebble.DB { return r.db }
 
-// ReadThrough makes the queries of a registry read from reader, which must wrap Database(r).
+// ReadThrough makes the queries of r read from reader, which must be a wrapper around Database(r). A test can use
+// it to observe the reads.
 func ReadThrough(r *Registry, reader txn.Database) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reader = reader
 }
 
-// SetHook installs a function that runs before each command (write is true) and each query. If it
-// returns an error, the operation fails with it and changes nothing. A nil hook removes it.
+// SetHook installs a function that runs before each command and each query. Its argument write is true for a
+// command. If the hook returns an error, the operation fails with that error and changes nothing. Pass nil to
+// remove the hook.
 func (r *Registry) SetHook(hook func(write bool) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.hook = hook
 }
 
-// SetClock replaces the source of the wall-clock time that commands carry from cluster version 7 on. The default
-// is time.Now.
+// SetClock replaces the source of wall-clock time, which is time.Now by default. From cluster version 7 on, each
+// command carries the wall-clock time at which it was proposed.
 func (r *Registry) SetClock(now func() time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.clock = now
 }
 
-// SetTime advances registry time, the monotonic clock that the state machine uses for expiry. That clock starts at
-// zero and advances only through this method.
+// SetTime advances registry time to now. Registry time is the monotonic clock that the state machine uses for
+// expiry, and is separate from the wall clock. In this registry it starts at zero, and advances only through
+// SetTime.
 func (r *Registry) SetTime(now layout.RegistryTime) error {
 	_, err := r.apply(txn.CommandBatch{Time: now})
 	return err
@@ -112,7 +116,7 @@ func (r *Registry) Topology(context.Context) (topology.Topology, error) {
 	return t, r.callHook(false)
 }
 
-// LocalTopology returns the topology and a version that grows with every change.
+// LocalTopology returns the same as Topology, and a counter that increases whenever the topology changes.
 func (r *Registry) LocalTopology() (topology.Topology, uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -166,8 +170,9 @@ func (replica) AwaitCopy(context.Context, uint64) error { return nil }
 
 func (r replica) Release(txn.Database) { r.readers.Done() }
 
-// Generations returns the change counters that validate cached query results. While a hook is set, it invalidates
-// the caches on every call, so that the hook sees every query.
+// Generations returns the counters of changes to the database. A cached query result is used only while these
+// counters are unchanged. While a hook is set or the registry is closed, every call advances the counters. No
+// query is then served from a cache, so every query reaches the hook or fails.
 func (r replica) Generations() *txn.Generations {
 	r.mu.Lock()
 	defer r.mu.Unlock()
