@@ -6,18 +6,18 @@ import (
 )
 
 const (
-	// scanCacheBytes is how much the block cache may grow while HoldCache is in effect. Pebble charges its
-	// memtables to the cache, so they count toward this amount.
+	// scanCacheBytes is how much the block cache may grow while HoldCache is in effect. Pebble counts the memory
+	// of its memtables as part of the cache, so new memtables use up some of this amount.
 	scanCacheBytes = 16 << 20
-	// maxCacheHold limits the duration of a hold. A scan that takes longer implies a large database, and ordinary
-	// requests to a large database need the whole cache.
+	// maxCacheHold limits how long HoldCache stays in effect. If a scan takes longer, the database must be large,
+	// and the other reads of a large database need the whole cache.
 	maxCacheHold = time.Minute
 )
 
 // HoldCache keeps Pebble's block cache near its current size until release is called, or for at most maxCacheHold.
-// Pebble caches every block that an iterator reads, so a scan of the whole database would otherwise fill the cache
-// and raise the memory use. HoldCache works by reserving the unused capacity of the cache. It does nothing while
-// another hold is active.
+// Call it before a scan of the whole database. Pebble caches every block that an iterator reads, so the scan would
+// otherwise fill the cache and raise the memory use. HoldCache works by reserving the unused capacity of the
+// cache. It does nothing while an earlier call is still in effect.
 func (s *State) HoldCache() (release func()) {
 	d, ok := s.Acquire()
 	if !ok {

@@ -16,11 +16,11 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Checkpoint fills the snapshot with a Pebble checkpoint of d. Writes to d continue meanwhile, so the checkpoint
-// has everything written before the call, and possibly later writes too.
+// Checkpoint fills s, a Raft snapshot that is being created, with a Pebble checkpoint of the database d. Writes to
+// d continue meanwhile, so the checkpoint has everything written before the call, and possibly later writes too.
 //
 // Checkpoint first flushes the memtables. Pebble's write-ahead log is disabled, so unflushed writes would be
-// missing from the checkpoint, and would be lost once Raft truncates its log.
+// missing from the checkpoint. Raft truncates its log after a snapshot, and a crash would then lose those writes.
 func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
 	s.stopStallTimer()
 	flushed, err := d.DB.AsyncFlush()
@@ -45,9 +45,10 @@ func (s *Sink) Checkpoint(ctx context.Context, d *Database) error {
 
 // sumFiles returns the files in dir, a checkpoint of d, with their checksums.
 //
-// A table (an SSTable) that was also in the previous checkpoint is not read again, because Pebble never modifies a
-// table or reuses its file number. Keeping the old checksum is also safer. It reveals any corruption that has
-// happened since, which a new checksum would hide.
+// If a table (an SSTable) was also in the previous checkpoint, sumFiles reuses its checksum instead of reading the
+// table again. That is correct because Pebble never modifies a table or reuses its file number. It is also safer:
+// if the table has been corrupted since, it will fail verification against the old checksum, whereas a new
+// checksum would match the corrupt data.
 func (d *Database) sumFiles(dir string) (files []fileSum, err error) {
 	names, err := d.fs.List(dir)
 	if err != nil {

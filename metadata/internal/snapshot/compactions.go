@@ -15,9 +15,9 @@ type compactionGate struct {
 	isOpen  atomic.Bool
 	running atomic.Int64
 
-	// granting serializes grant and Unregister. grant holds it while calling methods that take the database's
-	// mutex. Pebble holds that mutex when it calls TrySchedule, so TrySchedule must not take granting, or it could
-	// deadlock.
+	// granting serializes grant and Unregister. grant holds granting while it calls methods that take the
+	// database's mutex. Pebble already holds the database's mutex when it calls TrySchedule. TrySchedule must
+	// therefore not lock granting, because the opposite lock order could deadlock.
 	granting sync.Mutex
 }
 
@@ -31,8 +31,9 @@ func (g *compactionGate) allowsMore() bool {
 	return g.isOpen.Load() && g.running.Load() < int64(g.db.GetAllowedWithoutPermission())
 }
 
-// grant starts as many waiting compactions as are allowed. No timer is needed to retry: once the gate is open, a
-// compaction waits only while another compaction runs, and Done calls grant when that one finishes.
+// grant starts as many waiting compactions as are allowed. It needs no timer to retry the others. After open has
+// been called, a compaction has to wait only if other compactions are running, and Done calls grant whenever one
+// of those finishes.
 func (g *compactionGate) grant() {
 	g.granting.Lock()
 	defer g.granting.Unlock()
@@ -63,8 +64,9 @@ func (g *compactionGate) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return true, g
 }
 
-// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. Pebble calls it with the database's
-// mutex held, so grant must run in a separate goroutine.
+// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. Pebble calls it when the number of
+// allowed compactions may have increased. Pebble holds the database's mutex during the call, and grant needs that
+// mutex, so grant runs in a separate goroutine.
 func (g *compactionGate) UpdateGetAllowedWithoutPermission() {
 	if g.running.Load() > 0 && g.allowsMore() {
 		go g.grant()

@@ -19,14 +19,16 @@ import (
 
 // This file keeps a fatal Pebble error from ending the process.
 //
-// Pebble treats some errors as fatal, such as a failure to write its manifest, and normally exits. Here, only the
-// goroutine that hit the error exits. The State is marked as failed, the server goes out of service, and the
-// database is abandoned without being closed. The process may open the same directory again later, so the
-// remaining goroutines of the abandoned database must no longer modify that directory; see guardedFS.
+// Pebble treats some errors as fatal, such as a failure to write its manifest, and normally exits the process.
+// Here, only the goroutine that hit the error exits. The State, which manages the registry's Pebble database, is
+// marked as failed, and this copy of the registry goes out of service. The database is abandoned without being
+// closed, because the goroutine that exited may have held its internal locks.
+//
+// The process may open the same directory again later. The remaining goroutines of the abandoned database must
+// therefore no longer modify that directory; see guardedFS.
 
 // pebbleLog implements pebble.Logger. It drops informational messages. It logs errors as warnings, because they
-// come from background work that Pebble retries. It passes fatal errors to the function fatal, because there is no
-// caller to return them to.
+// come from background work that Pebble retries. It reports fatal errors by calling its field fatal.
 type pebbleLog struct {
 	fatal func(error)
 	log   *slog.Logger
@@ -39,7 +41,7 @@ func (l pebbleLog) Errorf(format string, args ...any) {
 	l.log.Warn("registry database error", "err", fmt.Sprintf(format, args...))
 }
 
-// Fatalf implements pebble.Logger. Pebble requires that it does not return.
+// Fatalf implements pebble.Logger. Pebble requires that Fatalf never returns.
 func (l pebbleLog) Fatalf(format string, args ...any) {
 	err := fatalError{text: fmt.Sprintf(format, args...)}
 	for _, arg := range args {
@@ -48,7 +50,8 @@ func (l pebbleLog) Fatalf(format string, args ...any) {
 		}
 	}
 	l.fatal(err)
-	runtime.Goexit() // runs the goroutine's deferred calls, so Raft can still shut down if the goroutine is Raft's
+	// runs deferred calls, so if this is one of Raft's goroutines, Raft's shutdown does not wait for it forever
+	runtime.Goexit()
 }
 
 // fatalError is the message of a fatal error. It wraps the underlying error, which Pebble passes only as a format
@@ -74,9 +77,9 @@ func (s *State) failWith(reason error) {
 	s.cancelAlive(reason)
 }
 
-// callUnlessFailed runs call, which calls Pebble, and returns its result. If the State fails first,
-// callUnlessFailed returns the reason for the failure and leaves call running. This is needed because opening and
-// closing a database wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
+// callUnlessFailed runs call, an operation on a Pebble database, and returns its result. If the State fails first,
+// callUnlessFailed returns the reason for the failure and leaves call running. This is needed for opening and
+// closing a database. Both wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
 func (s *State) callUnlessFailed(call func() error) error {
 	if s.HasFailed() {
 		return cmp.Or(context.Cause(s.alive), errDatabaseFailed)
@@ -91,8 +94,9 @@ func (s *State) callUnlessFailed(call func() error) error {
 	}
 }
 
-// openPebble opens a database, and lets compactions start only after pebble.Open has succeeded. If pebble.Open
-// fails, it closes its file cache without waiting for running compactions, and they would panic.
+// openPebble opens a database, and lets compactions start only after pebble.Open has succeeded. A failing
+// pebble.Open closes its file cache without waiting for compactions, so any compaction that had already started
+// would panic.
 func (s *State) openPebble(path string, opts *pebble.Options) (*pebble.DB, error) {
 	gate := &compactionGate{}
 	opts.Experimental.CompactionScheduler = gate
@@ -153,9 +157,10 @@ func (f lockingFS) Lock(name string) (io.Closer, error) {
 
 var errDatabaseFailed = errors.New("fatal database error")
 
-// guardedFS is the file system that a database uses. Once dead is set, it refuses to create, link, rename or
-// remove files, or to open them for writing, because a new database may be using the directory by then. Writes to
-// files that are already open are still allowed, because a new database does not use those files.
+// guardedFS is the file system through which a database accesses its directory. dead is set when the database has
+// failed. From then on, guardedFS refuses to create, link, rename or remove files, or to open them for writing,
+// because a new database may be using the directory. Writes to files that are already open are still allowed,
+// because a new database does not use those files.
 type guardedFS struct {
 	vfs.FS
 	dead *atomic.Bool

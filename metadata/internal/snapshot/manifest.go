@@ -13,8 +13,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// A manifest holds a snapshot's Raft metadata and the list of its files, which form a Pebble database. It is
-// encoded as:
+// A manifest describes a Raft snapshot. It holds the snapshot's Raft metadata and the list of its files, which
+// form a Pebble database. It is unrelated to Pebble's own MANIFEST file. It is encoded as:
 //
 //	offset  size  field
 //	0       4     magic "PSSM"
@@ -26,9 +26,9 @@ import (
 // The body has the fields of the struct below, in order. The list of files is encoded as a count, followed by the
 // name, size and CRC-32C of each file, sorted by name. Integers in the body are varints.
 //
-// When a snapshot is sent to another node, the stream begins with the manifest. The files follow in the same
-// order, split into frames. A frame holds the next 256 KiB of one file, or the rest of the file if that is less.
-// It ends with the little-endian CRC-32C of the file up to that point.
+// When a snapshot is sent to another node, the stream begins with the manifest. The files follow in the order of
+// the list, split into frames. A frame holds the next 256 KiB of one file, or the rest of the file if that is
+// less. Each frame ends with the little-endian CRC-32C of the file up to that point.
 //
 // The size of the stream is therefore known in advance, and the receiver can verify the data after each frame.
 type manifest struct {
@@ -36,8 +36,10 @@ type manifest struct {
 	term               uint64
 	configurationIndex uint64
 	configuration      []byte
-	rows               uint64 // the N of the local database state-N whose tables the snapshot links to, or 0 if there is none
-	files              []fileSum
+	// the number of the local database that the snapshot was taken from (see State), or 0 if it was copied from
+	// elsewhere
+	rows  uint64
+	files []fileSum
 }
 
 // fileSum is the name, size and checksum of one file of a snapshot.
@@ -121,7 +123,7 @@ func parseManifest(b []byte) (m manifest, err error) {
 	if len(body) != size || manifestSum(header, body) != binary.LittleEndian.Uint32(header[9:]) {
 		return m, fmt.Errorf("%w: manifest checksum", disk.ErrDamaged)
 	}
-	if header[4] != manifestVersion { // checked after the checksum, which is possible because all versions share the header layout
+	if header[4] != manifestVersion { // all versions compute the checksum alike, so a valid checksum rules out a corrupt version byte
 		return m, fmt.Errorf("snapshot version %d; this binary reads %d", header[4], manifestVersion)
 	}
 	if err := codec.Decode(body, m.code); err != nil {
@@ -130,7 +132,7 @@ func parseManifest(b []byte) (m manifest, err error) {
 	return m, nil
 }
 
-// tables returns the entries of m.files that are Pebble tables (see isTable), by file name.
+// tables returns the entries of m.files that are Pebble's immutable data files (see isTable), by file name.
 func (m *manifest) tables() map[string]fileSum {
 	sums := map[string]fileSum{}
 	for _, f := range m.files {

@@ -10,8 +10,10 @@ import (
 )
 
 // Mirror copies the newest snapshot of source into s, unless s already has a snapshot that is at least as new. s
-// belongs to a mirror, which is a second copy of the server's Raft state on another drive. Pebble tables that s
-// already has from an earlier snapshot are hard-linked, so only new files are copied.
+// is the snapshot store of a mirror, which is a second copy of the server's Raft state on another drive.
+//
+// A snapshot consists of the files of a Pebble database. Most of them are tables (SSTables), which never change.
+// If an earlier snapshot in s has the same table, Mirror creates a hard link to it instead of copying it again.
 func (s *Store) Mirror(ctx context.Context, source *Store) error {
 	list, err := source.List()
 	if err != nil || len(list) == 0 || list[0].Index <= s.Newest() {
@@ -23,7 +25,7 @@ func (s *Store) Mirror(ctx context.Context, source *Store) error {
 	}
 	r := opened.(*Reader)
 	m := r.snapshot.manifest
-	m.rows = 0 // the copied tables are not links to any live database
+	m.rows = 0 // this field names the database whose files the snapshot shares, and a copy shares none
 	sink, err := s.create(m)
 	if err == nil {
 		if err = s.fetch(ctx, r, sink.rows()); err != nil {
@@ -53,8 +55,9 @@ func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 	return disk.SyncDir(s.cfg.FS, dir)
 }
 
-// fetchFile creates the file f at the destination path. If existing is not empty, it is the path of an identical
-// file in s, which fetchFile links. Otherwise fetchFile copies the file from r.
+// fetchFile creates the file f at the path in the parameter to. If existing is not empty, it is the path of an
+// identical file in s, and fetchFile creates a hard link to that file. If existing is empty, fetchFile copies the
+// file from r.
 func (s *Store) fetchFile(r *Reader, f fileSum, existing, to string) error {
 	if existing != "" {
 		return s.cfg.FS.Link(existing, to)

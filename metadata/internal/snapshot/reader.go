@@ -14,9 +14,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Reader reads one snapshot, either as a stream to send to another node, or file by file for a local restore. It
-// verifies every file against the size and checksum in the snapshot's manifest. A snapshot that fails this check
-// is marked as damaged, and the Store no longer lists it. The Store does not delete the snapshot's files until the
+// Reader reads one Raft snapshot, either as a stream to send to another node, or file by file for a local restore.
+// A snapshot consists of the files of a Pebble database, and a manifest that lists their sizes and checksums.
+// Reader verifies every file against the manifest. A snapshot that fails this check is marked as damaged, and the
+// Store that holds the snapshots no longer lists it. The Store does not delete the snapshot's files until the
 // Reader is closed.
 type Reader struct {
 	store    *Store
@@ -33,10 +34,11 @@ type Reader struct {
 // Index returns the log index of the snapshot.
 func (r *Reader) Index() uint64 { return r.snapshot.index }
 
-// Forget removes the snapshot from the Store, so that the next start does not restore it.
+// Forget removes the snapshot from the Store, so that the server does not restore it at its next start.
 func (r *Reader) Forget() { r.store.forget(r.snapshot) }
 
-// Read implements io.Reader. It returns the snapshot as a stream, in the format that the type manifest documents.
+// Read implements io.Reader. It returns the snapshot as a stream: first the manifest, and then each file in frames
+// of up to snapshotFrame bytes, each followed by a checksum. See the type manifest for details.
 func (r *Reader) Read(p []byte) (int, error) {
 	for len(r.pending) == 0 {
 		if r.failed == nil {
@@ -115,8 +117,8 @@ func (r *Reader) Close() error {
 	return r.closeFile()
 }
 
-// linkTo creates a copy of the snapshot's Pebble database in dir. Tables are verified and then hard-linked,
-// because Pebble never modifies them. Other files are copied. linkTo syncs dir and its files, but not the parent
+// linkTo creates a copy of the snapshot's Pebble database in dir. Pebble's immutable files (see isTable) are
+// verified and then hard-linked. Other files are copied. linkTo syncs dir and the copied files, but not the parent
 // of dir.
 func (r *Reader) linkTo(dir string) error {
 	fs := r.store.cfg.FS
@@ -161,8 +163,8 @@ func (r *Reader) copyFile(from *checkedFile, fs vfs.FS, to string) (err error) {
 	return out.Sync()
 }
 
-// isTable reports whether name is a table or blob file. Pebble never modifies these files after it has written
-// them.
+// isTable reports whether name is an SSTable or a blob file of Pebble. Pebble never modifies these files after it
+// has written them.
 func isTable(name string) bool {
 	switch filepath.Ext(name) {
 	case ".sst", ".blob":
@@ -200,8 +202,9 @@ func openChecked(fs vfs.FS, path string, want fileSum) (*checkedFile, error) {
 
 func (c *checkedFile) left() int64 { return c.want.size - c.read }
 
-// Read implements io.Reader. It returns 0 bytes with every error, because io.ReadFull drops an error that comes
-// with enough bytes to fill its buffer.
+// Read implements io.Reader. Whenever it returns an error, it returns a count of 0, even if it has read data.
+// io.ReadFull ignores an error that comes with enough bytes to fill its buffer, and would thus hide a wrong
+// checksum.
 func (c *checkedFile) Read(p []byte) (int, error) {
 	if c.left() == 0 {
 		return 0, io.EOF

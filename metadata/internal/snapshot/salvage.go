@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// FindRows returns the paths of the Pebble databases in dir, the directory of a State, without opening them. It is
-// used to salvage the rows (the state machine's key-value pairs) of a damaged server. If dir cannot be listed, the
-// result is empty.
+// FindRows returns the paths of the Pebble databases in dir, without opening them. dir is the directory in which a
+// State keeps the rows, the key-value pairs of the registry's state machine. FindRows is used to salvage the rows
+// from a damaged copy of the registry. If dir cannot be listed, the result is empty.
 func FindRows(fs vfs.FS, dir string) (paths []string) {
 	names, _ := fs.List(dir)
 	for _, name := range names {
@@ -24,8 +24,9 @@ func FindRows(fs vfs.FS, dir string) (paths []string) {
 	return paths
 }
 
-// FindSnapshots is like FindRows, but returns the databases of the snapshots in dir, the directory of a Store. It
-// also returns the highest log index in the names of those snapshots.
+// FindSnapshots is like FindRows, but dir is the directory in which a Store keeps Raft snapshots, each of which
+// contains a database. FindSnapshots also returns the highest log index of those snapshots, which it takes from
+// their directory names.
 func FindSnapshots(fs vfs.FS, dir string) (paths []string, highest uint64) {
 	names, _ := fs.List(dir)
 	for _, name := range names {
@@ -40,7 +41,7 @@ func FindSnapshots(fs vfs.FS, dir string) (paths []string, highest uint64) {
 func ReadRows(fs vfs.FS, path string, read func(pebble.Reader) error) error {
 	opts := Options(unlocked{fs})
 	opts.ReadOnly = true
-	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // ignore the event, because the failed read returns the error too
+	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // by default, corruption is fatal; here it is enough that the failed read returns an error
 	return disk.Guarded("rows", func() error {
 		db, err := pebble.Open(path, opts)
 		if err != nil {

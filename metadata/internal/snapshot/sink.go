@@ -16,14 +16,18 @@ import (
 	"github.com/partstore/partstore/metadata/internal/disk"
 )
 
-// Sink is a snapshot that is being created. Either Checkpoint fills it from the local database, or Write fills it
-// from the stream that the leader sends. The snapshot is valid only after Close has returned nil. By then its
-// files, its manifest and its final directory name have been synced, in that order.
+// Sink is a Raft snapshot that is being created. A snapshot consists of the files of a Pebble database, and a
+// manifest with the Raft metadata and the checksums of those files. Either Checkpoint fills the Sink from the
+// local database, or Write fills it from the stream that the leader sends.
+//
+// The snapshot is built in a temporary directory, and is valid only after Close has returned nil. By then the
+// files have been synced, the manifest has been synced, and the directory has been durably renamed, in that order.
 type Sink struct {
-	store      *Store
-	snapshot   *storedSnapshot
-	in         *receiver   // set by the first Write
-	stallTimer *time.Timer // calls StoreConfig.Stalled if the next Write is late; nil unless Raft created the sink
+	store    *Store
+	snapshot *storedSnapshot
+	in       *receiver // set by the first Write
+	// aborts a transfer if the sender stalls (see StoreConfig.Stalled); nil unless Store.Create made the sink
+	stallTimer *time.Timer
 	complete   bool
 	ended      bool
 }
@@ -36,8 +40,9 @@ func (s *Sink) ID() string { return s.snapshot.id() }
 func (s *Sink) dir() string  { return s.store.partial(s.snapshot.number) }
 func (s *Sink) rows() string { return filepath.Join(s.dir(), rowsDir) }
 
-// Write implements io.Writer. It accepts the next bytes of a snapshot stream from another node. The type manifest
-// documents the format of the stream.
+// Write implements io.Writer. It accepts the next bytes of a snapshot stream from another node. The stream
+// consists of the manifest, followed by each file in checksummed pieces called frames. See the type manifest for
+// details.
 func (s *Sink) Write(p []byte) (int, error) {
 	if s.in == nil {
 		if err := s.store.cfg.FS.MkdirAll(s.rows(), 0o700); err != nil {
@@ -61,8 +66,9 @@ func (s *Sink) stopStallTimer() {
 	}
 }
 
-// accept marks a fully received snapshot as complete. It first checks that the manifest in the stream matches the
-// metadata in Raft's InstallSnapshot request, because that request has no checksum.
+// accept marks a fully received snapshot as complete. got is the manifest from the stream. accept first checks
+// that got matches the metadata from Raft's InstallSnapshot request, with which the Sink was created. That request
+// has no checksum, so this comparison is what detects corruption in it.
 func (s *Sink) accept(got manifest) error {
 	want := &s.snapshot.manifest
 	if got.index != want.index || got.term != want.term ||
@@ -172,8 +178,8 @@ func (r *receiver) takeManifest(b []byte) (err error) {
 	return r.nextFile()
 }
 
-// nextFile creates the next files of the manifest, up to and including the first file that is not empty, which it
-// leaves open.
+// nextFile creates the next file of the manifest, and leaves it open to receive its frames. Empty files have no
+// frames, so nextFile completes them immediately and continues with the following file.
 func (r *receiver) nextFile() error {
 	for r.next < len(r.manifest.files) {
 		f := r.manifest.files[r.next]

@@ -1,8 +1,8 @@
 // Package snapshot stores a server's rows and its Raft snapshots on disk. The rows are the key-value pairs of the
 // state machine, and are kept in a Pebble database. This package does not interpret them.
 //
-// After any crash, the database and each snapshot are consistent, and the newest snapshot is at least as new as
-// the last snapshot that was completed. A restore either reproduces the snapshot exactly, or fails.
+// After any crash, the database and each snapshot are consistent. A completed snapshot survives a crash, unless a
+// newer snapshot has replaced it. A restore either reproduces the snapshot exactly, or fails.
 package snapshot
 
 import (
@@ -41,7 +41,7 @@ type State struct {
 	fs  vfs.FS // wraps cfg.FS, and refuses changes once the database has failed
 
 	mu      sync.Mutex
-	current *Database // nil once closed
+	current *Database // nil once the State is closed
 
 	dead        atomic.Bool     // the database has had a fatal error; see fatal.go
 	alive       context.Context //nolint:containedctx // canceled when dead is set, with the error as its cause
@@ -61,9 +61,9 @@ type StateConfig struct {
 	// Fail is called with the reason when the database becomes unusable. It may be called from any goroutine.
 	Fail func(error)
 
-	// Follows validates a restored database (next) before it replaces the current database (now). It returns an
-	// error if the restored database does not include the log up to index, or if it lacks a row that the current
-	// database has and that cannot have been deleted.
+	// Follows validates a database that was restored from a snapshot (next) before it replaces the current
+	// database (now). index is the snapshot's log index. Follows returns an error if next does not include the log
+	// up to index. It also returns an error if next lacks a row of now that no later command could have deleted.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
@@ -71,16 +71,20 @@ type StateConfig struct {
 // and any snapshot that is being taken of it, have released it.
 type Database struct {
 	*pebble.DB
-	state  *State
-	cache  *pebble.Cache
-	lock   *pebble.Lock // taken by State, not by Pebble, so that it can be released after a fatal error
+	state *State
+	cache *pebble.Cache
+	// the directory lock; State takes it in place of Pebble, to be able to release it without closing a failed
+	// database
+	lock   *pebble.Lock
 	fs     vfs.FS
 	path   string
 	number uint64
-	sums   map[string]fileSum // checksums of the tables in the last checkpoint; used only by the goroutine that takes snapshots
-	users  int                // guarded by state.mu
-	old    bool               // replaced by a restore, and deleted after its last user; guarded by state.mu
-	idle   *sync.Cond
+	// checksums of the SSTables in the last snapshot, for reuse in the next; used only by the goroutine that takes
+	// snapshots
+	sums  map[string]fileSum
+	users int  // guarded by state.mu
+	old   bool // replaced by a restore, and deleted after its last user; guarded by state.mu
+	idle  *sync.Cond
 
 	cacheHold sync.Mutex // locked by HoldCache
 }
@@ -150,11 +154,12 @@ func (s *State) open(number uint64) (*Database, error) {
 	}
 	opts := Options(s.fs)
 	opts.Lock, opts.Cache = lock, pebble.NewCache(cmp.Or(s.cfg.CacheBytes, opts.CacheSize))
-	// A small cache implies that memory is scarce, so limit the memtables that wait for a flush to twice the cache
-	// size, but allow at least four.
+	// A small cache implies that memory is scarce. Limit the total size of the memtables that wait for a flush to
+	// twice the cache size, but allow at least four memtables.
 	opts.MemTableStopWritesThreshold = min(opts.MemTableStopWritesThreshold, max(4, int(2*opts.Cache.MaxSize()/int64(opts.MemTableSize))))
 	defer func() {
-		if !s.HasFailed() { // after a failure, an abandoned pebble.Open may still be using the cache
+		// after a fatal error, openPebble may have returned while pebble.Open is still running and using the cache
+		if !s.HasFailed() {
 			opts.Cache.Unref() // the database holds its own reference
 		}
 	}()
@@ -176,9 +181,10 @@ func (s *State) open(number uint64) (*Database, error) {
 	return &Database{DB: db, state: s, cache: opts.Cache, lock: lock, fs: s.fs, path: path, number: number, idle: sync.NewCond(&s.mu)}, nil
 }
 
-// openError classifies an error from pebble.Open. It reports damage (disk.ErrDamaged) for a missing file, and for
-// any error that comes neither from the operating system nor from an earlier fatal error. This is needed because
-// Pebble does not report a missing or unparsable file as corruption.
+// openError classifies an error from pebble.Open. Pebble does not report a missing or unparsable file as
+// corruption, so openError must recognize these cases itself. It reports damage (disk.ErrDamaged) for a missing
+// file. It also reports damage for any error that comes neither from the operating system nor from an earlier
+// fatal error, because such an error is assumed to mean an unparsable file.
 func openError(err error) error {
 	var errno syscall.Errno
 	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errDatabaseFailed) && !disk.IsRefusal(err) {
@@ -188,11 +194,11 @@ func openError(err error) error {
 }
 
 // DB returns the current database without locking or reference counting. Only the goroutine that calls Restore may
-// use it. Other goroutines must use Acquire.
+// call DB, because Restore replaces the database. Other goroutines must use Acquire.
 func (s *State) DB() *pebble.DB { return s.current.DB }
 
-// MarkFailed marks the database as failed, for example after it has panicked. A failed database is never closed,
-// because it may still hold its internal locks.
+// MarkFailed marks the database as failed, for example after a call into Pebble has panicked. A failed database is
+// never closed, because its internal locks may still be held, and closing it would then hang.
 func (s *State) MarkFailed() { s.failWith(errDatabaseFailed) }
 
 // HasFailed reports whether the database has failed.
@@ -356,9 +362,10 @@ func (s *State) closeCurrent() error {
 	return d.close()
 }
 
-// pebbleFormat is the on-disk format that all releases so far use. It is pinned, because older releases could not
-// read the newest format of an upgraded Pebble library. If a future cluster version needs a newer format, the
-// upgrade must happen when the database is opened, never while a log entry is applied.
+// pebbleFormat is the on-disk format that all releases so far use. It is fixed instead of following Pebble's
+// newest format, so that a release with a newer Pebble library writes files that older releases can read. If a
+// future cluster version needs a newer format, the format must be changed when the database is opened, and not
+// while the log entry that raises the version is applied.
 const pebbleFormat = pebble.FormatValueSeparation
 
 // Options returns the Pebble options for a database of rows on fs.
@@ -372,7 +379,7 @@ func Options(fs vfs.FS) *pebble.Options {
 		MemTableStopWritesThreshold: 32,
 		MaxOpenFiles:                256,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		Logger:                      pebbleLog{func(err error) { panic(err) }, slog.New(slog.DiscardHandler)}, // for read-only use; State sets its own logger
+		Logger:                      pebbleLog{func(err error) { panic(err) }, slog.New(slog.DiscardHandler)}, // for callers without a State, such as read-only tools; State replaces this logger
 	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -381,8 +388,9 @@ func Options(fs vfs.FS) *pebble.Options {
 }
 
 // RowsError wraps err in disk.ErrDamaged if it is a Pebble corruption error, and returns other errors unchanged.
-// In particular, a row that passes Pebble's checksum but cannot be decoded is not damage. A different release
-// wrote that row, and the other nodes have the same row.
+// In particular, a row that passes Pebble's checksum but cannot be decoded is not damage. Such a row was written
+// by a different release. The other nodes have the same row, so replacing this node's copy with theirs would not
+// help.
 func RowsError(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
 		return disk.Damaged("rows", err)

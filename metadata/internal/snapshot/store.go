@@ -25,16 +25,16 @@ import (
 //
 //	snapshot-00000000000004d2-0000000a/   named by log index and sequence number
 //	  manifest          the Raft metadata, and the checksum of each file
-//	  rows/             a Pebble database; its tables are hard links to those of the live database
+//	  rows/             a Pebble database; its SSTables are hard links to those of the live database
 //	partial-0000000b/   a snapshot that is being created or removed
 //
 // A snapshot is built in a partial directory, synced, and then renamed. OpenStore removes any partial directories
 // that a crash has left.
 //
-// The Store keeps the two newest undamaged snapshots. metadata.Config decides when a snapshot is taken
-// (SnapshotEntries), and how many log entries are kept behind it (TrailingEntries). If TrailingEntries is the
-// larger number, the log normally reaches back to the older snapshot, so the server can also start from that
-// snapshot.
+// The Store keeps the two newest undamaged snapshots, so that the server can start from the older one if the newer
+// one is damaged. For that, the Raft log must still reach back to the older snapshot. It normally does, because by
+// default the log keeps more entries behind a snapshot (metadata.Config.TrailingEntries) than lie between two
+// snapshots (metadata.Config.SnapshotEntries).
 type Store struct {
 	cfg StoreConfig
 
@@ -185,9 +185,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	return sink, nil
 }
 
-// Make takes a snapshot of the current database of rows, without involving Raft, which uses Create instead. index
-// and term identify the last entry that was applied to the database. servers is the Raft configuration at that
-// entry.
+// Make takes a snapshot of the current database of the State rows. It is for snapshots that Raft has not
+// requested; Raft calls Create instead. index and term identify the last entry that was applied to the database.
+// servers is the Raft configuration at that entry.
 func (s *Store) Make(ctx context.Context, rows *State, index, term uint64, servers raft.Configuration) error {
 	sink, err := s.create(newManifest(index, term, servers, index))
 	if err != nil {
@@ -251,8 +251,9 @@ func writeSynced(fs vfs.FS, path string, b []byte) (err error) {
 	return f.Sync()
 }
 
-// prune drops all snapshots from s.stored except the newest snapshotsKept undamaged snapshots. It returns the
-// dropped snapshots that have no readers, which the caller must remove. The caller must hold s.mu.
+// prune keeps the newest undamaged snapshots in s.stored, up to snapshotsKept of them, and drops all other
+// snapshots. It returns the dropped snapshots that have no readers, which the caller must remove. The caller must
+// hold s.mu.
 func (s *Store) prune() (unread []*storedSnapshot) {
 	kept := 0
 	s.stored = slices.DeleteFunc(s.stored, func(o *storedSnapshot) bool {
@@ -368,8 +369,8 @@ func (s *Store) forget(o *storedSnapshot) {
 	}
 }
 
-// Damaged returns a channel that receives a value when a snapshot has been found to be damaged. The receiver
-// should then take a new snapshot.
+// Damaged returns a channel that receives a value when a snapshot has been found to be damaged. The caller should
+// then take a new snapshot.
 func (s *Store) Damaged() <-chan struct{} { return s.replace }
 
 // Dismiss marks the snapshot id as damaged, with err as the reason. It is for use at startup, and must not run
@@ -383,9 +384,10 @@ func (s *Store) Dismiss(id string, err error) {
 	}
 }
 
-// ReuseChecksums passes the table checksums of the snapshot id to the newly opened database of rows, if the snapshot
-// was taken from that same database. The next checkpoint then does not have to read those tables again. The
-// snapshot must exist.
+// ReuseChecksums saves work after a restart. If the snapshot id was taken from the database that the State rows
+// has just opened, the two still share many SSTables. ReuseChecksums then hands the snapshot's checksums of those
+// files to the database, so that taking the next snapshot does not have to read them again. The snapshot must
+// exist.
 func (s *Store) ReuseChecksums(id string, rows *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
