@@ -7,8 +7,8 @@ import (
 )
 
 // settingsParser implements object.Settings. It parses the documents that hold a bucket's settings: its policy,
-// ACL, CORS rules and lifecycle rules. A document is stored in the format of the API that wrote it, S3 or
-// QingStor, so each method passes it to the parser of that API.
+// ACL, CORS rules and lifecycle rules. A document is stored in the format of the client API that wrote it, S3 or
+// QingStor, so each method passes the document to the parser of that API.
 type settingsParser struct{}
 
 // parserFor returns the parser of the API that wrote document.

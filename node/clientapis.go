@@ -75,7 +75,8 @@ func (c *core) newSTS() (*sts.Service, http.Handler) {
 	}))
 }
 
-// newConsole returns the handler of the web console. The console calls s3API directly, not over the network.
+// newConsole returns the handler of the web console. The console makes its S3 requests by calling the handler
+// s3API within this process, not over the network.
 func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handler {
 	cfg := console.Config{
 		Sessions: sessions, IAM: c.iam, OIDC: oidc.NewVerifier(c.registry, c.iam.Now, c.log),
@@ -85,13 +86,14 @@ func (c *core) newConsole(sessions *sts.Service, s3API http.Handler) http.Handle
 		TLS: c.servers.Certificate() != nil, BaseDomains: c.cfg.BaseDomains, TrustedProxies: c.proxies,
 		Region: c.cfg.S3Region, Node: c.cfg.Name, Version: version.String(), Logger: c.log,
 	}
-	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Validate has checked the URLs
+	cfg.URL, cfg.S3URL, _ = c.cfg.publicURLs() // Config.Validate has already checked the URLs
 	cfg.S3Port = c.servers.Ports().S3
 	return console.NewHandler(cfg)
 }
 
-// observe records a completed client request in the metrics, the access log and the bucket's log. If the request
-// changed a bucket setting, observe also records an audit event.
+// observe records a completed client request in the metrics, in the node's access log, and in the bucket's own
+// access log if bucket logging is enabled. If the request changed a bucket setting, observe also records an audit
+// event.
 func (n *Node) observe(a *dialect.Access) {
 	a.Node = n.cfg.Name
 	n.instruments.Request(a)
@@ -102,8 +104,9 @@ func (n *Node) observe(a *dialect.Access) {
 	}
 }
 
-// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. It also works
-// while the node is starting. n.core is set by the time the node serves clients.
+// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. The handler also
+// works while the node is starting, when n.core is still nil. It therefore uses n.core only after ServesClients
+// has returned true, which implies that n.core is set.
 func (n *Node) minioPaths() *s3.MinIOPaths {
 	return &s3.MinIOPaths{
 		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),
@@ -125,7 +128,7 @@ func (n *Node) websiteURL(bucket string) string {
 	if n.servers.Ports().Website == 0 {
 		return ""
 	}
-	origin, _ := n.cfg.websiteOrigin() // Validate has checked the URL
+	origin, _ := n.cfg.websiteOrigin() // Config.Validate has already checked the URL
 	if origin == "" {
 		scheme, defaultPort, domain := "http", ":80", "localhost"
 		if n.servers.Certificate() != nil {
@@ -139,9 +142,9 @@ func (n *Node) websiteURL(bucket string) string {
 	return strings.Replace(origin, "://", "://"+bucket+".", 1) + "/"
 }
 
-// ownNames returns the host names and addresses of the cluster's nodes, as far as this node knows them. It
-// includes offline nodes, and some entries have a port. The QingStor API uses the list to keep users from binding
-// one of these names to a bucket.
+// ownNames returns the host names and addresses of the cluster's nodes, as far as this node knows them. The list
+// includes offline nodes, and some entries have a port. The QingStor API lets users bind a custom domain to a
+// bucket, and uses this list to refuse a domain that is the name of a node.
 func (n *Node) ownNames() []string {
 	c := n.cfg
 	names := append([]string{c.Name, c.Advertise, c.ClientListen, c.PeerListen, c.GossipListen, c.AdminListen}, c.Seeds...)

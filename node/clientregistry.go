@@ -13,15 +13,16 @@ import (
 )
 
 // clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. It delays the
-// acknowledgement of two kinds of change. The embedded redundancy.Registry checks that written data is redundant
-// enough, and ChangeSetting waits until every node applies a bucket's default encryption.
+// acknowledgement of two kinds of change. For written data, the embedded redundancy.Registry checks that the data
+// is redundant enough. For enabling a bucket's default encryption, ChangeSetting sleeps until any older copy of
+// the setting on other nodes has expired.
 type clientRegistry struct {
 	*redundancy.Registry
 	member *membership.Member
 }
 
-// Other packages obtain these interfaces by type assertion, so a missing method would otherwise not be a compile
-// error.
+// Other packages test for these interfaces at run time, by type assertion. This declaration makes a missing method
+// a compile error, instead of a type assertion that silently fails.
 var _ interface {
 	object.Editor
 	object.ContentCommitter
@@ -37,10 +38,13 @@ func (c *core) forClients() clientRegistry {
 	return clientRegistry{&redundancy.Registry{Raft: c.registry, Healer: healer, SchemePaused: c.background.SchemePaused}, c.member}
 }
 
-// ChangeSetting implements object.Editor. Other nodes may use a cached copy of a bucket's encryption setting for
-// up to metadata.RightsAge, so ChangeSetting waits that long after it has enabled default encryption. Otherwise
-// the client's next request could reach such a node, which would store an object unencrypted, or start an
-// unencrypted multipart upload whose parts are then refused.
+// ChangeSetting stores the document of a bucket setting, or deletes the setting if document is nil. It implements
+// object.Editor.
+//
+// If the change enables default encryption and the cluster has other nodes, ChangeSetting then sleeps for
+// metadata.RightsAge. That is how long the other nodes may keep using an outdated copy of the setting. Without the
+// sleep, the client's next request could reach such a node. The node would store an object unencrypted, or would
+// start an unencrypted multipart upload whose parts are refused once the setting takes effect.
 func (r clientRegistry) ChangeSetting(ctx context.Context, bucket string, s metadata.Setting, document []byte) error {
 	err := r.Raft.ChangeSetting(ctx, bucket, s, document)
 	if err != nil || s != metadata.SettingEncryption || document == nil || r.member.IsAlone() {

@@ -35,22 +35,24 @@ type Config struct {
 	DataDir string
 
 	// StoreDirs are the directories of additional drives, normally each on its own disk. They must exist, and an
-	// empty directory is initialized as a new drive. At most cluster.MaxCompactStores - 1 directories may be
-	// listed. Until the cluster is upgraded to cluster version 7, the node uses only cluster.MaxStores drives.
+	// empty directory is initialized as a new drive. At most 63 directories (cluster.MaxCompactStores - 1) may be
+	// listed. Until the cluster is upgraded to cluster version 7, the node uses only 12 drives
+	// (cluster.MaxStores).
 	StoreDirs []string
 
-	// NoChunksInDataDir omits the drive in DataDir, so that only StoreDirs hold chunks. A node that already has a
-	// drive in DataDir refuses to start until that drive is moved to StoreDirs, or is drained and marked dead.
+	// NoChunksInDataDir omits the drive in DataDir, so that only StoreDirs hold chunks. If it is set on a node
+	// that already has a drive in DataDir, the node refuses to start. That drive must first be moved to a
+	// directory in StoreDirs, or be drained and marked dead.
 	NoChunksInDataDir bool
 
 	// Temporary indicates that DataDir will be deleted when the process exits. Normally, a node writes marker
-	// files outside DataDir, so that a later start can tell an unmounted disk from a new node. A temporary node
-	// writes no such files.
+	// files outside DataDir. If a later start finds DataDir empty, those files show that its disk is not mounted,
+	// rather than that the node is new. A temporary node writes no such files.
 	Temporary bool
 
 	// Name is the node's name as operators see it. It must be unique in the cluster. It is saved in DataDir and
-	// cannot be changed. Default: the saved name. A new node uses its host name, and appends part of its ID if
-	// that name is taken.
+	// cannot be changed. Default: the saved name. A new node uses its host name, and appends part of its node ID
+	// if another node already has that name.
 	Name string
 
 	// Zone is the node's failure domain, written as "zone" or "zone/rack". Chunks are spread across zones.
@@ -82,9 +84,9 @@ type Config struct {
 	InContainer bool
 
 	// ConsoleURL and S3URL are the URLs at which browsers reach the console and the S3 API, such as
-	// "https://s3.example.com". They must have different origins, or an uploaded page could steal console
-	// sessions. Only ConsoleURL may have a path. S3URL defaults to the console's host name with the port of
-	// S3Listen.
+	// "https://s3.example.com". They must have different origins, because an HTML object that is served through
+	// the S3 API could otherwise steal console sessions. Only ConsoleURL may have a path. S3URL defaults to the
+	// console's host name with the port of S3Listen.
 	ConsoleURL, S3URL string
 
 	// ClientTLSCert and ClientTLSKey are the paths of PEM files with a TLS certificate and its private key. The
@@ -97,22 +99,23 @@ type Config struct {
 	ClientCertificate *front.Certificate
 
 	// PeerTLS selects whether nodes use mutual TLS with each other: "on", "off" or "auto". TLS must be on for all
-	// nodes or for none. The default, "auto", means "on", unless PeerListen is a loopback address and the node did
-	// not join with a join token.
+	// nodes or for none. The default, "auto", means "on" for a node that joined with a join token (see
+	// Invitation). For any other node, it means "off" if PeerListen is a loopback address, and "on" if it is not.
 	PeerTLS string
 
 	// Advertise is the host name or IP address at which other nodes reach this node. Default: the host in
-	// PeerListen if it specifies one, otherwise the address of the network interface that routes to the first seed
-	// on another machine.
+	// PeerListen. If PeerListen has no host, the default is the local address through which this node reaches the
+	// first of Seeds that is on another machine.
 	Advertise string
 
 	// Seeds are the gossip addresses (host:port) of nodes in the cluster to join. The list may include this node.
 	Seeds []string
 
 	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. It is ignored once the node
-	// belongs to a cluster. It must be more than half of the number of new nodes that have this setting and may
-	// start at the same time; otherwise they could bootstrap two separate clusters. Default: a node with Seeds
-	// waits until it can join their cluster, and a node without Seeds bootstraps its own.
+	// belongs to a cluster. If more new nodes than this may start at the same time with this setting,
+	// BootstrapExpect must be more than half of their number. With a lower value, they could bootstrap two
+	// separate clusters. Default: a node with Seeds waits until it can join the cluster of those nodes, and a node
+	// without Seeds bootstraps a cluster alone.
 	BootstrapExpect int
 
 	// Scheme is the erasure coding scheme with which a new cluster starts. Default: the cluster chooses a scheme
@@ -121,22 +124,26 @@ type Config struct {
 
 	// SmallPartLimit is the size in bytes of the largest part (the data of one PUT) that this node stores as full
 	// copies instead of erasure coding it. It must be between 1 KiB and layout.SmallPartSize. Before cluster
-	// version 7, the limit is always layout.SmallPartSize. Default: 16 KiB.
+	// version 7, the setting is ignored, and the limit is layout.SmallPartSize. Default: 16 KiB.
 	SmallPartLimit int
 
 	// AccessKeyID and SecretAccessKey are the root user's credentials for the S3 and QingStor APIs. These two
-	// fields and ClusterSecret are required, with three exceptions: the values are already saved in DataDir,
-	// Invitation supplies them, or the node bootstraps a cluster alone and ClusterSecret is empty. In the last
-	// case, the node generates and saves the missing values, including SealingKeys.
+	// fields and ClusterSecret are required, except in these cases:
+	//
+	//   - The values are already saved in DataDir.
+	//   - Invitation supplies the values.
+	//   - The node bootstraps a cluster alone, and ClusterSecret is empty. The node then generates and saves the
+	//     missing values, and also SealingKeys if that field is empty.
 	AccessKeyID, SecretAccessKey string
 
 	// AllowShortSecrets allows imported and provisioned access keys to have secrets shorter than 16 bytes.
 	AllowShortSecrets bool
 
-	// SealingKeys lists the key-encryption keys. They encrypt the secrets in the registry, such as those of access
-	// keys other than the root key, and the data keys of SSE-S3 objects. Without a key, these features are
-	// unavailable. Each key is 32 bytes in base64, and keys are separated by commas or white space. The first key
-	// encrypts, and all keys decrypt. The list must be the same on every node. Default: the keys saved in DataDir.
+	// SealingKeys lists the key-encryption keys. They encrypt the secrets in the registry, such as the secrets of
+	// users' access keys, and the data keys of objects with server-side encryption (SSE-S3). Without a
+	// key-encryption key, only the root access key can be used, and SSE-S3 is unavailable. Each key is 32 bytes in
+	// base64, and keys are separated by commas or white space. The first key encrypts, and all keys decrypt. The
+	// list must be the same on every node. Default: the keys saved in DataDir.
 	SealingKeys string
 
 	// PrimarySealingKey is one more key-encryption key, which encrypts in place of the first of SealingKeys. The
@@ -144,8 +151,8 @@ type Config struct {
 	// PrimarySealingKey. Default: none.
 	PrimarySealingKey string
 
-	// KeepSavedSealingKeys makes the node also decrypt with the keys saved in DataDir. Without it, a non-empty
-	// SealingKeys replaces the saved keys.
+	// KeepSavedSealingKeys makes the node decrypt with the keys saved in DataDir in addition to SealingKeys. By
+	// default, the saved keys are ignored if SealingKeys is set and PrimarySealingKey is not.
 	KeepSavedSealingKeys bool
 
 	// DefaultEncryption encrypts new objects and uploads in every bucket with SSE-S3, unless the client uses
@@ -156,9 +163,9 @@ type Config struct {
 	// the same on every node. See AccessKeyID for when it is required.
 	ClusterSecret string
 
-	// Invitation holds the secrets and seeds of the cluster to join, as returned by Accept for a join token. The
-	// node uses them for the fields that are not set in this Config, and saves them in DataDir. Invitation has no
-	// effect on a node that already belongs to a cluster.
+	// Invitation holds the secrets and seeds of the cluster to join. To obtain it, pass a join token, which a
+	// member of that cluster issues, to Accept. The node uses these values for the fields that are not set in this
+	// Config, and saves them in DataDir. Invitation has no effect on a node that already belongs to a cluster.
 	Invitation *datadir.Secrets
 
 	// AdminToken is the bearer token of the admin API. It is required unless AdminListen is a loopback address or
@@ -173,8 +180,8 @@ type Config struct {
 	// without a token. It applies only if AdminToken and AdminTokensFile are both empty. Default: LocalAccessAuto.
 	AdminLocalAccess LocalAccess
 
-	// BaseDomains are the domains for virtual-hosted-style requests, such as "qs.example.com". A host name below
-	// one of them selects a bucket or a QingStor zone.
+	// BaseDomains are the domains for virtual-hosted-style requests, such as "qs.example.com". In a request for a
+	// subdomain of one of them, the subdomain names the bucket, the QingStor zone (see QingStorZone), or both.
 	BaseDomains []string
 
 	// WebsiteURL is the URL at which browsers reach one of WebsiteDomains, such as "https://sites.example.com". It
@@ -194,8 +201,9 @@ type Config struct {
 	// CustomDomains are the domains below which users may bind host names to their buckets. Default: none.
 	CustomDomains []string
 
-	// CORSOrigins are the web origins, such as "https://app.example.com", that may use
-	// STS, ListBuckets and buckets without CORS rules through the S3 API. Default: none.
+	// CORSOrigins are the web origins, such as "https://app.example.com", from which browsers may make the S3
+	// requests that no bucket's CORS rules govern. These are requests for temporary credentials (STS),
+	// ListBuckets, and requests to buckets without CORS rules. Default: none.
 	CORSOrigins []string
 
 	// S3SignatureV2 selects whether the S3 API accepts Signature Version 2: "on" or "off". Default: "on".
@@ -209,9 +217,9 @@ type Config struct {
 	// Default: 5 GiB.
 	S3MaxPutSize int
 
-	// FetchHosts lists the servers from which clients may ask the node to fetch objects. Each entry is a host
-	// name, or host:port for a non-standard port. The node never contacts an address that is not public, even for
-	// a listed host. Default: none, which disables fetching.
+	// FetchHosts lists the servers for fetch requests, in which a client asks the node to download a URL and store
+	// it as an object. Each entry is a host name, or host:port for a non-standard port. The node never contacts an
+	// address that is not public, even for a listed host. Default: none, which disables fetching.
 	FetchHosts []string
 
 	// FetchPublic reports whether an IP address of a host in FetchHosts counts as public, and so may be contacted.
@@ -234,8 +242,8 @@ type Config struct {
 	RemovedWebhooks []string
 	WebhookCreated  func(name string) error
 
-	// Provision is a document that declares buckets, policies, users and access keys. The node applies it after
-	// Buckets, and before it serves clients. Default: none.
+	// Provision is the provisioning document, which declares buckets, policies, users and access keys that should
+	// exist. The node applies it after creating Buckets, and before it serves clients. Default: none.
 	Provision *manifest.Document
 
 	// MaxBuckets limits the number of buckets per user, and MaxOpenUploads limits the number of incomplete
@@ -252,8 +260,9 @@ type Config struct {
 	MaxUploadIdle time.Duration
 
 	// TrustClock makes object locks in compliance mode expire at their retention date according to the system
-	// clock. By default, they are extended by the cluster's downtime, so that stopping the cluster and setting the
-	// clock ahead cannot end them early.
+	// clock. By default, a lock counts only the time for which the cluster is running, so downtime extends the
+	// lock. The default ensures that an operator cannot end a lock early by stopping the cluster and setting the
+	// clock ahead.
 	TrustClock bool
 
 	// RegistryTimeout limits how long a request waits for the registry, for example during an election, before it
@@ -267,7 +276,7 @@ type Config struct {
 	ElectionTimeout time.Duration
 
 	// GossipProbeTimeout is how long a gossip probe waits for a response. It should exceed the round-trip time
-	// between nodes. Detecting an offline node takes about 15 times as long. Default: 100ms.
+	// between nodes. Detecting an offline node takes about 15 times this timeout. Default: 100ms.
 	GossipProbeTimeout time.Duration
 
 	// SnapshotEntries is the number of Raft log entries between snapshots of the registry. After a snapshot, the
@@ -276,8 +285,9 @@ type Config struct {
 	SnapshotEntries int
 
 	// RegistryCache limits the memory for caching the registry's database, in bytes. It must be at least 16 MiB.
-	// Default: 1/32 of MemoryLimit, but between 64 MiB and 4 GiB. If MemoryLimit is below 1 GiB, the default is
-	// 1/16 of it.
+	// The default depends on the memory that is available to the process, which the function MemoryLimit returns.
+	// It is 1/32 of that memory, but between 64 MiB and 4 GiB. With less than 1 GiB of memory, it is 1/16, but at
+	// least 16 MiB.
 	RegistryCache int
 
 	// BackupDir is the directory for automatic backups of the registry, or "off" to disable them. It is created if
@@ -288,8 +298,8 @@ type Config struct {
 	BackupKeep     int
 
 	// GCGrace is how long garbage collection keeps the chunks of deleted objects, overwritten objects and aborted
-	// uploads. A download of such an object that takes longer may fail. GCGrace is measured with the registry's
-	// monotonic time, not with the wall clock. Default: 10m.
+	// uploads. A download that is still running this long after its object was deleted or overwritten may fail.
+	// GCGrace is measured with a monotonic clock that the registry keeps, not with the wall clock. Default: 10m.
 	GCGrace time.Duration
 
 	// GCInterval is the time between the starts of two garbage collection runs. Default: 10s.
@@ -299,20 +309,22 @@ type Config struct {
 	// not reference. Large clusters scan less often. Default: 1h.
 	OrphanInterval time.Duration
 
-	// PayloadMemory limits the memory for the request and response bodies of this node's clients, in MiB. When it
-	// is used up, requests wait in a queue. Default: between 16 MiB and 8 GiB, depending on MemoryLimit.
+	// PayloadMemory limits the memory for the request and response bodies of this node's clients, in MiB. When
+	// that memory is used up, requests wait in a queue. Default: between 16 MiB and 8 GiB, depending on the result
+	// of MemoryLimit.
 	PayloadMemory int
 
-	// QueueTimeout is how long a queue of requests may make no progress before the requests in it fail with status
-	// 503. Default: 50s.
+	// QueueTimeout is how long a queue of waiting requests, such as the queue for PayloadMemory, may make no
+	// progress before its requests fail with status 503. Default: 50s.
 	QueueTimeout time.Duration
 
 	// DriveType selects the I/O pattern for the drives: "ssd" for concurrent I/O, "hdd" for long reads and writes,
 	// one at a time, or "auto" to decide for each drive from its sync latency. Default: "auto".
 	DriveType string
 
-	// IgnoreSharedHardware stops the node from reporting which host and disks it uses. The cluster then counts the
-	// node as a separate host and each of its drives as a separate disk, even if they are shared.
+	// IgnoreSharedHardware stops the node from reporting which host and disks it uses. The cluster then treats the
+	// node as a separate host even if other nodes run on the same machine, and each drive as a separate disk even
+	// if several drives are on the same disk.
 	IgnoreSharedHardware bool
 
 	// HealInterval is the time between two healing passes. A pass checks the registry for chunks that are missing
@@ -344,8 +356,9 @@ type Config struct {
 	// Default: 24h.
 	ReplicationScanInterval time.Duration
 
-	// FeedInterval is how often notifications and replication save their position in a change feed. Their other
-	// delays are multiples of it. Tests shorten it. Default: 1s.
+	// FeedInterval is how often the workers for notifications and replication save their position in a change
+	// feed. Their other delays, such as the pause before a retry, are multiples of FeedInterval. Tests shorten it.
+	// Default: 1s.
 	FeedInterval time.Duration
 
 	// StallTimeout is how long a client may stop sending its request body or reading its response before the node
@@ -356,8 +369,9 @@ type Config struct {
 	// and all errors. AccessLogPath is the log file, or "-" for standard output. Defaults: "off" and "-".
 	AccessLog, AccessLogPath string
 
-	// BucketLogInterval is how long the node buffers the records for bucket logging before it writes them to the
-	// log bucket. Tests shorten it. Default: 1m.
+	// BucketLogInterval applies to S3 bucket logging, which writes the access log of one bucket as objects to
+	// another bucket. It is how long the node buffers log records before it writes them. Tests shorten it.
+	// Default: 1m.
 	BucketLogInterval time.Duration
 
 	// DrainTimeout limits how long Run waits for requests in flight after its context is canceled. Default: 20s.
@@ -376,30 +390,30 @@ type Config struct {
 
 	// Greet, if not nil, shows the operator the access keys of a new node. It is called only on a node that
 	// generated its cluster secret or received it through Invitation. The call is made when the node is ready, or
-	// after five seconds if it is still not ready. If Greet returns an error, it is called again at the next
-	// start. After it has succeeded, it is never called again.
+	// after five seconds if the node is still not ready. If Greet returns an error, it is called again at the next
+	// start. After Greet has succeeded, it is never called again.
 	Greet func(Greeting) error
 
 	// Logger receives all log messages of the node. Default: they are discarded.
 	Logger *slog.Logger
 
-	// RecentLog and ShownSettings are included in support bundles, if set. RecentLog holds the latest messages
-	// that Logger received. ShownSettings maps the names of settings, as the manual spells them, to their values.
-	// The caller must redact the secrets in it.
+	// RecentLog and ShownSettings, if set, are included in support bundles, which are archives of diagnostics.
+	// RecentLog holds the latest messages that Logger received. ShownSettings maps the names of settings, as the
+	// manual spells them, to their values. The caller must redact the secrets in ShownSettings.
 	RecentLog     *support.Log
 	ShownSettings map[string]string
 
-	// SettingsFile, SettingFiles and OtherSettings tell a backup of the node which configuration to include.
-	// SettingsFile is the absolute path of the configuration file, if there is one. SettingFiles are the absolute
-	// paths of the files that the settings and the provisioning document refer to. OtherSettings holds the
-	// settings that do not come from SettingsFile, keyed by the name of their PARTSTORE_* environment variable. It
-	// includes secrets, but not DataDir and StoreDirs.
+	// SettingsFile, SettingFiles and OtherSettings describe the configuration that a backup of the whole node
+	// includes. SettingsFile is the absolute path of the configuration file, if there is one. SettingFiles are the
+	// absolute paths of the files that the settings and the provisioning document refer to. OtherSettings holds
+	// the settings that do not come from SettingsFile, keyed by the name of their PARTSTORE_* environment
+	// variable. OtherSettings includes secrets, but not DataDir and StoreDirs.
 	SettingsFile  string
 	SettingFiles  []string
 	OtherSettings map[string]string
 
-	// SettingCopies are copies of SettingsFile and SettingFiles. A backup uses a copy if the process no longer has
-	// permission to read the file. See CopySettingFiles.
+	// SettingCopies hold the contents of SettingsFile and SettingFiles, as CopySettingFiles read them before the
+	// process dropped its privileges. A backup uses such a copy if the process can no longer read the file.
 	SettingCopies []admin.BackupFile
 }
 

@@ -18,8 +18,8 @@ func (c Config) isStandalone() bool {
 // backupsOff is the value of Config.BackupDir that disables automatic registry backups.
 const backupsOff = "off"
 
-// backupDir returns the configured directory for registry backups. It returns "" if backups are disabled or use
-// the default directory.
+// backupDir returns the configured directory for registry backups. It returns "" if backups are disabled, or if no
+// directory is configured, in which case the backups go to a default directory.
 func (c Config) backupDir() string {
 	if c.BackupDir == backupsOff {
 		return ""
@@ -27,9 +27,10 @@ func (c Config) backupDir() string {
 	return c.BackupDir
 }
 
-// CopySettingFiles reads SettingsFile and SettingFiles into SettingCopies. A process calls it before it drops its
-// privileges, so that backups of the node can still include those files. uid is the ID of the user that the
-// process will then run as.
+// CopySettingFiles reads the node's configuration file (SettingsFile) and the files that it refers to
+// (SettingFiles) into SettingCopies. A process calls it before dropping its privileges. Backups of the node can
+// then include those files even if the process can no longer read them. uid is the ID of the user that the process
+// will run as.
 func (c *Config) CopySettingFiles(uid int) {
 	b := admin.BackupNode{UID: uid, SettingsFile: c.SettingsFile}
 	nodebackup.ReadSettings(&b, c.SettingFiles, nil)

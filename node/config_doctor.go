@@ -43,17 +43,17 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	} else if c.S3Listen != "off" {
 		listens = append(listens, c.S3Listen)
 	}
-	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // the node can start without the console's default port
+	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // skip "auto": if the console's default port is in use, the node starts without a console
 		listens = append(listens, c.ConsoleListen)
 	}
 	if c.WebsiteListen != "off" {
 		listens = append(listens, c.WebsiteListen)
 	}
 	var described *admin.Certificate
-	if cert, _ := c.loadCertificate(); cert != nil { // Validate reports a certificate that does not load
+	if cert, _ := c.loadCertificate(); cert != nil { // the error is ignored here, because Validate reports it
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
 	}
-	id, _ := datadir.Load(c.DataDir, "") // an unreadable identity is treated as a node without a cluster
+	id, _ := datadir.Load(c.DataDir, "") // if the node's identity file cannot be read, id is zero, as for a node that has no cluster yet
 	checks = append(checks, c.examineAdminAccess(id.Cluster))
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
 }

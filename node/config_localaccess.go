@@ -14,7 +14,7 @@ type LocalAccess string
 
 // These are the values of LocalAccess.
 const (
-	LocalAccessAuto       LocalAccess = "auto"       // like restricted, but open in a cluster bootstrapped by a release without this setting
+	LocalAccessAuto       LocalAccess = "auto"       // restricted, except that it means open if the cluster was bootstrapped before this setting existed
 	LocalAccessRestricted LocalAccess = "restricted" // only root and the account that runs the node
 	LocalAccessOpen       LocalAccess = "open"       // every local account
 )
@@ -34,9 +34,12 @@ func (c Config) checkLocalAccess() error {
 
 func (c Config) requiresAdminToken() bool { return c.AdminToken != "" || c.AdminTokensFile != "" }
 
-// restrictsAdmin reports whether AdminLocalAccess means restricted access for a node of the given cluster. The
-// cluster ID is zero if the node has no cluster yet. An ID records whether the release that bootstrapped the
-// cluster had this setting, so that an upgrade does not lock out accounts that had access before.
+// restrictsAdmin reports whether only root and the node's own account have access without a token. cluster is the
+// ID of the node's cluster, or zero if the node has no cluster yet.
+//
+// For LocalAccessAuto, the result depends on a flag in the cluster ID. Releases that have this setting set the
+// flag when they bootstrap a cluster. An older cluster lacks the flag and stays open, so that an upgrade does not
+// lock out accounts that had access before.
 func (c Config) restrictsAdmin(cluster layout.ClusterID) bool {
 	if c.AdminLocalAccess == LocalAccessAuto {
 		return cluster.IsZero() || cluster.Restricted()

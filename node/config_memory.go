@@ -11,8 +11,8 @@ import (
 // that is unknown. The defaults of Config.PayloadMemory and Config.RegistryCache are derived from it.
 func MemoryLimit() int64 { return doctor.Memory() }
 
-// defaultPayloadMemory returns the default of Config.PayloadMemory, in MiB. memory is the result of MemoryLimit,
-// in bytes.
+// defaultPayloadMemory returns the default of Config.PayloadMemory, the memory for the bodies of client requests
+// and responses, in MiB. memory is the result of MemoryLimit, in bytes.
 func defaultPayloadMemory(memory int64) int {
 	if memory == math.MaxInt64 {
 		return 128
@@ -22,13 +22,14 @@ func defaultPayloadMemory(memory int64) int {
 }
 
 // These constants determine the size of the cache for the registry (the metadata database). Sizes are in bytes.
-// The cache allocates memory only as rows are read, so a large limit costs nothing for a small registry.
+// The cache allocates memory only as data is read, so a large limit costs nothing for a small registry.
 const (
-	minRegistryCache        = 16 << 20 // Pebble's memtables are charged to the cache, so it cannot be smaller
+	// the database, Pebble, counts its write buffers as part of the cache, so a smaller cache would hold no data
+	minRegistryCache        = 16 << 20
 	minDefaultRegistryCache = 64 << 20
 	maxDefaultRegistryCache = 4 << 30
 	registryCacheShare      = 32 // the default is 1/32 of the memory
-	smallRegistryCacheShare = 16 // a small machine uses 1/16, up to minDefaultRegistryCache
+	smallRegistryCacheShare = 16 // if 1/32 is below minDefaultRegistryCache, the default is 1/16, up to that constant
 )
 
 // registryCache returns the size of the registry cache in bytes. memory is the result of MemoryLimit.

@@ -18,7 +18,8 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-// peerTLS reports whether the node uses TLS with other nodes. It resolves the value "auto" of PeerTLS.
+// peerTLS reports whether the node uses TLS with other nodes. If PeerTLS is "auto", it does unless it listens for
+// them on a loopback address.
 func (c Config) peerTLS() bool {
 	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !servers.IsLoopback(c.PeerListen)
 }
@@ -48,8 +49,8 @@ func (c Config) loadCertificate() (*front.Certificate, error) {
 	return cert, nil
 }
 
-// publicURLs validates ConsoleURL and S3URL, and returns them normalized as by a browser: the scheme and host are
-// in lower case, and there is no default port or trailing slash.
+// publicURLs validates ConsoleURL and S3URL, and returns them in the form that a browser uses: the scheme and host
+// are in lower case, and there is no default port or trailing slash.
 func (c Config) publicURLs() (consoleURL, s3URL string, err error) {
 	origin, base, errConsole := parseConsoleURL(c.ConsoleURL)
 	s3URL, errS3 := parseOrigin("s3_url", c.S3URL)
@@ -116,8 +117,8 @@ func (c Config) websiteHosts() s3.WebsiteHosts {
 	return hosts
 }
 
-// hosts returns the configured domains and host names, against which the object service checks
-// the names that users choose for buckets and custom domains.
+// hosts returns the domains and host names that the cluster is configured to serve. The object service uses them
+// to refuse a bucket name or a custom domain that would conflict with one of them.
 func (c Config) hosts() object.Hosts {
 	hosts := object.Hosts{API: front.NewDomains(c.BaseDomains), Website: front.NewDomains(c.WebsiteDomains), Custom: front.NewDomains(c.CustomDomains)}
 	for _, address := range []string{c.ConsoleURL, c.S3URL} {

@@ -15,16 +15,16 @@ import (
 )
 
 // This file determines a node's secrets: the root access key, the cluster secret and the key-encryption keys
-// (SealingKeys). They need not be configured. A node that bootstraps a cluster alone generates them, and a node
-// that joins with a join token receives them in Config.Invitation. Both save them in secrets.json in the data
-// directory. A configured value takes precedence over a saved one.
+// (SealingKeys). The secrets need not be configured. A node that bootstraps a cluster alone generates them. A node
+// that joins with a join token receives them from the cluster, in Config.Invitation. In both cases, the node saves
+// the secrets in secrets.json in the data directory. A configured value takes precedence over a saved value.
 
-// withSecrets returns a copy of c that is completed from secrets.json. Besides the secrets, that file can supply
-// the seeds and the advertised address.
+// withSecrets returns a copy of c whose unset secrets are filled in from secrets.json. That file can also supply
+// the seeds (the addresses of nodes to join) and the address that the node advertises to other nodes.
 //
-// If the node has no cluster yet and generates or receives new secrets, the copy uses those instead. They are then
-// also returned as unsaved, and the caller must save them once the node has a cluster. Otherwise unsaved is nil.
-// withSecrets writes nothing to disk.
+// A node that has no cluster yet may generate or receive new secrets; see newSecrets. The copy of c is then filled
+// in from the new secrets, and they are also returned in unsaved. The caller must save them once the node has a
+// cluster, because withSecrets writes nothing to disk. unsaved is nil if there are no new secrets.
 func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	if c.DataDir == "" {
 		return c, nil, nil
@@ -41,10 +41,10 @@ func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 		}
 	}
 	if c.Invitation != nil || len(set.Seeds) == 0 && len(saved.Seeds) > 0 {
-		c.BootstrapExpect = 0 // a node with a join token joins an existing cluster
+		c.BootstrapExpect = 0 // the node has or had a join token, so it must join that cluster instead of bootstrapping one
 	}
 	if len(saved.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
-		c.PeerTLS = "on" // only clusters that use peer TLS issue join tokens
+		c.PeerTLS = "on" // saved seeds come from a join token, and only clusters that use peer TLS issue such tokens
 	}
 	if c.Advertise == "" && isOwnAddress(saved.Host) {
 		c.Advertise = saved.Host
@@ -85,8 +85,9 @@ func (c Config) checkEncryption() error {
 	return err
 }
 
-// configuredKeys returns the key-encryption keys that must be in the node's settings, as a comma-separated list.
-// If the node also uses the keys in secrets.json (saved), those are left out. c must be a result of withSecrets.
+// configuredKeys returns the key-encryption keys that the node gets only from its settings, as a comma-separated
+// list. saved is the content of secrets.json. If usesSavedKeys is true, withSecrets has added the saved keys to
+// c.SealingKeys, so configuredKeys leaves them out. c must be a result of withSecrets.
 func (c Config) configuredKeys(saved datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
 	if c.usesSavedKeys() {
@@ -96,7 +97,8 @@ func (c Config) configuredKeys(saved datadir.Secrets) string {
 }
 
 // SamePeerSecurity reports whether the node would have the same cluster secret, and the same choice of TLS between
-// nodes, if its settings changed from c to next. If not, the change must be made on all nodes together.
+// nodes, if its settings changed from c to next. If either would differ, the change must be made on all nodes
+// together, because nodes that disagree on them cannot communicate.
 func (c Config) SamePeerSecurity(next Config) bool {
 	next.DataDir = c.DataDir
 	was, _, _ := c.withSecrets() // if the saved secrets are unreadable, only the settings are compared
@@ -104,8 +106,8 @@ func (c Config) SamePeerSecurity(next Config) bool {
 	return was.WithDefaults().peerTLS() == now.WithDefaults().peerTLS() && was.ClusterSecret == now.ClusterSecret
 }
 
-// missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. Call it
-// only if a required secret is not configured, as the error message assumes.
+// missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. The
+// error message also says that the settings lack a required secret, so call missingSecrets only in that case.
 func missingSecrets(dir string) error {
 	path := filepath.Join(dir, datadir.SecretsFile)
 	if _, err := os.Stat(path); dir == "" || !errors.Is(err, os.ErrNotExist) || !datadir.HasCluster(dir) {
@@ -115,14 +117,16 @@ func missingSecrets(dir string) error {
 		path, datadir.RestoreAdvice(dir, datadir.SecretsFile))
 }
 
-// newSecrets returns the secrets for a node that has no cluster yet. They are those of Invitation if it is set,
-// and otherwise the saved secrets with the missing ones generated. ok is false if the node must not generate
-// secrets, because it has a configured cluster secret, has seeds, or expects other nodes. All nodes of a cluster
-// need the same secrets, and other nodes could not know generated ones.
+// newSecrets returns the secrets for a node that has no cluster yet. If Invitation is set, the result is the
+// secrets of the invitation, and ok is true.
+//
+// Without an Invitation, the result is saved, with a generated value for each missing secret. ok is then true only
+// if the node bootstraps a cluster alone: it has no configured cluster secret, has no seeds, and expects no other
+// nodes. Any other node must not use generated secrets, because all nodes of a cluster need the same secrets.
 func (c Config) newSecrets(saved datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	if c.Invitation != nil {
 		received := *c.Invitation
-		if c.PrimarySealingKey != "" { // the primary key stays in the settings and is never saved
+		if c.PrimarySealingKey != "" { // PrimarySealingKey is never saved to disk, so remove it from the received keys
 			others := slices.DeleteFunc(sealing.SplitKeys(received.SealingKeys), func(key string) bool { return key == strings.TrimSpace(c.PrimarySealingKey) })
 			received.SealingKeys = strings.Join(others, ",")
 		}

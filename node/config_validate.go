@@ -25,10 +25,11 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Validate checks c, and returns one error that lists all problems. It first applies the defaults and the secrets
-// that are saved in DataDir. It also checks that the node can start in its directories.
+// Validate checks c, and returns one error that lists all problems. It first fills in unset fields from the
+// defaults and from the secrets that are saved in DataDir. It also checks that the node can start in its
+// directories.
 func (c Config) Validate() error {
-	errDirs := c.checkDirectories() // must see only the configured values, not the saved secrets and seeds
+	errDirs := c.checkDirectories() // called before withSecrets, because it must distinguish configured secrets and seeds from saved ones
 	c, _, err := c.WithDefaults().withSecrets()
 	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
 	need := func(name, v string) {
@@ -47,7 +48,7 @@ func (c Config) Validate() error {
 		err = missingSecrets(c.DataDir)
 		errs = append(errs, err)
 	}
-	if err == nil { // otherwise the real problem is an unreadable or missing secrets.json
+	if err == nil { // if err is set, the saved secrets are unreadable or lost, and that is the problem to report
 		need("access key ID", c.AccessKeyID)
 		need("secret access key", c.SecretAccessKey)
 	}
@@ -179,7 +180,9 @@ func (c Config) checkBuckets() error {
 	return err
 }
 
-// checkProvision validates Config.Provision. c must be a result of withSecrets, which adds the saved secrets.
+// checkProvision validates Config.Provision, the document that declares buckets, users and access keys. c must be
+// a result of withSecrets, because the check needs the root access key and the key-encryption keys, which may be
+// saved in DataDir.
 func (c Config) checkProvision() error {
 	ring, err := sealing.ParseRing(c.SealingKeys)
 	if c.Provision == nil || err != nil { // checkEncryption reports invalid keys
@@ -191,8 +194,9 @@ func (c Config) checkProvision() error {
 	return nil
 }
 
-// checkDirectories returns an error if the node must not start in the configured directories, for example because
-// a restore into them is unfinished, or because they hold data of MinIO or of a previous node.
+// checkDirectories returns an error if the node must not start in the configured directories. Examples are a
+// directory into which a backup was only partly restored, a directory with MinIO's data, and drives that still
+// hold the data of an earlier node while the data directory is empty.
 func (c Config) checkDirectories() error {
 	err := errors.Join(datadir.CheckRestoring(c.DataDir), datadir.CheckNesting(c.DataDir), datadir.CheckMinIO(c.DataDir, c.StoreDirs))
 	if c.NoChunksInDataDir {

@@ -71,10 +71,12 @@ type core struct {
 	adminAPI   http.Handler
 }
 
-// newCore creates the components, but does not start them. A component calls fail to stop the node with an error.
+// newCore creates the components, but does not start them. clusterClock and suspects, the queues of chunks that
+// may be missing or damaged, are passed in because the registry already needed them while it was opening. A
+// component calls fail to stop the node with an error.
 //
-// Some components depend on one that is created after them. They receive a closure or a method of c, which reads
-// the field only when it is called.
+// Some components depend on another that is created later. They receive a closure or a method of the core, which
+// reads the later component's field only when it is called.
 func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspects *background.Suspects, fail func(error)) *core {
 	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
 	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
@@ -84,8 +86,8 @@ func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspe
 	return c
 }
 
-// activate publishes c, so that requests from other nodes and to the admin API use its components. The client APIs
-// are enabled later, by startWorkers.
+// activate stores c in Node.core, and switches the handlers for other nodes and for the admin API over to the
+// components of c. The client APIs are enabled later, by startWorkers.
 func (c *core) activate() {
 	c.core.Store(c)
 	c.member.Activate()
@@ -123,8 +125,9 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 }
 
 // drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
-// than cluster.MaxStores drives only from cluster version 7 on, and a new cluster begins at version 1. A node with
-// that many drives therefore first waits for a new cluster to raise its version.
+// than cluster.MaxStores drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
+// version soon after bootstrap. If the node has more drives than that limit and the cluster is new,
+// drivesToRegister first waits for the raise.
 func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
 	if len(c.drives.List()) > cluster.MaxStores {
 		c.upgrade.AwaitFirstRaise(ctx)
@@ -164,8 +167,8 @@ func (c *core) createServices(suspects *background.Suspects) {
 	c.keys = keycheck.NewScanner(keycheck.Config{Registry: c.registry, Ring: c.ring, Alone: c.member.IsAlone, Logger: c.log})
 }
 
-// clocks returns a clock.Peers, with which this node compares its clock with those of other nodes. It reads each
-// node's time from that node's status report.
+// clocks returns a clock.Peers, with which this node compares its clock with those of other nodes. The time of
+// another node is taken from that node's response to a status request.
 func (c *core) clocks() clock.Peers {
 	return clock.Peers{
 		Nodes: func() []layout.NodeID { return clock.Reference(c.registry.Status().Servers) },
@@ -176,7 +179,7 @@ func (c *core) clocks() clock.Peers {
 // createManagement creates the components behind the admin API.
 func (c *core) createManagement() {
 	cfg := c.cfg
-	consoleURL, s3URL, _ := cfg.publicURLs() // Validate has checked the URLs
+	consoleURL, s3URL, _ := cfg.publicURLs() // Config.Validate has already checked the URLs
 	naming := configured.NamingRegistry{Raft: c.registry, Hosts: cfg.hosts()}
 	provisioner := provision.Service{Registry: naming, Now: cfg.Now}
 	c.manager = &manage.Operator{
@@ -217,7 +220,7 @@ func (n *Node) Leading() bool {
 	return c != nil && c.registry.Leads()
 }
 
-// EmptyCaches frees the memory of the registry's cache, which an idle node does not need. The cache fills again as
+// EmptyCaches frees the memory of the registry's cache. Call it when the node is idle. The cache fills again as
 // the registry is read.
 func (n *Node) EmptyCaches() {
 	if c := n.core.Load(); c != nil {

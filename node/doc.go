@@ -4,9 +4,9 @@
 // To run a node, fill in a Config, and call Open and then Run. Serve is like Run, but restarts the node after an
 // error that a restart can resolve.
 //
-// A node starts in two phases, which are divided by the opening of the registry (the metadata store that Raft
-// replicates to every node). Node holds the components that work without the registry, and core holds those that
-// need it. The files follow the order of a start:
+// A node starts in two phases: before and after it opens the registry (the metadata store that Raft replicates to
+// every node). The type Node holds the components that work without the registry, and the type core holds those
+// that need it. The main files, in the order in which a node uses them, are:
 //
 //   - config.go defines the settings. The config_*.go files validate and interpret them.
 //   - node.go (Open) locks the data directory and creates the components that need no registry. network.go binds

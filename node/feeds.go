@@ -15,7 +15,8 @@ import (
 )
 
 // runFeeds runs the worker that delivers the change feeds while this node is the Raft leader. A change feed is the
-// ordered list of a bucket's changes that still have to be sent as notifications or replicated.
+// ordered list of a bucket's changes that still have to be sent as notifications or replicated. Each destination
+// is a target, which is a named entry in the registry with the URL and credentials of an external server.
 func (c *core) runFeeds(ctx context.Context) error {
 	w := &feed.Worker{
 		Registry: c.registry, Notifier: c.notifications, Open: c.newSyncer().Open, Started: c.started, Leads: c.registry.Leads,
@@ -40,9 +41,9 @@ func (c *core) replicationProgress() *replicate.Progress {
 	return &replicate.Progress{Registry: c.registry}
 }
 
-// removeStoredURLs migrates the notification rules that earlier releases wrote: it replaces the webhook URLs in
-// them with the names of targets. It acts only on the leader, and only from cluster version 8 on. It retries until
-// it has succeeded once in this run of the node.
+// removeStoredURLs converts the notification rules that earlier releases wrote. Those rules contain webhook URLs,
+// which it replaces with the names of targets. It acts only on the leader, and only from cluster version 8 on. It
+// retries until the conversion has succeeded, and then does nothing until the node restarts.
 func (c *core) removeStoredURLs(ctx context.Context) error {
 	done := false
 	return tick.EveryWhileLeading(ctx, c.registry.Leads, 10*c.cfg.FeedInterval, nil, func(ctx context.Context) {
@@ -55,9 +56,9 @@ func (c *core) removeStoredURLs(ctx context.Context) error {
 	})
 }
 
-// warnOfPlainReplication logs a warning for each bucket that is replicated to an http:// target. It runs only if
-// Config.DefaultEncryption is set. All new objects are then encrypted, and replication sends encrypted objects
-// only over HTTPS.
+// warnOfPlainReplication logs a warning for each bucket that is replicated to an http:// target. The node runs it
+// only if Config.DefaultEncryption is set. With that setting, all new objects are encrypted. Replication sends
+// encrypted objects only over HTTPS, so it cannot send any new object to such a target.
 func (c *core) warnOfPlainReplication(ctx context.Context) error {
 	targets, err := c.registry.Targets(ctx)
 	for err != nil && tick.Sleep(ctx, calls.StartRetry) == nil {

@@ -20,7 +20,8 @@ type Greeting struct {
 	DataDir string
 
 	// SecretsFile is the path of the file in which the node saved its secrets. AccessKeyID and SecretAccessKey are
-	// the root credentials from that file. Each is empty if the value was configured instead of saved.
+	// the root credentials from that file. Each of the two is empty if its value comes from the node's settings,
+	// because such a value is not saved in the file.
 	SecretsFile                  string
 	AccessKeyID, SecretAccessKey string
 
@@ -28,7 +29,7 @@ type Greeting struct {
 
 	Addrs   Addrs
 	Host    string            // the host at which other nodes reach this node
-	Invite  *admin.Invitation // a join token for the next node; nil if the node cannot issue one
+	Invite  *admin.Invitation // a join token, with which another node can join the cluster; nil if this node cannot issue one
 	OneCopy bool              // true if there are too few drives for redundancy, as in a cluster with one drive
 	Waits   error             // why the node is not ready yet; nil if it is ready
 }
@@ -41,9 +42,10 @@ const (
 	greetingTimeout = 5 * time.Second
 )
 
-// greet calls Config.Greet if the node has generated or received its cluster secret and has not shown a greeting
-// yet. After a successful call, it records in secrets.json that the greeting was shown. An error is only logged,
-// and the next start tries again.
+// greet calls Config.Greet once in the life of a node. It does so only if the node's cluster secret is saved in
+// secrets.json, which means that the node generated the secret or received it when it joined. After a successful
+// call, greet records in that file that the greeting was shown. An error is only logged, and the next start tries
+// again.
 func (c *core) greet(ctx context.Context) error {
 	if c.cfg.Greet == nil {
 		return nil

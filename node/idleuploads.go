@@ -11,16 +11,18 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// handleReceiving reports whether this node is receiving a part of a multipart upload right now.
-// It handles the requests that anyReceiving sends.
+// handleReceiving reports whether this node is receiving a part of the given multipart upload right now. It
+// handles the requests that anyReceiving sends.
 func (c *core) handleReceiving(_ context.Context, _ layout.NodeID, upload layout.UploadID) (bool, error) {
 	return c.objects.Receives(upload), nil
 }
 
-// anyReceiving reports whether any node may be receiving a part of a multipart upload right now. The worker that
-// aborts idle uploads (Config.MaxUploadIdle) calls it, so that it does not abort an upload during a slow part. A
-// node that is online but returns an error, such as one that runs an older release, is assumed to be receiving. An
-// offline node is not.
+// anyReceiving asks all nodes whether they are receiving a part of the given multipart upload right now, and
+// reports whether any of them may be. The worker that aborts idle uploads (Config.MaxUploadIdle) calls it, so that
+// an upload is not aborted while a part is arriving slowly.
+//
+// A node that is online but returns an error, for example because it runs an older release, is assumed to be
+// receiving. An offline node is assumed not to be receiving.
 func (c *core) anyReceiving(ctx context.Context, upload layout.UploadID) bool {
 	q := calls.Question[layout.UploadID, bool]{Service: calls.Receiving, Local: c.handleReceiving, Timeout: calls.StatusTimeout}
 	return slices.Contains(fanout.Map(c.view.Nodes(), func(node admin.NodeRef) bool {

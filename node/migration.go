@@ -22,8 +22,8 @@ func (c *core) newMigrator(objects *object.Service) *migrate.Migrator {
 	return m
 }
 
-// migrationSource returns a client for a bucket of the other store. name is the name of the target,
-// which is the registry entry with that store's URL and credentials.
+// migrationSource returns a client for a bucket of the other store. name identifies a target, which is an entry in
+// the registry with the URL and credentials of that store.
 func (c *core) migrationSource(ctx context.Context, name, bucket string) (source.Bucket, error) {
 	client, err := c.targets.Source(ctx, name, bucket)
 	if err != nil {
@@ -32,8 +32,8 @@ func (c *core) migrationSource(ctx context.Context, name, bucket string) (source
 	return source.New(client, c.dir.Cluster().String(), bucket), nil
 }
 
-// sendMigrationHint asks the Raft leader, which does all the copying, to give priority to the object
-// in h. The hint is dropped if no leader is known.
+// sendMigrationHint asks the Raft leader to copy the object that h names ahead of the other objects. Only the
+// leader copies objects for a migration. The hint is dropped if no leader is known.
 func (c *core) sendMigrationHint(ctx context.Context, h migrate.Hint) (err error) {
 	if c.registry.Leads() {
 		c.migrator.Prefer(h)

@@ -25,8 +25,9 @@ func (n *Node) Addrs() Addrs {
 	}
 }
 
-// openNetwork binds all ports, and creates the gossip member and the client for requests to other nodes. It binds
-// the console's port last, so that the console's default cannot take a port that another setting specifies.
+// openNetwork binds all ports, and creates the gossip component and the client for requests to other nodes. It
+// binds the console's port last. If another listener is configured with the console's default port, that listener
+// thus gets the port.
 func (n *Node) openNetwork() error {
 	cfg, id := n.cfg, n.dir.Identity()
 	certificate, err := cfg.loadCertificate()

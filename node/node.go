@@ -33,8 +33,8 @@ import (
 
 // Node is one member of a cluster. Create it with Open, and start it with Run.
 //
-// Node holds the components that work without the registry (the metadata store that Raft replicates), and the
-// field core holds the others. The fields above core do not change after Open has returned.
+// Node holds the components that work without the registry (the metadata store that Raft replicates), and its
+// field core holds the others. The fields that are declared before core do not change after Open has returned.
 type Node struct {
 	cfg     Config
 	log     *slog.Logger
@@ -42,7 +42,7 @@ type Node struct {
 	started time.Time // when Open was called, according to cfg.Now
 
 	ring        sealing.Ring // the key-encryption keys, which encrypt stored secrets
-	consoleRing sealing.Ring // encrypts console sessions if ring has no keys; derived from the cluster secret
+	consoleRing sealing.Ring // keys derived from the cluster secret, which encrypt web console sessions if ring is empty
 	proxies     front.Proxies
 	memory      *shares.Pool // the memory budget for the bodies of client requests and responses, in bytes
 	engine      *erasure.Engine
@@ -68,12 +68,12 @@ type Node struct {
 	// core holds the components that need the registry. It is nil until Run has opened the registry.
 	core atomic.Pointer[core]
 
-	reopen   chan error // receives the reason for a restart; see requestReopen
+	reopen   chan error // receives an error when a component needs the node to restart; see requestReopen
 	draining atomic.Bool
 
 	mu      sync.Mutex
-	fail    context.CancelCauseFunc     // makes Run return; guarded by mu
-	closers [closeStages][]func() error // what Close calls in each stage, in the order of opening; guarded by mu
+	fail    context.CancelCauseFunc     // makes Run return with the given error; guarded by mu
+	closers [closeStages][]func() error // the functions that Close calls, grouped by its stages (see stop.go); guarded by mu
 }
 
 // Open validates cfg, locks the data directory, binds the listeners and creates the components that need no
@@ -90,7 +90,8 @@ func Open(_ context.Context, cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// open creates the components for Open. After an error, Close releases those that it has created.
+// open creates the components of n for Open. If open fails, the caller must call Close to release the components
+// that were created.
 func (n *Node) open() error {
 	configuredSecret := n.cfg.ClusterSecret != "" // read this before openDir adds the saved secrets to n.cfg
 	if err := n.openDir(); err != nil {
@@ -120,8 +121,8 @@ func (n *Node) open() error {
 	return nil
 }
 
-// openDir locks the data directory and reads the node's identity. It completes n.cfg with the name and the secrets
-// that are saved there, or with new ones for a new node.
+// openDir locks the data directory and reads the node's identity. It fills in the node's name and secrets in n.cfg
+// from the values that are saved in the directory. For a new node, it uses new values.
 func (n *Node) openDir() error {
 	if err := datadir.Make(n.cfg.DataDir); err != nil {
 		return err
@@ -174,8 +175,9 @@ func (n *Node) parseSettings() (err error) {
 	return err
 }
 
-// newAgent returns the component that bootstraps or joins a cluster. privateSecret is true if the node
-// has no configured cluster secret and no seeds. A new node then generates a secret that no other node knows.
+// newAgent returns the component that bootstraps or joins a cluster. privateSecret is true if the node has no
+// configured cluster secret and no seeds (addresses of nodes to join). Such a node has generated its own cluster
+// secret.
 func (n *Node) newAgent(privateSecret bool) *membership.Agent {
 	cfg := n.cfg
 	return membership.NewAgent(membership.Config{

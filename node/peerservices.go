@@ -10,10 +10,13 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// startingServices returns the handlers for requests from other nodes, by service name. They are used until this
-// node has opened its registry (the metadata store). Most services that need the registry return an error, and
-// mere hints are accepted and ignored. The map must contain every service, because the peer server registers only
-// these names.
+// startingServices returns the handlers for requests from other nodes, by service name. These handlers are used
+// until this node has opened its registry (the metadata store). Most services that need the registry return an
+// error. Suspect, which reports an unreadable chunk, and Prefetch, which asks for read-ahead, are only hints, so
+// their requests are accepted and ignored.
+//
+// The map must contain every service, including those that work only later, because the peer server registers its
+// service names once, from this map.
 func (n *Node) startingServices() map[string]peer.Handler {
 	refuse := func(err error) peer.Handler {
 		return func(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, err }
@@ -32,7 +35,7 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Doctor:   calls.Handler(n.local.HandleDoctor),
 		calls.Support:  calls.Handler(n.local.HandleSupport),
 
-		calls.Receiving: respond(func() bool { return false }), // the caller would take an error to mean that a part may be arriving
+		calls.Receiving: respond(func() bool { return false }), // asks whether this node is receiving a part of an upload; the caller would treat an error as true
 		calls.Suspect:   respond(func() struct{} { return struct{}{} }),
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 

@@ -6,14 +6,17 @@ import (
 	"fmt"
 )
 
-// Ready returns nil if the node can serve clients, and otherwise an error that says why not. A node is ready if:
-//   - it is not shutting down, being removed from the cluster, or waiting for an upgrade;
-//   - it is not quarantined, which happens if its metadata has diverged from that of the other nodes;
-//   - it has recorded this start in the registry (the metadata store), and can read the registry;
-//   - it knows the placement groups, which say on which drives new data is stored;
-//   - it has applied the buckets, webhooks and provisioning document from its settings;
-//   - its clock is close to those of the other nodes;
-//   - at least one of its drives is writable, or refuses writes only because it is full.
+// Ready returns nil if the node can serve clients, and otherwise an error that says why not. A node is ready if
+// all of the following hold:
+//
+//   - It is not shutting down or being removed from the cluster.
+//   - Its binary is new enough for the cluster's data formats.
+//   - It is not quarantined. A node is quarantined if its metadata has diverged from that of the other nodes.
+//   - It has registered itself in the registry (the metadata store) since it started, and can read the registry.
+//   - It knows the placement groups, which say on which drives new data is stored.
+//   - It has created the buckets, webhooks, users and other resources that its settings declare.
+//   - Its clock is close to those of the other nodes.
+//   - At least one of its drives is writable, or refuses writes only because it is full.
 func (n *Node) Ready(ctx context.Context) error {
 	c := n.core.Load()
 	switch outOfService := n.agent.OutOfService(); {

@@ -29,7 +29,7 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	}
 	if cfg.Dir == "" {
 		cfg.Dir, cfg.Shared = filepath.Join(c.cfg.DataDir, datadir.BackupsDir), true
-		cfg.Verify = metadata.CheckBackup // verifies only the checksums; see verifyBackup
+		cfg.Verify = metadata.CheckBackup // verifies only the checksums; the comment on verifyBackup says why
 	} else {
 		cfg.Check = func() (bool, error) {
 			to, err := nodebackup.CheckDestination(c.cfg.BackupDir, c.cfg.DataDir, c.cfg.driveDirs())
@@ -39,9 +39,9 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	return backups.New(cfg)
 }
 
-// writeBackup writes a backup of the registry to w. It fails until the cluster has placement groups, and the
-// schedule then retries. An earlier backup might not list the cluster's drives, and would be useless for a
-// restore.
+// writeBackup writes a backup of the registry to w. It fails while a new cluster has no placement groups yet, and
+// the schedule then retries. A backup from before that point might not list the cluster's drives, and would be
+// useless for a restore.
 func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	if admin.CountGroups(c.view.Current()).Total == 0 {
 		return calls.ErrStarting
@@ -49,12 +49,13 @@ func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	return c.registry.Backup(ctx, w)
 }
 
-// verifyBackup verifies the checksums of a backup, and also that its rows are consistent with each other.
-// Otherwise inconsistent backups would in time replace all good ones.
+// verifyBackup verifies the checksums of a new backup, and also that the records in it are consistent with each
+// other. The schedule keeps only the newest backups, and rejects a backup that fails verification. Without the
+// consistency check, backups of an inconsistent registry would in time replace all good backups.
 //
-// It is used only for a configured backup directory. The default directory may hold the only backups of the
-// registry, so an inconsistent backup there is better than none. The registry's periodic audit reports
-// inconsistent rows in either case.
+// verifyBackup is used only if Config.BackupDir is set. In the default directory, inconsistent backups are kept,
+// because there may be no other backups, and an inconsistent backup is better than none. In both cases, the
+// operator learns of inconsistent records from the registry's own periodic check.
 func verifyBackup(r io.Reader) error {
 	report, err := metadata.VerifyBackup(r, func(int) {})
 	if err == nil && len(report.Problems) > 0 {

@@ -15,8 +15,8 @@ import (
 
 // Serve runs n until ctx is canceled or the node fails permanently. Some errors can be resolved by restarting the
 // node, such as a damaged copy of the registry (the metadata store) or a disk fault. After such an error, Serve
-// pauses, calls reopen for a new Node, and runs that. If reopen fails with such an error too, Serve tries again
-// with a longer pause. Serve closes every Node that it has run.
+// pauses, calls reopen to get a new Node, and runs the new Node. If reopen fails with such an error too, Serve
+// tries again with a longer pause. Serve closes every Node that it has run.
 func Serve(ctx context.Context, n *Node, reopen func(context.Context) (*Node, error)) error {
 	return serve(ctx, n.log, n.runAndClose, func(ctx context.Context) (func(context.Context) error, error) {
 		n, err := reopen(ctx)
@@ -49,11 +49,15 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 	return err
 }
 
-// isTransient reports whether a restart of the node may resolve err. That is the case if:
-//   - the node's copy of the registry was damaged or stale, so that the next start replaces or rebuilds it;
-//   - a disk failed or was full, or there were no free file descriptors;
-//   - a file system was mounted over the data directory;
-//   - the node has changed its address or name, or has recovered its identity from its drives.
+// isTransient reports whether a restart of the node may resolve err. That is the case if one of the following
+// happened:
+//
+//   - The node's copy of the registry was found to be damaged or stale. The next start replaces or rebuilds it.
+//   - A disk failed or was full, or there were no free file descriptors.
+//   - A file system was mounted over the data directory. The next start uses the newly mounted directory.
+//   - The node's address or name has changed, and the new value takes effect at the next start.
+//   - The node had lost its data directory, and has found out from its drives which node it was. The next start
+//     uses that node ID.
 func isTransient(err error) bool {
 	if membership.EndsGeneration(err) || errors.Is(err, metadata.ErrDiskFault) || errors.Is(err, datadir.ErrCovered) || errors.Is(err, membership.ErrMoved) || errors.Is(err, membership.ErrRenamed) || errors.Is(err, membership.ErrReclaimed) {
 		return true
@@ -66,6 +70,6 @@ func isTransient(err error) bool {
 func (n *Node) requestReopen(reason error) {
 	select {
 	case n.reopen <- reason:
-	default: // a reason is already pending
+	default: // an earlier request has not been handled yet, and one restart is enough
 	}
 }

@@ -15,11 +15,13 @@ import (
 // Run starts the node, and serves requests until ctx is canceled or a component fails. It then shuts the node
 // down, closes it, and waits for every goroutine that it started. It returns nil after a clean shutdown.
 //
-// The error wraps metadata.ErrDamaged or metadata.ErrEarlierCopy if the node's copy of the registry (the metadata
-// store) was damaged or stale, and metadata.ErrDiskFault if the registry's disk failed. After these errors, the
-// caller can open the node again; Serve does that automatically.
+// If the node's copy of the registry (the metadata store) is damaged, the error wraps metadata.ErrDamaged. If that
+// copy is stale, for example because it was restored from a VM snapshot, the error wraps metadata.ErrEarlierCopy.
+// If the registry's disk failed, the error wraps metadata.ErrDiskFault. After these errors, the caller can open
+// the node again; Serve does that automatically.
 func (n *Node) Run(ctx context.Context) error {
-	// The workers must outlive ctx, because the requests in flight need them during a graceful shutdown.
+	// The workers, which are the node's background goroutines, must outlive ctx, because the requests in flight
+	// need them during a graceful shutdown.
 	working, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	n.mu.Lock()
@@ -40,7 +42,9 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() != nil {
-		n.gossip.AnnounceStop() // needed if the node was still starting; harmless if drain has already announced the stop
+		// tell the other nodes that the stop is deliberate; drain does so too, but does not run if the node was
+		// still starting
+		n.gossip.AnnounceStop()
 		err = nil
 	}
 	if failed := n.agent.RecordFailure(registry, err); failed != nil {
@@ -67,9 +71,9 @@ func (n *Node) startListening(w *workers) {
 	w.spawn("identity", n.agent.WatchDuplicates)
 }
 
-// start bootstraps or joins a cluster if the node has none, opens the drives and the registry, starts the
-// remaining workers, and records this start of the node in the registry. If the registry was opened, start returns
-// it even together with an error.
+// start bootstraps or joins a cluster if the node has none, opens the drives and the registry, and starts the
+// remaining workers. Finally it registers the node in the registry, as the node must at every start. If the
+// registry was opened, start returns it even together with an error.
 func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -100,8 +104,9 @@ func (n *Node) start(ctx context.Context, w *workers) (*metadata.Raft, error) {
 // openStorage opens the drives and then the registry. If the registry was opened, openStorage returns it even
 // together with an error.
 //
-// If this release is too old for the data directory, openStorage opens only the drives and returns an error. Other
-// nodes can then still read their chunks, and the registry is left unchanged for a newer release.
+// If this binary is too old for the formats in the data directory, openStorage opens only the drives and returns
+// an error. Other nodes can then still read the chunks on those drives, and the registry is left unchanged for a
+// newer binary.
 func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspects *background.Suspects) (*metadata.Raft, error) {
 	id := n.dir.Identity()
 	tooOld := id.CheckVersion()
@@ -129,18 +134,19 @@ func (n *Node) openStorage(ctx context.Context, clusterClock *clock.Clock, suspe
 }
 
 // mirrorStalled is called by the registry when the drive that holds its mirror stops responding. (The mirror is a
-// second copy of the registry, which a cluster with one voter keeps on another drive.) It makes uploads avoid that
-// drive. A call while the registry is still opening is ignored, because there are no uploads yet.
+// second copy of the registry, which a cluster with one voter keeps on another drive.) mirrorStalled makes uploads
+// avoid that drive. A call while the registry is still opening is ignored, because there are no uploads yet.
 func (n *Node) mirrorStalled(dir string, err error) {
 	if c := n.core.Load(); c != nil {
 		c.driveManager.MirrorStalled(dir, err)
 	}
 }
 
-// busyTransfers is the number of concurrent data transfers at which a node counts as overloaded. That many can use
-// enough CPU or disk time to delay the registry.
+// busyTransfers is the number of concurrent transfers of object data at which a node counts as overloaded. That
+// many transfers can use enough CPU or disk time to delay the registry.
 const busyTransfers = 24
 
-// busy reports whether the node is overloaded, in which case the registry extends its timeouts. It counts only
-// data transfers. If it counted requests that wait for the registry, a loss of quorum would look like overload.
+// busy reports whether the node is overloaded, in which case the registry extends its timeouts. busy counts only
+// data transfers, not all requests. When Raft loses its quorum, requests pile up waiting for the registry.
+// Counting them would extend the timeouts just when those requests should fail quickly.
 func (n *Node) busy() bool { return n.engine.Writes()+n.peerServer.Transfers() >= busyTransfers }

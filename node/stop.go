@@ -9,15 +9,15 @@ import (
 )
 
 // drain shuts the node down gracefully. It reports the node as not ready, transfers Raft leadership, and waits for
-// the client requests in flight. It then leaves gossip, and waits for the requests of other nodes. Run calls Close
-// afterwards. This is unrelated to draining a drive, which moves data.
+// the client requests in flight. It then announces by gossip that the node is leaving, and waits for the requests
+// of other nodes. Run calls Close afterwards. This method is unrelated to draining a drive, which moves data.
 func (c *core) drain() {
 	c.draining.Store(true)
 	c.log.Info("shutting down; finishing requests in progress")
 	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // Run's context may be canceled already
 	defer cancel()
-	// Requests that are still queued after 80% of the timeout are rejected, so that their clients get an error
-	// response instead of a closed connection.
+	// After 80% of the timeout, reject the requests that are still waiting in a queue for memory or for their
+	// turn. Their clients then get an error response instead of a closed connection.
 	defer time.AfterFunc(c.cfg.DrainTimeout*4/5, c.engine.CloseQueues).Stop()
 	transfer, done := context.WithTimeout(ctx, handOverTimeout)
 	if err := c.registry.TransferLeadership(transfer); err != nil {
@@ -44,7 +44,8 @@ func (c *core) drain() {
 // nodes to finish.
 const handOverTimeout = 2 * time.Second
 
-// bucketLogTimeout limits how long drain may take to write the buffered records of bucket logging.
+// bucketLogTimeout limits how long drain may take to write the buffered access log records of buckets that have S3
+// bucket logging enabled.
 const bucketLogTimeout = 5 * time.Second
 
 // These are the stages of Close, in order. Components that receive requests are closed before the components that
@@ -52,7 +53,7 @@ const bucketLogTimeout = 5 * time.Second
 const (
 	closeRequests = iota // the HTTP servers and gossip
 	closePeers           // the client and server of the node-to-node protocol, and all listeners
-	closeData            // the registry (the metadata store), the drives and their users
+	closeData            // the registry (the metadata store), the drives, and the components that use them
 	closeDir             // the lock on the data directory
 	closeStages
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/node/rollback"
 )
 
-// workers runs the long-lived goroutines of a node. If one returns an error, all of them are canceled. A worker
-// that returns nil does not affect the others.
+// workers runs the long-lived goroutines of a node, each of which is called a worker. If a worker returns an
+// error, all workers are canceled. A worker that returns nil does not affect the others.
 type workers struct {
 	ctx     context.Context
 	fail    func(error) // cancels ctx
@@ -30,8 +30,9 @@ func (w *workers) spawn(name string, run func(context.Context) error) {
 }
 
 // startWorkers starts the background work that needs the registry (the metadata store), and enables the client
-// APIs. If the settings declare buckets, webhooks or a provisioning document, a worker applies those first, and
-// the client APIs may be enabled after startWorkers has returned.
+// APIs. The node's settings may declare buckets, webhooks or other resources that must exist before clients are
+// served. In that case, a worker creates those resources and then enables the client APIs, possibly after
+// startWorkers has returned.
 func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("registry", c.member.RunRegistry)
 	w.spawn("view", c.view.Run)
@@ -55,8 +56,10 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("bucket logs", c.bucketLog.Run)
 	w.spawn("greeting", c.greet)
 
-	// A registry that was just recovered from its mirror (a copy on another drive) may lack recent object
-	// locks. Protect the object versions before starting any worker that deletes versions.
+	// If the registry was just recovered from its mirror (a copy on another drive), it may lack the most recent
+	// object locks, so versions that should be locked could be deleted. HoldVersions then blocks the deletion of
+	// all versions in buckets with object lock, until an operator releases the hold. It must run before any worker
+	// that deletes versions.
 	if err := c.holds.HoldVersions(ctx, c.registry); err != nil {
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
@@ -98,8 +101,8 @@ func (c *core) startLeaderWork(w *workers) {
 	w.spawn("usage", c.status.WatchUsage)
 }
 
-// onceServing wraps run so that it starts only when the client APIs are enabled. By then, the buckets and webhooks
-// from the settings exist.
+// onceServing wraps run so that run starts only when the client APIs are enabled. By then, the buckets and
+// webhooks from the settings exist.
 func (c *core) onceServing(run func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for !c.servers.ServesClients() {
