@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// addressFinder determines the address at which other nodes can reach this node. A loopback address is useless to
-// other machines. Resolving the machine's own name is therefore not enough, because Debian maps that name to
-// 127.0.1.1.
+// addressFinder determines the address at which other nodes can reach this node. It cannot simply resolve the
+// machine's own host name. Debian maps that name to the loopback address 127.0.1.1, which is useless to other
+// machines.
 type addressFinder struct {
 	host   string   // the configured host to advertise, or "" to detect it
-	bound  net.IP   // the address on which gossip listens; unspecified for all addresses
+	bound  net.IP   // the address on which gossip listens; 0.0.0.0 or :: if it listens on all addresses
 	seeds  []string // the host:port of each configured seed (a member to join)
 	known  []string // the ip:port of other members, as stored by earlier runs
 	last   net.IP   // this node's gossip address in the previous run, or nil if unknown
@@ -29,9 +29,9 @@ const lookupTimeout = 5 * time.Second
 // shortLookupTimeout limits the total time of all DNS lookups, if the node can fall back on stored addresses.
 const shortLookupTimeout = time.Second
 
-// find returns the host that the node announces, and its IP address for gossip. If names do not resolve, a node
-// that has run before falls back on the addresses that it stored. An error may be temporary, so the caller should
-// retry. Its message says which name or seed failed.
+// find returns the host that the node announces to other nodes, and the IP address that it uses for gossip. If DNS
+// lookups fail, a node that has run before falls back on the addresses that it stored (w.known and w.last). An
+// error may be temporary, so the caller should retry. The error says which host or seed failed.
 func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, err error) {
 	if len(w.seeds) == 0 {
 		w.seeds = w.known
@@ -51,7 +51,9 @@ func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, er
 // byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
 // addresses are not sufficient.
 func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
-	stays := w.last != nil && w.has(w.last) // an address that the machine no longer has must not be announced for a whole run
+	// use the previous address only if the machine still has it, because the result is kept until the node
+	// restarts
+	stays := w.last != nil && w.has(w.last)
 	switch {
 	case w.host != "":
 		return w.host, w.last, stays
@@ -63,7 +65,8 @@ func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, goss
 	return w.last.String(), w.last, stays
 }
 
-// byNames is like find, but uses only w.host and w.seeds, which it resolves with DNS if needed.
+// byNames is like find, but does not fall back on stored addresses. It uses w.host and w.seeds, and resolves them
+// with DNS if needed.
 func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP, err error) {
 	if w.host == "" {
 		own, err := w.localAddress(ctx)
@@ -77,7 +80,7 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 	}
 	gossip, err = w.lookup(ctx, w.host)
 	if err == nil && gossip.IsLoopback() && net.ParseIP(w.host) == nil {
-		gossip, err = w.localAddress(ctx) // other machines resolve this name to a different address
+		gossip, err = w.localAddress(ctx) // the name maps to a loopback address only on this machine, so find the real address
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("advertised host %s: %w", w.host, err)
@@ -85,12 +88,14 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 	return w.host, gossip, nil
 }
 
-// localAddress returns the local address that this machine uses to reach the first seed that is not a loopback
-// address.
+// localAddress returns the local address that this machine uses to reach the first seed that resolves to a
+// routable, non-loopback address. If there is no such seed, the result is as follows:
 //
-// If all seeds are "localhost" or literal loopback addresses, the cluster runs on one machine, and localAddress
-// returns a loopback address. If there are no seeds, or the only seed is the machine's own name, it returns the
-// local address of the default route.
+//   - If a seed could not be resolved or has no route, localAddress returns an error.
+//   - If all seeds are "localhost" or literal loopback addresses, the cluster runs on one machine, and
+//     localAddress returns a loopback address.
+//   - If there are no seeds, or a seed is another name that resolves to a loopback address, such as the machine's
+//     own name, localAddress returns the local address of the default route.
 func (w addressFinder) localAddress(ctx context.Context) (net.IP, error) {
 	var unknown []error
 	var loopback net.IP

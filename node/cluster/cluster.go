@@ -1,7 +1,7 @@
 // Package cluster tracks which nodes appear to be alive, using the gossip library hashicorp/memberlist. Each node
-// announces itself by gossip, and learns within about two seconds when another node joins, leaves or stops
-// responding. This information is only a hint for choosing which node to try first. It never determines the Raft
-// voters, the recorded placement of data, or the data itself.
+// gossips an announcement, a Member value with its ID, addresses and drives. A node learns within about two
+// seconds when another node joins, leaves or stops responding. This information is only a hint for choosing which
+// node to try first. It never determines the Raft voters, the recorded placement of data, or the data itself.
 package cluster
 
 import (
@@ -40,9 +40,9 @@ type Config struct {
 	// start later or return at another address.
 	Seeds []string
 
-	// Known returns the gossip addresses (ip:port) at which the other members were last seen. LastAddr is this
-	// node's own gossip address in its previous run. These addresses are joined like Seeds, but need no DNS. Both
-	// fields are optional.
+	// Known returns the gossip addresses (ip:port) at which the other members were last seen. The node joins these
+	// addresses as it does Seeds, but without needing DNS. LastAddr is this node's own gossip address in its
+	// previous run. The node falls back on it if DNS fails. Both fields are optional.
 	Known    func() []string
 	LastAddr string
 
@@ -50,8 +50,8 @@ type Config struct {
 	Secret string
 
 	// ProbeTimeout is how long the node waits for a member to acknowledge a ping before it asks other members to
-	// ping that member. After 2.5 times as long, it suspects that the member has failed. The default is
-	// DefaultProbeTimeout.
+	// ping that member. If there is still no acknowledgement 2.5 times ProbeTimeout after the ping, the node
+	// suspects that the member has failed. The default is DefaultProbeTimeout.
 	ProbeTimeout time.Duration
 
 	// Reachable, if set, reports whether a gossip address can be reached. Tests use it to simulate network
@@ -79,16 +79,17 @@ type Cluster struct {
 	finder     addressFinder
 	log        *slog.Logger
 	network    *transport
-	pings      *repeater                             // wraps network
+	pings      *repeater                             // wraps network, and resends pings that are not acknowledged
 	list       atomic.Pointer[memberlist.Memberlist] // nil until the node has determined its address
 	changed    chan struct{}
 	duplicates chan Member
-	lost       chan struct{} // signals watchAbsences that a member went offline
+	lost       chan struct{} // wakes watchAbsences, which logs the members that go offline
 
 	lifecycle sync.Mutex  // serializes creating, leaving and shutting down list; memberlist panics on Leave after Shutdown
 	ended     atomic.Bool // true once Leave or Close has been called; set while lifecycle is held
 
-	updating sync.Mutex // serializes calls of memberlist's UpdateNode; otherwise an older announcement could win
+	// serializes calls of memberlist's UpdateNode, so that an older announcement cannot overwrite a newer one
+	updating sync.Mutex
 
 	mu      sync.Mutex
 	self    Member
@@ -98,16 +99,20 @@ type Cluster struct {
 	hostIPs map[string]string        // the gossip IP address for each Member.Host, including offline members
 
 	absent      map[layout.NodeID]absence
-	stopNotices map[layout.NodeID]time.Time     // when each member announced its shutdown
-	exchanges   map[layout.NodeID]chan struct{} // the running state exchanges of Refresh; each channel is closed when its exchange ends
+	stopNotices map[layout.NodeID]time.Time // when each member announced its shutdown
+	// the direct requests for a member's state that Refresh has started; each channel is closed when its request
+	// ends
+	exchanges map[layout.NodeID]chan struct{}
 
 	announced []byte // the encoded announcement of this node that memberlist currently gossips
 }
 
-// A node rejoins its seeds every rejoinInterval. If a node crashes and returns at another address, the other
-// members accept it only if it joins after they have declared its old address dead. The first eagerRounds rounds
-// therefore join every seed, even a seed that is already a member. Later rounds join only the seeds that are not
-// live members.
+// A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. The first
+// eagerRounds rounds contact every seed, even a seed that is already a live member. Later rounds contact only the
+// seeds that are not live members.
+//
+// The early rounds are for a node that has crashed and returned at another address. The other members ignore its
+// new address until they have declared the old address dead, so the node must join again after that.
 const (
 	rejoinInterval = 2 * time.Second
 	eagerRounds    = 8
@@ -187,7 +192,8 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 	// With the default timeout, a crash is detected in about 1.5 s, at a cost of 0.3% of a CPU core. Much shorter
 	// timeouts cause false suspicions on a busy machine.
 	mc.ProbeInterval, mc.ProbeTimeout = c.timeout*5/2, c.timeout
-	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2) // by default, probes and gossip share one wake-up
+	// with the default timeout, probes and gossip have the same interval, so the process wakes up once for both
+	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2)
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
 	mc.EnableCompression = false // the packets are small, and compression would dominate their cost
@@ -212,7 +218,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	}
 	var joining sync.WaitGroup // two separate loops, so that a hanging DNS server does not delay joining the known addresses
 	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds, c.rejoin) })
-	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // these rounds send nothing while all known members are alive
+	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // this loop can run more often, because it sends nothing while all known members are alive
 	c.watchAbsences(ctx)
 	joining.Wait()
 	c.Leave()
@@ -315,7 +321,8 @@ func (c *Cluster) Addr(id layout.NodeID) string {
 }
 
 // Numeric replaces the host name in addr, a host:port, with the gossip IP address of the member that announces
-// this name. It returns "" if the host is already an IP address, or if no member has announced it.
+// this name. The result can be dialed without DNS. Numeric returns "" if the host is already an IP address, or if
+// no member has announced the name.
 func (c *Cluster) Numeric(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	c.mu.Lock()
@@ -382,11 +389,14 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	}
 	c.updating.Lock()
 	defer c.updating.Unlock()
-	// Repeat until memberlist has the new announcement. It silently keeps the old announcement if UpdateNode races
-	// with refuting a stale message about this node, and a restarted node refutes several such messages.
+	// Repeat until memberlist has the new announcement. When memberlist receives an outdated message about this
+	// node, it refutes the message by gossiping its present announcement again. If that happens during UpdateNode,
+	// memberlist silently keeps the old announcement. A node that has just restarted receives several such
+	// messages.
 	for again := true; again; again = c.announcementIsStale() {
 		if err := list.UpdateNode(time.Second); err != nil {
-			// The update has taken effect locally, and spreads with the next state exchange.
+			// The update has taken effect locally, and spreads the next time that memberlist exchanges its full
+			// state with another member.
 			c.log.Info("gossip update is delayed", "err", err)
 		}
 	}
@@ -424,9 +434,9 @@ func (announcer) GetBroadcasts(int, int) [][]byte { return nil }
 func (announcer) LocalState(bool) []byte          { return nil }
 func (announcer) MergeRemoteState([]byte, bool)   {}
 
-// listener receives memberlist's events about members. memberlist calls it while holding its node lock, so the
-// methods only record the event and signal it, without blocking. That lock also guards each memberlist.Node, so a
-// Node must not be accessed after the method returns.
+// listener receives memberlist's events about members. memberlist calls its methods while holding an internal
+// lock, so they only record the event and signal it, without blocking. That lock also guards each memberlist.Node,
+// so a Node must not be accessed after the method returns.
 type listener struct{ c *Cluster }
 
 func (l listener) NotifyJoin(n *memberlist.Node)   { l.markAlive(n) }
