@@ -13,8 +13,8 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value.
 
 // accessCheck is the state with which a rowCheck verifies references between users, access keys and items. An item
 // is a named policy, a user group, an OIDC provider or a target. A target is an external server for notifications,

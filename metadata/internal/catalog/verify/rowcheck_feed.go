@@ -12,8 +12,8 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value.
 
 // feedCheck is the state with which a rowCheck verifies one change feed. A feed lists a bucket's undelivered
 // changes as entries. Each entry is keyed by its change number, which increases with every change of the bucket.

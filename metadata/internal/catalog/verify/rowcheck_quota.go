@@ -7,8 +7,9 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind. The methods whose names start with finish run after the last row.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value. The methods whose names start with finish run after the
+// last row.
 
 // userQuota decodes the row with a user's quota and usage. This row must agree with the rows of users and buckets,
 // which have not been read yet, so finishQuotas compares them later.

@@ -11,8 +11,8 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value.
 
 // stubCheck is the state with which a rowCheck verifies migrations from other object stores. A stub is an object
 // version whose data has not been copied from the source yet. A migration keeps a list of its stubs, with one row
@@ -54,8 +54,8 @@ func (k *rowCheck) stubRow(key, value []byte) error {
 }
 
 // trace checks a trace row, which records what happened to one object version during a migration, such as its
-// deletion by a client. The migration must exist, and all migrations have been read by now. The trace rows of a
-// finished migration must be gone, except those that list a version as unverified.
+// deletion by a client. The row's migration must exist, and all migrations have been read by now. A finished
+// migration may keep only the trace rows that say that a version was copied without verifying its checksum.
 func (k *rowCheck) trace(key, value []byte) error {
 	bucket, rest, _ := bytes.Cut(key, []byte{0})
 	j, found := k.stubs.jobs[string(bucket)]

@@ -10,8 +10,9 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind. The methods whose names start with finish run after the last row.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value. The methods whose names start with finish run after the
+// last row.
 
 // comparisonsRow checks the row with a bucket's results of "partctl bucket verify", which compares the bucket with
 // a bucket in another object store.

@@ -14,8 +14,8 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value.
 
 // uploadsCheck is the state with which a rowCheck compares the part rows of each upload with the rows that
 // reference them. Parts stay keyed by their upload ID even after the upload has become an object. They belong

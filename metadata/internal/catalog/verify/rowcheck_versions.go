@@ -11,8 +11,8 @@ import (
 )
 
 // This file is part of rowCheck (rowcheck.go), which reads all rows (key-value pairs) of the registry in key order
-// and reports those that contradict each other. The first byte of a key gives the kind of row. Each row is passed,
-// without that byte, to the method for its kind.
+// and reports those that contradict each other. The first byte of a key gives the kind of row. Each kind has a
+// method that receives the rest of the key, and the value.
 
 // versionCheck is the state with which a rowCheck verifies object versions. The relevant rows arrive in this
 // order: current delete markers, buckets, version ID lookup rows, current objects, and noncurrent versions. The
