@@ -63,7 +63,8 @@ type StateConfig struct {
 
 	// Follows validates a database that was restored from a snapshot (next) before it replaces the current
 	// database (now). index is the snapshot's log index. Follows returns an error if next does not include the log
-	// up to index. It also returns an error if next lacks a row of now that no later command could have deleted.
+	// up to index. It also returns an error if next lacks the result of a recent command that now has applied,
+	// because the two databases then come from different histories.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
