@@ -11,13 +11,17 @@ import (
 	"github.com/partstore/partstore/internal/fanout"
 )
 
-// knownPerRound is the maximum number of addresses from Config.Known that one round of keepJoined tries. The full
-// list has an address for every node, and can be long.
+// This file keeps a node connected to the gossip of its cluster. To "join" an address means to contact the node
+// there and exchange member lists with it. The addresses come from two sources: the seeds, which are configured
+// host names and ports, and the stored addresses, at which earlier runs of this node saw the other members.
+
+// knownPerRound is the maximum number of stored addresses that one round of keepJoined tries. There is a stored
+// address for every node, so the full list can be long.
 const knownPerRound = 8
 
-// known returns the gossip addresses of the other members, as stored by earlier runs. If there are any, it adds
-// this node's own previous address. Another member may have that address now, because containers that start in a
-// different order get each other's addresses.
+// known returns the stored addresses of the other members, which come from cfg.Known. If there are any, it adds
+// cfg.LastAddr, the address that this node had in its previous run. Another member may have that address now,
+// because containers that start in a different order get each other's addresses.
 func (cfg Config) known() []string {
 	if cfg.Known == nil {
 		return nil
@@ -52,8 +56,9 @@ func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]strin
 	return missing[:min(len(missing), knownPerRound)], nil
 }
 
-// keepJoined repeatedly joins the addresses that missing returns, until ctx ends. The first eagerRounds rounds run
-// every c.rejoin and join all addresses. Later rounds run every interval and skip the addresses of live members.
+// keepJoined repeatedly joins the addresses that the function missing returns, until ctx ends. Each of the first
+// eagerRounds rounds joins all those addresses, and the rounds are c.rejoin apart. Later rounds skip the addresses
+// of live members, and are interval apart.
 func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval time.Duration) {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
@@ -73,8 +78,8 @@ func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval 
 	}
 }
 
-// join joins the addresses that missing returns. Unless all is true, it skips the addresses of live members. It
-// returns nil if any join succeeds.
+// join joins the addresses that the function missing returns. Unless the parameter all is true, it skips the
+// addresses of live members. It returns an error only if no join succeeds and a join or a DNS lookup has failed.
 func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error {
 	if c.ended.Load() {
 		return nil

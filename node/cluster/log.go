@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// levelByPrefix is a slog.Handler for memberlist's log lines, which look like "[WARN] memberlist: message". It
-// strips the prefixes, and logs warnings at the info level and all other lines at the debug level. That includes
-// errors: memberlist reports every failed probe and dial as an error, but these only show that another node is
-// offline.
+// levelByPrefix is a slog.Handler for the log lines of memberlist, the gossip library. They look like "[WARN]
+// memberlist: message". The handler strips both prefixes. It logs warnings at the info level, and all other lines,
+// even errors, at the debug level. memberlist reports every failed probe and dial as an error, but such a failure
+// only shows that another node is offline.
 type levelByPrefix struct{ slog.Handler }
 
 func (h levelByPrefix) Enabled(context.Context, slog.Level) bool { return true }

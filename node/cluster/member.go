@@ -11,13 +11,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Limits on the fields of a Member. Together they keep the encoded announcement within 512 bytes. memberlist
-// panics if an announcement is longer.
+// Limits on the fields of a Member, the announcement that a node gossips about itself. Together they keep the
+// encoded announcement within 512 bytes. The gossip library, memberlist, panics if an announcement is longer.
 const (
 	MaxNameLength = 63
 	MaxZoneLength = 63
 	MaxHostLength = 127
-	MaxStores     = 12 // drives that are announced with their full IDs; see MaxCompactStores
+	MaxStores     = 12 // the most drives that are announced with full IDs; more need the compact form (see compactdrives.go)
 )
 
 // StoreState is the state that a node announces for one of its drives ("stores" in the code).
@@ -59,17 +59,20 @@ type Member struct {
 	Name    string
 	Zone    string
 	Cluster layout.ClusterID // zero while the node belongs to no cluster
-	// Formed is true if Cluster has been bootstrapped, so that other nodes may join it through this node. It is
-	// false if the node has only promised to join a proposed cluster.
+	// Formed is true if Cluster has been bootstrapped, so that other nodes may join Cluster through this node.
+	// Formed is false during bootstrap, while Cluster is only a proposal that the node has promised to join.
 	Formed bool
 	// TLS is true if the node requires TLS on its connections with other nodes.
 	TLS bool
-	// Predecessor is the cluster that Cluster was restored from, or zero if Cluster is not a restored cluster.
+	// Predecessor is the ID of the old cluster if Cluster was restored from that cluster's metadata. Otherwise it
+	// is zero.
 	Predecessor layout.ClusterID
 	// Host is the name or IP address at which the node is reached, without a port.
 	Host                            string
 	ClientPort, PeerPort, AdminPort uint16
-	// Stores lists the node's drives. It is empty in an announcement that was received in the compact form (see compactdrives.go), so use the method StoreState to read it.
+	// Stores lists the node's drives. A node with more than MaxStores drives sends hashes instead of their IDs,
+	// which is called the compact form (see compactdrives.go). Stores is then empty on the receiving node, so use
+	// the method StoreState to look up a drive.
 	Stores []StoreInfo
 
 	compact []byte // the drives as received in the compact form, or nil

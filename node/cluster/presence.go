@@ -18,9 +18,9 @@ const (
 )
 
 const (
-	// stopNotice is the first byte of the message with which a node announces a graceful shutdown. The node's ID
-	// follows. The message is needed because memberlist does not tell its listeners whether a node left or failed.
-	// Earlier releases ignore the message.
+	// stopNotice is the first byte of a stop notice, the message with which a node announces a graceful shutdown.
+	// The node's ID follows. The message is needed because memberlist, the gossip library, reports that a node is
+	// gone without saying whether the node left or failed. Earlier releases ignore the message.
 	stopNotice = 1
 
 	// stopNoticeLifetime is how long a stop notice is valid. If the sender goes offline within this time, its
@@ -81,8 +81,8 @@ func (c *Cluster) Stopped(id layout.NodeID) bool {
 	return absent && (a.stopped || c.announcedStop(id, a))
 }
 
-// announcedStop reports whether the member id sent a stop notice that explains its absence a. The caller must hold
-// c.mu.
+// announcedStop reports whether the member id sent a stop notice recently enough to explain the given absence. The
+// caller must hold c.mu.
 func (c *Cluster) announcedStop(id layout.NodeID, a absence) bool {
 	at, ok := c.stopNotices[id]
 	return ok && a.since.Sub(at) < stopNoticeLifetime

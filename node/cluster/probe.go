@@ -10,7 +10,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// The default and the limits of Config.ProbeTimeout.
+// The default and the limits of Config.ProbeTimeout. To detect failures, memberlist (the gossip library)
+// periodically probes another node: it sends a UDP ping, and waits this long for the acknowledgement.
 const (
 	DefaultProbeTimeout = 100 * time.Millisecond
 	MinProbeTimeout     = 50 * time.Millisecond
@@ -58,8 +59,9 @@ func (r *repeater) WriteTo(b []byte, addr string) (time.Time, error) {
 	return r.Transport.WriteTo(b, addr)
 }
 
-// repeat schedules the copies of a ping. The first copy is delayed by the shortest known round-trip time to addr
-// plus one interval, so that no copies are sent on an idle link.
+// repeat schedules the resending of a ping. Before the first copy, it waits for the shortest known round-trip time
+// to addr plus r.interval. On an uncongested link, the acknowledgement arrives within that time, so no copy is
+// sent.
 func (r *repeater) repeat(ping []byte, addr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

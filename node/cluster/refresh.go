@@ -6,9 +6,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Refresh asks the given members directly for their current announcements, even if they appear to be offline. This
-// is useful because gossip takes up to a second to report that a node is back. Refresh returns when all members
-// have responded or failed, or when ctx ends. Concurrent calls share one state exchange with each member.
+// Refresh asks the given members directly for their current announcements (see Member), even if they appear to be
+// offline. This is useful because gossip takes up to a second to report that a node is back. Refresh returns when
+// all members have responded or failed, or when ctx ends. Concurrent calls share one request to each member.
 func (c *Cluster) Refresh(ctx context.Context, ids []layout.NodeID) {
 	var exchanges []<-chan struct{}
 	for _, id := range ids {
@@ -25,9 +25,12 @@ func (c *Cluster) Refresh(ctx context.Context, ids []layout.NodeID) {
 	}
 }
 
-// exchangeWith starts a memberlist state exchange with the member id, unless an exchange is already running. It
-// returns a channel that is closed when the exchange ends. It returns nil if id is this node, if the member's
-// address is unknown, or if gossip is not running.
+// exchangeWith starts a state exchange with the member id, unless an exchange is already running. In a state
+// exchange, memberlist (the gossip library) connects to the member over TCP, and both sides send all the
+// announcements that they know.
+//
+// exchangeWith returns a channel that is closed when the exchange ends. It returns nil if id is this node, if the
+// member's address is unknown, or if gossip is not running.
 func (c *Cluster) exchangeWith(id layout.NodeID) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,13 +8,14 @@ import (
 	"slices"
 )
 
-// joinsPerSeed is the maximum number of addresses of one seed that a round of joins tries. A seed is a configured
-// host:port through which a node joins the gossip, and its name may resolve to every node of the cluster.
+// A seed is a configured host:port through which a node joins the gossip. A node contacts its seeds periodically.
+// The host name of a seed may resolve to every node of the cluster, so the node tries at most joinsPerSeed of
+// those addresses each time.
 const joinsPerSeed = 3
 
-// resolveSeed resolves seed, and returns up to joinsPerSeed of its addresses that are not in known, chosen at
-// random. Using only the first address would not work, because the resolver may always list this node's own
-// address first.
+// resolveSeed resolves seed, and returns up to joinsPerSeed of its addresses, chosen at random. It leaves out the
+// addresses in known. Using only the first address would not work, because the resolver may always list this
+// node's own address first.
 func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]bool) (missing []string, err error) {
 	host, port, err := net.SplitHostPort(seed)
 	if err != nil {
@@ -24,7 +25,8 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	if err != nil {
 		return nil, err
 	}
-	// Nodes announce IPv4 addresses if they have any, so skip the IPv6 addresses of a name that has both.
+	// A node that has an IPv4 address gossips under that address. So if the name has any IPv4 address, skip its
+	// IPv6 addresses.
 	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() })
 	for _, i := range rand.Perm(len(ips)) {
 		ip := ips[i].Unmap()

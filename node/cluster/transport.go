@@ -14,9 +14,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// transport implements memberlist.Transport over UDP and TCP. It replaces memberlist's own transport for two
-// reasons. Tests can use it to simulate network partitions. And memberlist's transport allocates 64 KiB for each
-// packet, which would be the largest cost of an idle node.
+// transport implements memberlist.Transport, the network layer of the gossip library, over UDP and TCP. It
+// replaces memberlist's own transport for two reasons. First, tests can simulate network partitions through the
+// field reachable. Second, memberlist's transport allocates 64 KiB for each packet, which would be the largest
+// cost of an idle node.
 type transport struct {
 	tcp       *net.TCPListener
 	udp       *net.UDPConn
@@ -92,8 +93,9 @@ func (t *transport) acceptStream() error {
 	}
 }
 
-// rejectTraffic closes incoming connections and drops incoming packets for the duration pause. It is used while
-// memberlist has not started, and so nothing else reads them. It returns false if ctx ends first.
+// rejectTraffic closes incoming connections and drops incoming packets until pause has elapsed. It is used before
+// memberlist has started, when nothing else reads from t.streams and t.packets. It returns false if ctx ends
+// first.
 func (t *transport) rejectTraffic(ctx context.Context, pause time.Duration) bool {
 	for over := time.After(pause); ; {
 		select {
