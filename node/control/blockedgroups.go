@@ -9,16 +9,21 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A drive that is down keeps its slots (its positions in placement groups) until Config.Grace has passed. If as a
-// result no placement group accepts uploads, although enough other drives are writable, the controller immediately
-// reassigns slots of one group. The drive is not marked out, and gets those slots back if it returns before they
-// have finished moving. Slots are moved off full drives in the same way.
+// This file restores uploads when no placement group has enough writable drives to accept one. That can happen
+// although the cluster has enough writable drives in total, because a drive that is down keeps its slots (its
+// positions in placement groups) until the grace period, Config.Grace, has passed. The controller then does not
+// wait: it moves slots of one group from drives that are down or full to writable drives. Such a move is called a
+// rescue.
+//
+// A rescue does not mark the drive out. If the drive was down and returns before the slot has finished moving, the
+// drive gets the slot back (see undo.go).
 
 // unwritableDelay is how long a drive on a responsive node must refuse chunks before the controller treats it as
 // down or full. The delay keeps a single slow write from causing a move.
 const unwritableDelay = 2 * time.Second
 
-// noteUnwritable records since when each drive has refused chunks.
+// noteUnwritable updates c.unwritable. For each drive that is not writable according to this node's view of the
+// cluster, that map records when the controller first saw the drive refuse chunks.
 func (c *Controller) noteUnwritable(t metadata.Topology, now time.Time) {
 	if c.cfg.View == nil {
 		return
@@ -62,8 +67,9 @@ func (c *Controller) use(s metadata.Store) layout.StoreUse {
 	return layout.UseDown
 }
 
-// rescue returns the next move towards making a group accept uploads again, with the event to record first. It
-// returns nil if some group accepts uploads or no move would help.
+// rescue returns the next move towards making a group accept uploads again. The move is nil if some group accepts
+// uploads, or if no move would help. The announcement is an event for operators, which the caller must record
+// before the move. It is nil if that event has already been recorded. version is the version of the topology t.
 func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	uses := make(map[layout.StoreID]layout.StoreUse, len(t.Stores))
 	for _, s := range t.Stores {
@@ -75,7 +81,9 @@ func (c *Controller) rescue(ctx context.Context, t metadata.Topology, fleet layo
 	}
 	fleet.Bytes = layout.NewSlotBytes(t.Groups)
 	change, ok := fleet.Plan(t.Groups).Rescue(use)
-	if ok { // repeat with the real slot sizes, which can take a scan of all records
+	// Plan again with the real slot sizes. They were left out at first because getting them can take a scan of all
+	// part records.
+	if ok {
 		if err := c.measure(ctx, t, &fleet); err != nil {
 			return nil, nil, err
 		}

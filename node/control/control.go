@@ -1,15 +1,20 @@
 // Package control manages drive states and slot assignments on the leader of the registry, the cluster's Raft
 // metadata store. A slot is one position in a placement group, and is assigned to one drive.
 //
-// The controller marks drives out after they have been offline for a grace period, reassigns the slots of drives
-// that are out, dead or draining, and gives slots to drives that have too few, after splitting the groups if the
-// cluster has outgrown them. It undoes a move that is no longer needed or cannot finish. It makes one decision at
-// a time, and records each as a registry command with a reason and an event. Package node/repair then moves the
-// data.
+// The controller does the following:
+//
+//   - It marks drives out after they have been offline for a grace period.
+//   - It reassigns the slots of drives that are out, dead or draining.
+//   - It gives slots to drives that have too few. If the cluster has too few slots for its drives, it first splits
+//     the placement groups.
+//   - It undoes a move that is no longer needed or cannot finish.
+//
+// It makes one decision at a time, and records each as a registry command with a reason and an event. Package
+// node/repair then moves the data.
 //
 // A wrong decision can move data unnecessarily but cannot lose it, because a drive keeps its chunks until the
-// slot's new drive has them. So the controller may lose leadership at any time, and two may run at once: the
-// registry refuses a decision that is based on outdated state.
+// slot's new drive has them. The controller may therefore lose leadership at any time. The controllers of an old
+// and a new leader may even run at once, because the registry refuses a decision that is based on outdated state.
 package control
 
 import (
@@ -25,8 +30,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Registry is the part of the registry that a Controller uses. SetDuty sets a drive's state, and Knows reports
-// whether the cluster version is at least v.
+// Registry is the part of the registry that a Controller uses. LocalTopology returns the topology (the members,
+// drives and placement groups) and a version number that changes with the topology. SetDuty sets a drive's state.
+// Knows reports whether the cluster version is at least v.
 type Registry interface {
 	LocalTopology() (metadata.Topology, uint64)
 	TopologyChanged(version uint64) <-chan struct{}
@@ -39,10 +45,12 @@ type Registry interface {
 
 // Report is a node's response to Config.Ask. It describes the node's drives.
 type Report struct {
-	Fenced  []layout.StoreID          // drives that permanently refuse writes after an I/O failure
-	Missing []layout.StoreID          // drives that the node has not found or could not open
-	Free    map[layout.StoreID]int64  // free bytes of each open drive
-	Spaces  map[layout.StoreID]string // see layout.Candidate.Space
+	Fenced  []layout.StoreID         // drives that permanently refuse writes after an I/O failure
+	Missing []layout.StoreID         // drives that the node has not found or could not open
+	Free    map[layout.StoreID]int64 // free bytes of each open drive
+	// Spaces identifies drives that share their free space, such as drives on one file system. Such drives have
+	// the same value in this map.
+	Spaces map[layout.StoreID]string
 	// Starting is true if the node has not checked its drives yet, so Missing may be incomplete.
 	Starting bool
 }
@@ -54,8 +62,8 @@ type Config struct {
 	Leads func() bool
 	// Ask requests a Report directly from a node. An error means that the node is unresponsive.
 	Ask func(ctx context.Context, node layout.NodeID) (Report, error)
-	// Gossips reports whether gossip considers a node alive. Gossip can prevent the node's drives from being
-	// marked out, but never causes them to be.
+	// Gossips reports whether gossip considers a node alive. While it does, the node's drives are not marked out
+	// merely because Ask fails. Gossip alone never causes a drive to be marked out.
 	Gossips func(node layout.NodeID) bool
 	// View returns the view that uploads on this node use, which says which drives are writable. If View is nil,
 	// the controller relies on the nodes' reports alone.
@@ -69,8 +77,8 @@ type Config struct {
 	Grace time.Duration
 	// Pace is the minimum time between two decisions.
 	Pace time.Duration
-	// Moves limits how many slots may be moving off working drives at the same time. A large cluster gets a higher
-	// limit; see layout.MaxMoves.
+	// Moves limits how many slots may be moving at the same time, not counting slots that leave a drive which is
+	// out or dead. A large cluster gets a higher limit; see layout.MaxMoves.
 	Moves int
 	// Rebalance enables moving slots to drives that have too few for their capacity.
 	Rebalance bool
@@ -84,7 +92,7 @@ type Controller struct {
 	cfg Config
 	leaderState
 
-	measured uint64 // topology version at which no group's recorded fault tolerance needed raising
+	measured uint64 // the last topology version at which toleranceChanges found nothing to change
 
 	bytes   layout.SlotBytes // cached result of Config.SlotBytes
 	recount time.Time        // when that cache expires
@@ -94,18 +102,20 @@ type Controller struct {
 // memory, and is reset when the node loses leadership.
 type leaderState struct {
 	seen   map[layout.NodeID]*observation
-	asked  time.Time // when the nodes were last polled
+	asked  time.Time // when the nodes were last polled with Config.Ask
 	stores int       // the number of drives at that time
 
 	unwritable map[layout.StoreID]refusal
 	arrivals   map[slotID]arrival
-	rescued    map[slotID]uint32 // for slots that rescue moved off a drive that was down: the epoch of the move
+	// rescued holds the slots that were moved off an offline drive to unblock uploads (see blockedgroups.go). The
+	// value identifies the move: it is the group's epoch, or change counter, after the move.
+	rescued map[slotID]uint32
 
-	filled        fillState // the state in which fill last found no empty slot to assign
-	fillCheckedAt time.Time // when fill found that
-	planned       *schedule // nil if a new schedule is needed
+	filled        fillState // the state in which Controller.fill last found no empty slot that it could assign
+	fillCheckedAt time.Time // when filled was set
+	planned       *schedule // the moves that have yet to start; nil if they must be planned again
 
-	announced map[subject]trigger // the events that have already been recorded
+	announced map[subject]trigger // the events that have already been recorded, so that none is repeated; see events.go
 }
 
 func newLeaderState() leaderState {
@@ -120,17 +130,17 @@ type slotID struct {
 	slot  uint8
 }
 
-// fillState holds the inputs of the search for empty slots: the topology version and the number of drives that can
-// take slots. The search is repeated when they change.
+// fillState holds the inputs of Controller.fill, which looks for a drive for an empty slot: the topology version,
+// and the number of drives that can be given slots. The search is repeated when either changes.
 type fillState struct {
 	topology uint64
 	takers   int
 }
 
 // observation is what this leader has learned about a node by polling it. A new leader starts without
-// observations, so a leader change can only lengthen the grace period.
+// observations, so a leader change restarts the grace period and never shortens it.
 type observation struct {
-	asked   time.Time // the first poll at which answers had its current value
+	asked   time.Time // since when the node has been responding or, if answers is false, not responding
 	answers bool
 	report  Report
 	at      time.Time                    // when the last poll ended
@@ -146,9 +156,9 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, leaderState: newLeaderState()}
 }
 
-// After finding nothing to do, the controller waits for a topology change and then for idlePaces times
-// Config.Pace. Without a topology change, it checks again after at most checkInterval, because nodes can go
-// offline or return at any time.
+// After finding nothing to do, the controller waits for a topology change, and then pauses for idlePaces times
+// Config.Pace. If the topology does not change, the controller checks again after at most checkInterval, because
+// nodes can go offline or return at any time.
 const (
 	idlePaces     = 10
 	checkInterval = time.Second
@@ -212,8 +222,8 @@ func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint
 
 func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t) }
 
-// decide makes at most one decision. In order of priority, it changes a drive's state, raises the recorded fault
-// tolerance of groups, or moves a slot.
+// decide makes at most one decision. In order of priority, it changes a drive's state, records in the registry
+// that groups now tolerate larger failures than before, or moves a slot.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	if d, ok := c.nextDriveState(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
@@ -276,8 +286,8 @@ func (s *observation) note(r Report, now time.Time) {
 	s.report, s.at, s.missing, s.full = r, now, firstSeen(r.Missing, s.missing, now), firstSeen(full, s.full, now)
 }
 
-// firstSeen returns the time since which each of the drives has been listed without interruption. before is the
-// result of the previous call.
+// firstSeen returns a map with an entry for each drive in stores: the time since which the drive has been in every
+// such list. before is the result for the previous list. A drive that is not in before gets the time now.
 func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
 	since := make(map[layout.StoreID]time.Time, len(stores))
 	for _, id := range stores {

@@ -27,9 +27,11 @@ func (c *Controller) nextDriveState(t metadata.Topology, now time.Time) (metadat
 	return metadata.Duty{}, false
 }
 
-// desiredState returns the state that drive s should have, based on the polls of its node, and the reason for a
-// change. d is the current state. It never overrides an operator who has drained the drive or marked it out. It
-// never marks a drive dead either, because a node that runs without the drive may find it again.
+// desiredState returns the state that drive s should have, and the reason if that is a change. d is the current
+// state. The decision is based on c.seen, which holds the results of the leader's periodic polls of each node.
+//
+// desiredState never overrides an operator who has drained the drive or marked it out. It never marks a drive dead
+// either, because a node that runs without the drive may find the drive again.
 func (c *Controller) desiredState(t metadata.Topology, s metadata.Store, d metadata.Duty, now time.Time) (metadata.DutyState, string) {
 	node := c.seen[s.Node]
 	if node == nil || d.State == metadata.DutyDead {
@@ -65,13 +67,16 @@ func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool 
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }
 
-// mayMarkOut reports whether the drive lost may be marked out without an operator. All of these must hold:
+// mayMarkOut reports whether the controller may mark the given drive out without an operator. All of these must
+// hold, where a drive counts only if it is not already out or dead:
 //
-//   - At least as many responsive drives remain as a group has slots.
-//   - Fewer other nodes are unresponsive than a group's scheme has parity shards.
-//   - The drive's zone has another responsive drive, or consists of a single node.
+//   - The other drives on responsive nodes are at least as many as the slots of any group.
+//   - The number of unresponsive nodes, apart from the drive's own node, is less than the number of parity shards
+//     of every group.
+//   - The drive's zone has another drive on a responsive node, or consists of a single node.
 //
-// Otherwise the data could not be rebuilt elsewhere, or a network failure is the more likely cause.
+// If one does not hold, then either the data could not be rebuilt elsewhere, or a network failure is more likely
+// than a drive failure.
 func (c *Controller) mayMarkOut(t metadata.Topology, lost metadata.Store) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {

@@ -16,7 +16,8 @@ import (
 // group. A drain or rebalance can move thousands of slots, so the controller records one event for a whole series
 // of moves, before the first move.
 
-// The reasons that are recorded for moves other than those off a draining, out or dead drive.
+// The reasons that are recorded with a move. A move off a draining, out or dead drive has the drive's state as its
+// reason instead.
 const (
 	reasonFill      = "adding a second copy"
 	reasonSpread    = "improving fault tolerance"
@@ -26,11 +27,12 @@ const (
 	reasonStuck     = "the receiving drive is full"
 )
 
-// announcement is an event that has yet to be recorded. It describes a series of moves with the same reason, such
-// as all moves off a draining drive, or a drive's slots that cannot move. The event shows the plan at the time of
-// the first move. A new leader records another event for the moves that are left.
+// announcement is an event that has yet to be recorded. It describes either a series of moves with the same
+// reason, such as all moves off a draining drive, or the slots of one drive that cannot move. The event shows the
+// plan at the time of the first move.
 //
-// Controller.announced keeps the last trigger for each subject, so that the same event is not recorded twice.
+// Controller.announced maps each subject to the trigger of its last event, so that the same event is not recorded
+// twice. A new leader starts with an empty map, and so records another event for the moves that are left.
 type announcement struct {
 	subject subject
 	trigger trigger
@@ -44,9 +46,10 @@ type subject struct {
 	reason string         // one of the reason constants, or "" for a draining, out or dead drive
 }
 
-// trigger identifies the cluster state that caused an announcement. A subject is announced again only when its
-// trigger changes. Typically, stores is the number of drives and decisions is the sum of the versions of the
-// relevant drive states. Some callers use other values that change when a new event is due.
+// trigger is a fingerprint of the cluster state that caused an announcement. A subject is announced again only
+// when its trigger changes. Triggers are only compared for equality, so each kind of announcement fills the fields
+// with values that change when a new event is due. For example, announceSeries sets stores to the number of
+// drives, and decisions to a sum that grows whenever the state of any drive is changed.
 type trigger struct {
 	stores    int
 	decisions uint64
@@ -96,8 +99,8 @@ func (b *announcement) setEvent(t metadata.Topology, reason string) {
 	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
 }
 
-// announceSeries returns the announcement for the moves that steps returns, which all have the given reason. It
-// returns nil if they have already been announced.
+// announceSeries returns the announcement for a series of moves that all have the given reason, or nil if the
+// series has already been announced. It calls steps to list the moves.
 func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
 	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{stores: len(t.Stores)}}
 	for _, d := range t.Duties {

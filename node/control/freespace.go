@@ -9,10 +9,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file keeps the controller's figures for free space accurate between polls of the nodes. A slot (a position
-// in a placement group) that moves to a drive is "unsettled" until the drive has all its chunks, and the planner
-// reserves space for it during that time. Once the slot has settled, the planner no longer does, but the node's
-// last report may predate the data. The controller corrects for that until the next report.
+// This file keeps the controller's figures for free space accurate between its periodic polls, in which each node
+// reports the free space of its drives.
+//
+// A slot (a position in a placement group) that moves to a drive is "unsettled" until the drive has all its
+// chunks. During that time, the planner (layout.Plan) reserves space on the drive for the slot. Once the slot has
+// settled, the planner stops reserving that space. The node's last report may be older than the slot's data,
+// however, and would then overstate the free space. Until the next report, the controller therefore subtracts the
+// size of the slot itself.
 
 // arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
 // free space.
@@ -21,8 +25,8 @@ type arrival struct {
 	settled time.Time // when the controller first saw the slot settled; zero until then
 }
 
-// noteArrivals updates c.arrivals. It adds every unsettled slot, and removes a slot once its node has been polled
-// after the slot settled.
+// noteArrivals updates c.arrivals. It adds every unsettled slot. It removes a slot that has settled once the
+// drive's node has been polled again.
 func (c *Controller) noteArrivals(t metadata.Topology) {
 	for id, a := range c.arrivals {
 		store, _ := t.Store(a.store)
@@ -45,9 +49,10 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	}
 }
 
-// awaitsReport reports whether a slot has settled on the drive since its node was last polled. measure may then
-// underestimate the drive's free space by up to that slot's size, so the caller should wait for the next report
-// instead of discarding its schedule.
+// awaitsReport reports whether a slot has settled on the drive since its node was last polled. The last report may
+// already include some of that slot's data, in which case measure subtracts the data a second time. So if a
+// planned move no longer seems to fit on the drive, the caller should wait for the next report before it plans
+// again.
 func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	for _, a := range c.arrivals {
 		if a.store == store && !a.settled.IsZero() {
@@ -64,8 +69,9 @@ const (
 	cacheFactor              = 50
 )
 
-// measure sets f.Bytes to the sizes of the slots. It also subtracts from each drive's free space the slots that
-// have settled on it since its node was last polled.
+// measure prepares f, the planner's description of the drives. It sets f.Bytes to the sizes of the slots. For each
+// drive that may be given slots (f.Takers), it also reduces the free space by the size of the slots that have
+// settled there since the last poll.
 func (c *Controller) measure(ctx context.Context, t metadata.Topology, f *layout.Fleet) error {
 	if began := c.cfg.Now(); len(c.bytes) != len(t.Groups) || !began.Before(c.recount) {
 		bytes, err := c.cfg.SlotBytes(ctx, t)

@@ -7,13 +7,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file limits how many slots move at the same time, and decides which planned move may start next. A slot is
-// one drive's position in a placement group. A moving slot is "unsettled" until its new drive has all its chunks,
-// and is then "settled". A drive is "lost" if it is marked out or dead.
+// This file limits how many slots move at the same time, and decides which planned move, or "step", may start
+// next. A slot is one drive's position in a placement group. A moving slot is "unsettled" until its new drive has
+// all its chunks, and is then "settled". A drive is "lost" if it is marked out or dead.
 
-// arrivingShare limits how much data a drive receives at a time: it gets no further slot while more than 1/32 of
-// its capacity is on the way. The reason is that a drive settles all its arriving slots together, and a slot's
-// former drive frees the space only after that.
+// arrivingShare limits how much data a drive receives at a time. The drive gets no further slot while the data on
+// its way there exceeds 1/32 of its capacity. A drive settles all its arriving slots together, and the drives that
+// they came from free their space only after that. Without the limit, those drives could wait a long time for free
+// space.
 const arrivingShare = 32
 
 // transit summarizes the moves in progress, and decides which other moves may start.
@@ -24,7 +25,7 @@ type transit struct {
 
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
 	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
-	undoable     bool                     // slots are being rebuilt from a drive that is marked out, and so may still return
+	undoable     bool                     // true if a slot is moving off a drive that is marked out; the move is undone if that drive returns
 }
 
 func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
@@ -41,7 +42,7 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 			if f.Bytes != nil {
 				m.arriving[holder] += f.Bytes[g.ID][slot]
 			}
-			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // a move that cannot progress must not block the others
+			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // do not count a move to an offline or full drive, so that it cannot block other moves
 				continue
 			}
 			if m.undoable = m.undoable || origin.MayReturn; !origin.Lost {
@@ -69,7 +70,7 @@ func (m *transit) mayBegin(s layout.Step) bool {
 	switch {
 	case s.Cause == layout.CauseLost:
 		return true
-	case s.Cause >= layout.CauseSpread && m.undoable: // the move may become unnecessary if the drive returns
+	case s.Cause >= layout.CauseSpread && m.undoable: // the step only spreads or balances data, and may be unnecessary if the out drive returns
 		return false
 	case s.Cause >= layout.CauseSpread && m.fleet.Redirects(g, s.Slot, s.To):
 		return true

@@ -9,12 +9,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file chooses the next slot move, starting from Controller.move. A slot is one drive's position in a
+// This file chooses the next slot move; the entry point is Controller.move. A slot is one drive's position in a
 // placement group. The file also assigns empty slots, which exist in a cluster that started with one drive, and
-// updates the recorded fault tolerance of groups.
+// updates the fault tolerance that the registry records for each group.
 
-// fleet describes the drives of t for planning. Its Takers, the drives that may be given slots, are those that are
-// not draining, out or dead, whose node responds, and that are neither missing nor fenced.
+// fleet returns the description of the drives in t that the planner (layout.Plan) needs. Its field Takers lists
+// the drives that may be given slots. Such a drive is in the state "in", its node responded to the leader's last
+// poll, and the node reported it as neither missing nor fenced (refusing writes after an I/O failure).
 func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 	f := &layout.Fleet{Places: map[layout.StoreID]layout.Candidate{}, Offline: map[layout.StoreID]bool{}, Departures: t.Departures()}
 	for _, s := range t.Stores {
@@ -34,7 +35,9 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 // fillRetryInterval is how often fill checks again whether a drive has gained enough free space for an empty slot.
 const fillRetryInterval = time.Minute
 
-// fill returns a move that assigns an empty slot to a drive, or nil if there is none.
+// fill returns a move that assigns an empty slot to a drive, or nil if no such move is possible. After an
+// unsuccessful search, it does not search again until the argument now has changed or fillRetryInterval has
+// passed.
 func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now fillState) (*metadata.MoveSlot, *announcement, error) {
 	if layout.IsSingleCopy(t.Groups) { // the operator has chosen to keep only one copy
 		return nil, nil, nil
@@ -45,7 +48,9 @@ func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fl
 	fleet := *f
 	plan := fleet.Plan(t.Groups)
 	change, ok := plan.Fill()
-	if ok { // repeat with slot sizes, which were left out at first because they can take a scan of all records
+	// Plan again with the slot sizes. They were left out at first because getting them can take a scan of all part
+	// records.
+	if ok {
 		if err := c.measure(ctx, t, &fleet); err != nil {
 			return nil, nil, err
 		}
@@ -70,8 +75,9 @@ func moveOf(c layout.Change, reason string) *metadata.MoveSlot {
 	return &metadata.MoveSlot{Group: c.Group.ID, Slot: c.Slot, Epoch: c.Group.Epoch, To: c.To, Reason: reason}
 }
 
-// toleranceChanges returns a change for each group whose actual fault tolerance is higher than its recorded one
-// (Group.Survives). It returns nil while any slot is moving.
+// toleranceChanges returns a change for each group whose actual fault tolerance is higher than the one recorded in
+// Group.Survives. Fault tolerance here means the largest failure domain, such as a drive, node or zone, that the
+// group can lose. toleranceChanges returns nil while any slot is moving. version is the version of the topology t.
 func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (changes []metadata.GroupChange) {
 	if c.measured == version || !c.cfg.Registry.Knows(metadata.Version3) {
 		return nil
@@ -94,9 +100,9 @@ func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (chan
 	return changes
 }
 
-// move returns the next slot move, or nil. In order of priority, it undoes an unfinished move, assigns an empty
-// slot, or takes the next step of the schedule. It may also return an announcement, an event that the caller must
-// record before the move.
+// move returns the next slot move, or nil. In order of priority, it undoes an unfinished move (undo.go), assigns
+// an empty slot, or takes the next of the planned moves (schedule.go). It may also return an announcement, an
+// event for operators that the caller must record before the move.
 func (c *Controller) move(ctx context.Context, t metadata.Topology, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	f := c.fleet(t)
 	now := fillState{topology: version}

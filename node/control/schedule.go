@@ -11,28 +11,31 @@ import (
 )
 
 // This file keeps the list of planned slot moves, the schedule, and picks the next move from it. A slot is one
-// drive's position in a placement group. layout.Plan.Schedule computes the list. Planning is expensive, so the
-// controller reuses a schedule until the cluster changes.
+// drive's position in a placement group. layout.Plan.Schedule computes the schedule, which has two lists: Steps
+// are the moves to make, and Waiting are the slots that must move but for which no drive is available. Planning is
+// expensive, so the controller reuses a schedule until the cluster changes.
 
 // schedule holds the planned moves that have not started, and the inputs from which they were planned.
 type schedule struct {
 	layout.Schedule
-	fleet  layout.Fleet // the drives as the nodes reported them, before measure adjusted their free space
+	fleet  layout.Fleet // the drives, with the free space that their nodes reported
 	groups int
 	scheme layout.Scheme
 
 	topology uint64
-	arrivals int // len(Controller.arrivals) at the time of planning
-	// bytes is the size of each slot. It is nil if no slot needs to move, regardless of free space. available is
-	// the space that remains for further moves after all steps.
+	arrivals int // the number of slots that were moving or had just moved at the time of planning; see freespace.go
+	// bytes is the size of each slot. It is nil if plan found that no slot needs to move, and so did not fetch the
+	// sizes. available is the free space that remains for further moves after all steps.
 	bytes     layout.SlotBytes
 	available int64
 	keepUntil time.Time // before this time, a change in free space does not cause replanning
 }
 
-// outdated reports whether the schedule must be planned again. That is always the case if the drives, the number
-// of groups or the scheme have changed. Other topology changes count only when no steps are left. A change in free
-// space counts only if no steps are left or slots are waiting for a drive.
+// outdated reports whether the schedule must be planned again. It must be in these cases:
+//
+//   - The drives, the number of groups or the erasure coding scheme have changed.
+//   - No steps are left, and anything else in the topology has changed. version is the topology's current version.
+//   - Free space has changed, keepUntil has passed, and either no steps are left or slots are waiting for a drive.
 func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint64) bool {
 	s := c.planned
 	sameStore := func(a, b layout.Candidate) bool {
@@ -68,10 +71,14 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 	return nil
 }
 
-// scheduled returns the first move of the schedule that may start now, or nil, and possibly an event to record
-// first. Two other actions can take priority. A move that unblocks uploads (see rescue) comes before all steps
-// except those that rebuild an out or dead drive, because it could use up the space that those need. If there are
-// too few groups to load the drives evenly, they are split before any step that only spreads or balances.
+// scheduled returns the first move of the schedule that may start now, or nil. It may also return an event for
+// operators, which the caller must record first. Two other actions can take priority over the schedule:
+//
+//   - If no group accepts uploads, a move that unblocks them (see rescue) comes first. Only the steps that rebuild
+//     an out or dead drive come earlier still, because the unblocking move could use up the space that the rebuild
+//     needs.
+//   - If there are too few groups to load the drives evenly, the groups are split. The split comes before any step
+//     that only spreads a group over more failure domains or balances drive usage.
 func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
 	fresh := c.outdated(t, f, version)
 	if fresh {

@@ -14,7 +14,8 @@ func (c *Controller) maySplit() bool {
 	return c.cfg.Split != nil && c.cfg.Rebalance && c.cfg.Registry.Knows(metadata.Version7)
 }
 
-// split doubles the groups that accept new parts, and records an event.
+// split replaces each group that accepts new parts with two groups, and records an event. drives is the number of
+// drives to balance, and is used only in the messages.
 func (c *Controller) split(ctx context.Context, t metadata.Topology, drives int) error {
 	if err := c.cfg.Split(ctx, t); err != nil {
 		return err

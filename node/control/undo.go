@@ -9,10 +9,12 @@ import (
 )
 
 // This file reverses or redirects slot moves that have not finished. A slot is one drive's position in a placement
-// group. While it moves, it is "unsettled": its new drive, the holder, does not have all its chunks yet. The drive
-// that it came from, the origin, keeps its chunks until the slot is settled, so moving the slot back costs only
-// the data that was written to it in the meantime. Moving back is an ordinary move: the interim holder keeps its
-// chunks until the origin has copied them.
+// group. A slot moves from one drive, its origin, to another, its holder. The slot is "unsettled" until the holder
+// has all its chunks.
+//
+// The origin keeps its chunks until the slot is settled. To take the slot back, the origin therefore has to copy
+// only the chunks that were written to the slot in the meantime. Moving back is an ordinary move, so the drive
+// that gives the slot back keeps those chunks until the origin has copied them.
 
 // stuckAfter is how long a drive must have had no free space at all before the slots that are moving to it are
 // sent elsewhere.
@@ -65,8 +67,11 @@ func (c *Controller) isStuck(s layout.Candidate) bool {
 	return full && node.at.Sub(since) >= stuckAfter
 }
 
-// isBack reports whether the reason for a slot's move is gone. Either the origin has been marked in since the
-// move, or rescue moved the slot because the origin was down and the origin is writable again.
+// isBack reports whether the reason for a slot's move is gone. That is so in two cases:
+//
+//   - The origin was draining, out or dead, and has been marked in since the move.
+//   - The origin was only offline, and is writable again. Controller.rescue had moved the slot because no group
+//     accepted uploads.
 func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group, slot uint8) bool {
 	origin, move := g.Origin(slot), g.Move(slot)
 	if _, departs := f.Departures[origin]; departs || origin == g.Slots[slot] || move.Epoch == 0 {
@@ -79,8 +84,9 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 	return t.Duty(origin).Since > move.At
 }
 
-// undoing returns the move for a change, and an event to record first. The event is nil if one has already been
-// recorded for the same drive and reason.
+// undoing converts change into a registry command. It also returns an event for operators, which the caller must
+// record first. The event is nil if it has already been recorded for the same drive and reason. stuck is true if
+// the slot moves because its holder is full.
 func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *announcement, error) {
 	store, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
 	at := trigger{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
