@@ -18,7 +18,8 @@ import (
 )
 
 // The functions in this file open or create a single drive (a "store" in the code) while the node runs. They block
-// if that drive hangs, but they do not access any other drive.
+// if that drive hangs, but they do not access any other drive. The node lists its drives and their directories in
+// node.json, the identity file in its data directory.
 
 func (cfg StoresConfig) opener() *opener {
 	return &opener{StoresConfig: cfg, own: filepath.Join(cfg.DataDir, StoreDir), found: map[layout.StoreID]string{}}
@@ -120,7 +121,8 @@ func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {
 // mountAreas are the directories below which drives are usually mounted.
 var mountAreas = []string{"/mnt", "/srv", "/media"}
 
-// checkMounted rejects a directory that may be a mount point on which nothing is mounted.
+// checkMounted rejects a directory that may be a mount point on which nothing is mounted. Chunks written there
+// would fill the file system below the mount point.
 func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
 	if at := Unmounted(d.Dir); at != "" {
 		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount the drive first", at)

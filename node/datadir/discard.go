@@ -11,7 +11,8 @@ import (
 var ErrLastCopy = errors.New("this may be the last copy of the registry")
 
 // CheckDiscard returns nil if it is safe to call Discard. That is the case if another node can read the registry,
-// which proves that the cluster has a quorum and can send this node a new copy.
+// which proves that the cluster has a quorum and can send this node a new copy. secret is the cluster secret,
+// which authenticates the queries to the other nodes.
 func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 	if err := d.checkFormed(); err != nil {
 		return err
@@ -34,9 +35,9 @@ func (d *Directory) CheckDiscard(ctx context.Context, secret string) error {
 	return err
 }
 
-// Discard marks the node's copy of the registry as discarded, by raising the generation (the number of the copy)
-// in node.json. At its next start, the node moves the old copy to a quarantine directory and resyncs from the
-// other nodes.
+// Discard marks the stopped node's copy of the registry as discarded. A node numbers its successive copies, and
+// keeps the current number, the generation, in its identity file, node.json. Discard only increments that number.
+// At its next start, the node moves the old copy to a quarantine directory and resyncs from the other nodes.
 func (d *Directory) Discard() error {
 	return d.set(func(id *Identity) {
 		id.Generation, id.Damage, id.Unusable = id.CurrentGeneration()+1, "discarded by an operator", ""

@@ -14,10 +14,13 @@ import (
 
 // This file tracks the directories of a node's drives ("stores" in the code).
 //
-// An added drive is a drive that an operator added while the node was running, so the setting store_dirs does not
-// list it. Its directory is recorded in node.json. In case the data directory is lost, it is also recorded in the
-// trace file, which is kept outside the data directory (see trace.go). A starting node searches such a directory
-// for its drives, as it does the directories in store_dirs, but never creates a new drive there.
+// The setting store_dirs normally lists these directories. An "added" drive is one that an operator added while
+// the node was running, so store_dirs does not list it. Its directory is recorded in node.json, the node's
+// identity file. In case the data directory is lost, the directory is also recorded in the trace file, a small
+// file outside the data directory (see trace.go).
+//
+// A starting node looks for existing drives both in store_dirs and in the directories of added drives. It creates
+// new drives in empty directories of store_dirs, but never in the directory of an added drive.
 
 // DriveDirs returns storeDirs, followed by the directories of the added drives of the node whose data directory is
 // dir.
@@ -32,7 +35,7 @@ func addedStores(dir string) []KnownStore {
 	if id, err := read(dir); err == nil {
 		return id.AddedStores()
 	}
-	t, _, _ := nearestTrace(dir) // code that requires the trace file reports read errors
+	t, _, _ := nearestTrace(dir) // ignore the error; it is reported elsewhere if the node needs the trace file
 	return t.Added
 }
 
@@ -139,9 +142,13 @@ func (k KnownStore) unmountedFrom(dir string) bool {
 	return k.Mount != "" && vfs.Within(vfs.Resolve(absolute(dir)), k.Mount) && !vfs.Within(mountOf(dir), k.Mount)
 }
 
-// vacatedBy reports whether the empty directory dir is the former location of a dead drive and must stay empty,
-// and returns that drive. This is the case if the drive was unmounted, or if it was replaced by a drive elsewhere
-// and dir is not on a separate file system. A new drive in such a directory could fill the root file system.
+// vacatedBy reports whether the empty directory dir must stay empty because it belonged to a drive that is now
+// marked dead. It returns that drive. The directory must stay empty in two cases:
+//
+//   - The dead drive's file system has been unmounted.
+//   - Another drive has replaced the dead drive, and dir is not on a file system of its own.
+//
+// In both cases, a new drive in dir could fill the root file system.
 func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 	for _, k := range o.Identity.Stores {
 		switch {
@@ -157,9 +164,9 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 	return former, found && !elsewhere
 }
 
-// explainAdded removes from stores the directories of added drives that have no drive ID, which means that no
-// drive of this node is there or is expected there. If an added drive is expected but its directory has no drive,
-// explainAdded sets the error to chunkstore.ErrMissing.
+// explainAdded adjusts the results of searching the directories of added drives. If an entry has no drive ID, no
+// drive of this node is in that directory or is expected there, so the entry is removed. If a drive is expected
+// but the directory has none, the entry's error becomes chunkstore.ErrMissing.
 func (o *opener) explainAdded(stores []Store) []Store {
 	stores = slices.DeleteFunc(stores, func(s Store) bool { return s.ID.IsZero() && o.isAdded(s.Dir) })
 	for i, s := range stores {

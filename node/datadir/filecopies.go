@@ -14,9 +14,10 @@ import (
 	"sync"
 )
 
-// The contents of node.json and secrets.json cannot be derived from anything else in the data directory. Both
-// files therefore carry a checksum, and a running node keeps a copy of each. Only Repair, which an operator runs,
-// restores a file from its copy. A starting node does not, because the file may have been removed on purpose.
+// The contents of node.json (the node's identity) and secrets.json cannot be derived from anything else in the
+// data directory. Both files therefore carry a checksum, and the node keeps a copy next to each. Only Repair,
+// which an operator runs, restores a file from its copy. A starting node does not, because the file may have been
+// removed on purpose.
 
 // copied lists the files that have a copy.
 var copied = []string{SecretsFile, IdentityFile}
@@ -24,11 +25,13 @@ var copied = []string{SecretsFile, IdentityFile}
 const copySuffix = ".copy"
 
 // copyMu prevents a file from changing while keepCopies copies it. keepCopies takes the exclusive lock.
-// writeChecked takes only the shared lock, because each node already serializes its own writes.
+// writeChecked takes only the shared lock, because its callers already serialize the writes to each data
+// directory.
 var copyMu sync.RWMutex
 
-// checksumLine matches the line with the first JSON field of a file. The field holds the CRC-32C and the length of
-// the file without that line. Older releases ignore the field, and drop it when they write the file.
+// checksumLine matches the line with the "checksum" field, which is the first JSON field of a file. The field
+// holds two numbers: the CRC-32C and the length of the rest of the file, without that line. Older releases ignore
+// the field, and drop it when they write the file.
 var checksumLine = regexp.MustCompile(`^\{\n(  "checksum": "([0-9a-f]{8})/([0-9]+)",\n)`)
 
 func checksum(b []byte) string {
@@ -52,9 +55,9 @@ func encodeChecked(v any) ([]byte, error) {
 
 var errChecksum = errors.New(`its checksum does not match (if you edited the file, delete its "checksum" line)`)
 
-// decodeChecked parses the output of encodeChecked into v and verifies the checksum, if there is one. Corruption
-// that leaves valid JSON does not change the file's length. If the length differs from the recorded length, the
-// file is therefore assumed to have been edited by hand, and is accepted.
+// decodeChecked parses the output of encodeChecked into v and verifies the checksum, if there is one. It skips the
+// verification if the file's length differs from the recorded length. Such a file is assumed to have been edited
+// by hand, because corruption is very unlikely to change the length and still leave valid JSON.
 func decodeChecked(b []byte, v any) error {
 	if err := json.Unmarshal(b, v); err != nil {
 		return err

@@ -19,8 +19,11 @@ import (
 // drives ("stores") the node has, and the state of the node's copy of the registry (the metadata store that Raft
 // replicates).
 //
-// To bootstrap a cluster, one node, the proposer, picks a cluster ID and collects promises to join from other
-// nodes. The proposer then either forms the cluster or withdraws the proposal.
+// Some fields track bootstrap. To bootstrap a cluster, one node, the proposer, picks a cluster ID and collects
+// promises to join from other nodes. The proposer then either forms the cluster or withdraws the proposal.
+//
+// Other fields concern a restored cluster. Such a cluster has a new ID, but reuses the nodes and drives of an old
+// cluster whose registry was restored from a backup or from a surviving copy.
 type Identity struct {
 	// Version is the node's minimum version. The node has promised never again to run a release that does not
 	// support this cluster version.
@@ -28,7 +31,7 @@ type Identity struct {
 	Node    layout.NodeID    `json:"node"`
 	Name    string           `json:"name"`
 
-	// Held is true while an operator has blocked raising Version.
+	// Held is true while an operator has blocked raising Version, which keeps a downgrade possible.
 	Held bool `json:"held,omitempty"`
 
 	// Cluster is the cluster that the node belongs to or, while Formed is false, has promised to join. It is zero
@@ -50,26 +53,30 @@ type Identity struct {
 	Store layout.StoreID `json:"store"`
 	// Retired equals Store while that drive is marked dead and no placement group uses it. Otherwise it is zero.
 	Retired layout.StoreID `json:"retired_store,omitzero"`
-	// Stores lists the node's other drives; see OpenStores.
+	// Stores lists the node's drives other than Store; see OpenStores.
 	Stores []KnownStore `json:"stores,omitempty"`
 	// NewStore is the ID of a drive that is being created and is not yet recorded in Store or Stores.
 	NewStore layout.StoreID `json:"new_store,omitzero"`
-	// Generation numbers the copies of the registry that the node has had. It identifies the current copy, or the
-	// copy that the node is about to create. Both 0 and 1 mean the first copy. When a copy is discarded, the
-	// higher number is made durable before an empty registry is opened in its place.
+	// Generation numbers the copies of the registry that the node has had. A node discards a damaged copy, and
+	// resyncs a new copy from the other nodes. Generation identifies the current copy, or the copy that the node
+	// is about to create. Both 0 and 1 mean the first copy. The incremented number is made durable before an empty
+	// registry is opened in place of a discarded one.
 	Generation metadata.Generation `json:"generation,omitempty"`
-	// Registry is the latest generation whose registry was created in the directory. Once it equals the current
-	// generation, a missing registry is an error.
+	// Registry is the latest generation for which the node has created a registry in the directory. If it is lower
+	// than Generation, the node has yet to create the current copy. Once it is equal, a missing registry is an
+	// error.
 	Registry metadata.Generation `json:"registry,omitempty"`
-	// Damage is the reason why the previous generation was discarded. It is cleared when the node has caught up
-	// with the other nodes.
+	// Damage is the reason why the previous copy of the registry was discarded. It is cleared when the new copy
+	// has caught up with the other nodes.
 	Damage string `json:"damage,omitempty"`
-	// Unusable, if set, is the reason why the registry of the current generation must not be opened. Unlike a
-	// discarded registry, an unusable registry stays in place until it is rebuilt or recovered.
+	// Unusable, if set, is the reason why the current copy of the registry must not be opened. The node sets it
+	// instead of Damage when it keeps a damaged copy in order to rebuild it, for example because the node is the
+	// only voter. The copy stays in place until it is rebuilt, recovered or discarded.
 	Unusable string `json:"registry_unusable,omitempty"`
-	// RestoreHold is set when the registry is restored or recovered, or when the node joins a restored cluster,
-	// and stays set until an operator releases it. The node frees no chunks while RestoreHold is true, or before
-	// GCPausedUntil.
+	// RestoreHold is set when the registry is restored or recovered, or when the node joins a restored cluster.
+	// The registry may then be too old to reference all chunks that are still needed, so the node deletes no
+	// chunks until an operator clears RestoreHold. The node also deletes none before GCPausedUntil, the end of a
+	// pause that an operator has requested.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 	// PauseFeeds is set when the node is recovered from its mirror (see Mirror.Recover). It is cleared once the
@@ -126,9 +133,9 @@ const IdentityFile = "node.json"
 // If dir has no identity, Load returns a new identity without saving it, because an empty directory may be the
 // mount point of a drive that is not mounted. The caller saves the identity once the node has a cluster.
 //
-// If name is empty, the node keeps its previous name, and a new node is named after its ID. Otherwise Load rejects
-// a directory whose node has a different name. Operators tell directories apart by name, so two nodes whose
-// directories were swapped must not start.
+// name is the node's configured name. If name is empty, the node keeps its previous name, and a new node is named
+// after its ID. If name is not empty, Load rejects a directory whose node has a different name. That check keeps
+// two nodes from starting if their directories were swapped by mistake.
 //
 // Load also rejects a directory whose move to a restored cluster is unfinished. It does not check the minimum
 // version; use CheckVersion for that.
@@ -162,7 +169,8 @@ func HasCluster(dir string) bool {
 	return id.Formed || err != nil && !errors.Is(err, os.ErrNotExist)
 }
 
-// read reads node.json. The error matches os.ErrNotExist only if the file is missing and has no intact copy.
+// read reads node.json. The error matches os.ErrNotExist only if the file is missing and there is no intact backup
+// copy next to it (see filecopies.go).
 func read(dir string) (Identity, error) {
 	path := filepath.Join(dir, IdentityFile)
 	b, err := os.ReadFile(path)

@@ -39,8 +39,10 @@ func Lock(dir string) (*os.File, error) {
 var ErrCovered = errors.New("the directory was replaced while in use, probably because a drive was mounted on it")
 
 // Covered returns ErrCovered if dir is no longer the directory that Lock locked. lock is the file that Lock
-// returned. fresh means that this process has neither found nor saved a node.json in dir, so such a file can only
-// belong to a different directory.
+// returned.
+//
+// The caller sets fresh if the locked directory has no identity file (node.json), because this process has neither
+// found nor saved one. If that file exists in dir nevertheless, dir must be a different directory.
 func Covered(dir string, lock *os.File, fresh bool) error {
 	covered := fmt.Errorf("%s: %w", dir, ErrCovered)
 	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {
@@ -54,8 +56,9 @@ func Covered(dir string, lock *os.File, fresh bool) error {
 	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
 		return nil
 	}
-	// The lock file has a different inode number, but some file systems renumber their files. If it is still the
-	// file that this process has locked, a second attempt to lock it fails.
+	// The file at path has a different inode number than the locked file. That is no proof, because some file
+	// systems renumber their files. So try to lock the file at path: the attempt fails if it is the file that this
+	// process has already locked.
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil

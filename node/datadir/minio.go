@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 )
 
-// CheckMinIO returns an error if a new node would be created on directories that hold MinIO's data. That node
-// would start empty, and return 404 for objects that the operator expects to exist. CheckMinIO always accepts a
-// data directory that already has a node.
+// CheckMinIO returns an error if a new node would be created on directories that hold the data of MinIO, another
+// object store. That node would start empty, and return 404 for objects that the operator expects to exist. dir is
+// the data directory, and storeDirs are the directories of the drives. CheckMinIO always accepts a data directory
+// that already has a node.
 func CheckMinIO(dir string, storeDirs []string) error {
 	if dir == "" || !LacksIdentity(dir) {
 		return nil

@@ -19,7 +19,7 @@ const MirrorDir = "mirror"
 var mirrored = []string{SecretsFile, TokenName, peersFile, IdentityFile}
 
 // BackupMountsFile is the name of a file in the data directory. Each of its lines is a mount point to which
-// backups have been written.
+// backups have been written. It is mirrored too, but a node can start without it.
 const BackupMountsFile = "backup-mounts"
 
 // OnOtherDrive reports whether the directories a and b both exist and are on different file systems.
@@ -51,8 +51,8 @@ func MirrorFiles(dir, mirror string) error {
 	return nil
 }
 
-// mirrorBackupMounts copies BackupMountsFile from dir to mirror, or removes it from mirror if dir has no such
-// file. It ignores errors, because the file is not important enough to make mirroring or a recovery fail.
+// mirrorBackupMounts copies BackupMountsFile from dir to mirror. If dir has no such file, it removes the file from
+// mirror. It ignores errors, because the file is not important enough to make MirrorFiles fail.
 func mirrorBackupMounts(dir, mirror string) {
 	to := filepath.Join(mirror, BackupMountsFile)
 	b, err := os.ReadFile(filepath.Join(dir, BackupMountsFile))

@@ -14,19 +14,22 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file recovers a lost data directory from its mirror, which is a copy of the registry (the metadata store)
-// and of a few small files on another drive of the node. Each step is durable before the next begins:
+// This file implements "partd recover", which recreates a lost data directory from its mirror. The mirror is a
+// copy of the registry (the metadata store) and of a few small files, kept on another drive of the node. One of
+// those files is node.json, the node's identity. Each step is durable before the next begins:
 //
 //	1. The subdirectory recovering/ is created in the empty data directory. It receives the
-//	   registry, the mirrored files, and a new, empty drive if the lost directory had a drive.
+//	   registry and the mirrored files. If the lost directory contained one of the node's
+//	   drives, a new, empty drive is created there too.
 //	2. These entries, except node.json, are moved up into the data directory one at a time.
 //	3. node.json is moved last.
 //
-// A crash before step 3 leaves a directory without an identity. Repeating the command ("partd recover") then starts
-// again from step 1.
+// A crash before step 3 leaves a directory without an identity. Repeating the command then starts again from step
+// 1.
 //
-// If the data directory still exists, and only its registry was discarded or is unusable, then only the registry
-// is replaced.
+// The command also handles a data directory that still exists, but whose registry is damaged. The node has then
+// either discarded the registry and created an empty one (Identity.Damage), or left it in place and marked it
+// unusable (Identity.Unusable). In both cases, only the registry is replaced.
 
 const recoveringDir = "recovering"
 
@@ -165,8 +168,9 @@ func (m Mirror) restore(ctx context.Context, staging string) (metadata.SurvivorR
 	})
 }
 
-// recoveredIdentity returns id, updated for a node whose registry was recovered from m. The mirror may be stale,
-// so the node pauses its change feeds, and frees no chunks until an operator releases the hold.
+// recoveredIdentity returns id, updated for a node whose registry was recovered from m. The mirror may lack the
+// latest changes, so two safeguards are set. PauseFeeds makes the node pause notifications and replication.
+// RestoreHold keeps the node from deleting chunks until an operator allows it.
 func (m Mirror) recoveredIdentity(id Identity) Identity {
 	id.Generation, id.Registry, id.Damage, id.Unusable = m.Generation, m.Generation, "", ""
 	id.RestoreHold, id.PauseFeeds = true, true
@@ -192,9 +196,9 @@ func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Ide
 	return r, errors.Join(syncDir(dir), Save(dir, m.recoveredIdentity(id)), os.Remove(staging))
 }
 
-// clearRegistry frees the path of the registry in dir. If the node discarded its registry, the path holds only the
-// empty replacement, which is deleted. An unusable registry is moved to DamagedDir instead, because it may have
-// entries that the mirror lacks.
+// clearRegistry makes way for the recovered registry in dir. If the node discarded its registry, the registry
+// directory holds only the empty replacement, which is deleted. An unusable registry is renamed to DamagedDir
+// instead, because it may have log entries that the mirror lacks.
 func clearRegistry(dir string, id Identity) error {
 	registry, damaged := filepath.Join(dir, RegistryDir), filepath.Join(dir, DamagedDir)
 	if _, err := os.Stat(registry); err != nil || id.Unusable == "" {

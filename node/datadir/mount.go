@@ -15,8 +15,8 @@ import (
 // is mounted. It returns "" if there is no such mount point. dir need not exist.
 func Unmounted(dir string) string { return unmounted(mountTables(dir)) }
 
-// AbsentMounts is like Unmounted, but returns all such mount points, including those with the
-// option noauto, which is common for backup drives.
+// AbsentMounts is like Unmounted, but returns every such mount point instead of only the first. It also includes
+// fstab entries with the option noauto, which are not mounted at boot. That option is common for backup drives.
 func AbsentMounts(dir string) (absent []string) {
 	dir, fstab, mountinfo := mountTables(dir)
 	for l := range strings.Lines(fstab) {

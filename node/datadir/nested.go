@@ -8,10 +8,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// CheckNesting refuses to make dir the data directory of a new node if it is inside another
-// node's data directory, or directly contains one. Both usually mean that data_dir is off by
-// one level, and the new node would start a second, empty cluster. A directory that already
-// has a node is always accepted.
+// CheckNesting returns an error if dir would become the data directory of a new node although it is inside another
+// node's data directory, or directly contains one. Both cases usually mean that the setting data_dir is off by one
+// level, and the new node would start a second, empty cluster. A directory that already has a node is always
+// accepted.
 func CheckNesting(dir string) error {
 	if dir == "" || !LacksIdentity(dir) {
 		return nil
@@ -35,8 +35,9 @@ func CheckNesting(dir string) error {
 	return nil
 }
 
-// holdsNode reports whether dir is a node's data directory. A node.json that cannot be read or parsed may belong
-// to other software, so it is accepted as evidence only if dir also has a lock file.
+// holdsNode reports whether dir is a node's data directory, which it recognizes by the identity file, node.json. A
+// node.json that cannot be read or parsed may belong to other software, so it counts only if dir also has a node's
+// lock file.
 func holdsNode(dir string) bool {
 	if info, err := os.Stat(filepath.Join(dir, IdentityFile)); err != nil || !info.Mode().IsRegular() {
 		return false

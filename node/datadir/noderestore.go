@@ -7,13 +7,14 @@ import (
 )
 
 // Names of the entries that "partctl backup restore" creates in a data directory when it restores a node from a
-// backup. It also creates RestoringDir and ReplacedPrefix directories on each drive.
+// backup. The command first writes the restored files to RestoringDir, and then swaps them with the node's
+// existing files. It also uses RestoringDir and ReplacedPrefix on each drive.
 const (
 	RestoringDir        = "restoring"         // holds the restored files until they are complete
 	ReplacedPrefix      = "before-restore-"   // followed by a timestamp; holds the files that the restore replaced
 	RestoredSettingsDir = "restored-settings" // holds settings files from the backup that were not installed
 
-	// SwapMarker is a file in RestoringDir. It exists while old and restored files are mixed.
+	// SwapMarker is a file in RestoringDir. It exists during the swap, while old and restored files are mixed.
 	SwapMarker = "swapping"
 )
 
@@ -23,8 +24,8 @@ func Swapping(dir string) bool {
 	return err == nil
 }
 
-// CheckRestoring returns an error if dir holds an unfinished restore. It returns nil if dir still holds its
-// previous node and the restore has not begun to replace that node's files.
+// CheckRestoring returns an error if a node must not start in dir because a restore into dir is unfinished. A node
+// may still start if it was in dir before the restore, and the swap has not begun.
 func CheckRestoring(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, RestoringDir)); dir != "" && err == nil && (Swapping(dir) || LacksIdentity(dir)) {
 		return fmt.Errorf(`a restore into %s has not finished; wait for it, or repeat "partctl backup restore" if it was interrupted`, dir)

@@ -21,9 +21,13 @@ import (
 
 // This file opens the drives of a starting node. In the code, a drive is called a store.
 //
-// A node usually has one drive inside its data directory, and a separate directory for each further drive. Each
-// drive has an identity file with its ID, so drives may change directories. node.json lists the drives that the
-// node has created. A listed drive that is not found is missing. A drive that is not listed is left untouched.
+// A node usually has one drive inside its data directory. The setting store_dirs lists a directory for each
+// further drive. An operator can also add a drive to a running node without changing that setting; such a drive is
+// called "added".
+//
+// Each drive has an identity file with its ID, so drives may change directories. The node's own identity file,
+// node.json, lists the drives that the node has created. A listed drive that is not found is missing. A drive that
+// is not listed is left untouched.
 //
 // An empty directory may be the mount point of a missing drive, so it becomes a new drive only while no drive is
 // missing. A drive that an operator has marked dead does not count as missing. It stays listed and is opened if it
@@ -48,8 +52,8 @@ type KnownStore struct {
 }
 
 // Remember records in id.Stores that store belongs to the node, and whether it is marked dead. It reports whether
-// id changed. It ignores the drive in the data directory, which counts as missing whenever it is absent, even if
-// it is marked dead.
+// id changed. It does nothing for the drive in the data directory, which is recorded in id.Store instead. That
+// drive therefore counts as missing whenever it is absent, even if it is marked dead.
 func (id *Identity) Remember(store layout.StoreID, dead bool) bool {
 	i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store })
 	if store == id.Store || i >= 0 && id.Stores[i].Dead == dead {
@@ -83,20 +87,22 @@ type StoresConfig struct {
 	DataDir  string
 	Dirs     []string // the directories of the drives outside the data directory
 	Identity Identity // the node's identity, which must have a cluster
-	// NoOwnStore is true if the data directory holds no drive; see CheckNoOwnStore.
+	// NoOwnStore is true if the node is configured to keep no drive inside its data directory.
 	NoOwnStore bool
 	// Change applies a function to the node's identity and durably saves the result.
 	Change func(func(*Identity)) error
 	// OnFence is called when a drive fences itself, that is, refuses all further writes because a sync failed. It
 	// must not block.
 	OnFence func(layout.StoreID, error)
-	// OnDamage, if set, is called for each damaged chunk that compaction finds. It must not block.
+	// OnDamage, if set, is called for each damaged chunk that a drive finds while it compacts its files. It must
+	// not block.
 	OnDamage func(layout.StoreID, layout.ChunkID)
-	// Observer, if set, returns the chunkstore.DiskConfig.Observe function for a drive.
+	// Observer, if set, is called once for each drive. The drive reports the duration of its operations to the
+	// function that Observer returns.
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
-	// Budget, if set, is the chunkstore.DiskConfig.Budget of every drive.
+	// Budget, if set, limits the memory of the drives' buffers; see chunkstore.DiskConfig.Budget.
 	Budget chunkstore.Budget
-	// Type is the chunkstore.DiskConfig.Type of every drive.
+	// Type is passed to every drive as chunkstore.DiskConfig.Type.
 	Type chunkstore.DriveType
 	// FS is the file system that holds the chunks. The default is vfs.OS.
 	FS     vfs.FS
@@ -105,8 +111,8 @@ type StoresConfig struct {
 
 // OpenStores opens the drives of a node, and creates new drives in empty directories. A drive that cannot be
 // opened does not affect the other drives, and is returned with a nil Disk. OpenStores fails only if no drive
-// opens, or if the data directory cannot be used. It also updates the copies of node.json and secrets.json that
-// Repair uses.
+// opens, or if the data directory cannot be used. It also updates the backup copies of node.json and secrets.json
+// (see filecopies.go).
 func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	o := cfg.opener()
 	defer func() {
@@ -154,8 +160,9 @@ func OpenStores(cfg StoresConfig) (stores []Store, err error) {
 	return stores, o.checkAnyOpen(stores)
 }
 
-// directories returns the directories to search for drives. If NoOwnStore has changed since the last start, it
-// also removes the drive in the data directory from node.json, or creates the directory for that drive.
+// directories returns the directories to search for drives. It also applies a change of NoOwnStore since the last
+// start. If NoOwnStore has become true, it records in node.json that the data directory has no drive any more. If
+// NoOwnStore has become false, it creates the directory for that drive.
 func (o *opener) directories() (stores []Store, err error) {
 	for _, dir := range withAdded(o.Dirs, o.Identity.Stores) {
 		stores = append(stores, Store{Dir: filepath.Clean(dir)})
@@ -211,7 +218,7 @@ func (o *opener) identify(s *Store) {
 		return
 	}
 	o.found[id], s.ID, s.Err = s.Dir, id, nil
-	if slices.Contains(o.Identity.Predecessors, cluster) { // the drive still has the cluster ID from before a restore
+	if slices.Contains(o.Identity.Predecessors, cluster) { // the cluster got a new ID when it was restored, and the drive still has the old ID
 		s.Err = chunkstore.Relabel(vfs.OS{}, s.Dir, cluster, o.Identity.Cluster)
 	}
 	if chunkstore.LostSegments(vfs.OS{}, s.Dir) {
@@ -219,7 +226,8 @@ func (o *opener) identify(s *Store) {
 	}
 }
 
-// explainIdentity adds advice to the error of an identity file that Repair can restore.
+// explainIdentity takes an error from reading the identity file of the drive in dir. If the function Repair can
+// restore that file, explainIdentity adds the repair command to the error.
 func (o *opener) explainIdentity(dir string, err error) error {
 	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !o.Identity.owns(store) {
 		return err
@@ -364,8 +372,9 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 }
 
 // reserve returns the number of bytes on the file system of dir that chunks never use. The registry (the metadata
-// store) may share that file system. The reserve is larger than the default of metadata.Config.LowSpace, so chunks
-// alone cannot make the registry run low on space.
+// store) may share that file system. The reserve is larger than the free space at which the registry, by default,
+// considers itself low on space (metadata.Config.LowSpace). Chunks alone therefore cannot put the registry into
+// that state.
 func reserve(dir string) int64 {
 	space, err := vfs.OS{}.Space(dir)
 	for up := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && up != dir; up = filepath.Dir(dir) {

@@ -13,9 +13,12 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The drive inside the data directory is called the node's own store. It is optional, and controlled by the
-// setting chunks_in_data_dir. A node may stop using it only if the drive was moved to another directory, or if it
-// is retired: marked dead and no longer used by any placement group. A single write of node.json then moves the
+// The drive inside the data directory is called the node's "own store". It is optional, and controlled by the
+// setting chunks_in_data_dir. The node's identity file, node.json, records the own store in Identity.Store, and
+// all other drives in Identity.Stores.
+//
+// An operator may turn the setting off only if the own store was moved to another directory, or is retired.
+// Retired means marked dead and no longer used by any placement group. A single write of node.json then moves the
 // drive's ID from Identity.Store to Identity.Stores. No files are deleted.
 
 // isNew reports whether the node has not finished its first start.
@@ -27,8 +30,8 @@ func (id Identity) lacksOwnStore() bool {
 	return id.Store.IsZero() && len(id.Stores) > 0 && !id.isNew()
 }
 
-// isDeadOrRetired reports whether the node no longer needs store. The own store must be retired for that, and any
-// other drive must be marked dead.
+// isDeadOrRetired reports whether the node no longer needs the given drive. The own store is needed until it is
+// retired. Any other drive is needed until it is marked dead.
 func (id Identity) isDeadOrRetired(store layout.StoreID) bool {
 	if store == id.Store {
 		return store == id.Retired
@@ -84,7 +87,9 @@ func (o *opener) dropOwn() error {
 	o.Logger.Info("the data directory no longer stores chunks", "store", former.Store, "dir", o.own)
 	return o.change(func(i *Identity) {
 		i.Stores, i.Store, i.Retired = append(slices.Clone(i.Stores), former), layout.StoreID{}, layout.StoreID{}
-		i.Registry = max(i.Registry, 1) // early releases left Registry zero, and relied on a nonzero Store to show that the registry exists
+		// Early releases left Registry zero, and a nonzero Store showed that the registry had been created. Store
+		// is now zero, so record that fact in Registry.
+		i.Registry = max(i.Registry, 1)
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 // Owner is the account that runs a node. The zero Owner is root.
 type Owner struct{ UID, GID int }
 
-// OwnerOf returns the owner of node.json in dir. If that file is missing or belongs to root, OwnerOf returns the
-// owner of dir itself. It returns root if dir does not exist.
+// OwnerOf returns the owner of the identity file, node.json, in the data directory dir. If that file is missing or
+// belongs to root, OwnerOf returns the owner of dir itself. It returns root if dir does not exist.
 func OwnerOf(dir string) Owner {
 	for _, path := range []string{filepath.Join(dir, IdentityFile), dir} {
 		if info, err := os.Stat(path); err == nil {
@@ -34,12 +34,14 @@ func (o Owner) Take(dir string) error {
 	return o.take(dir, func(_ string, info fs.FileInfo) (bool, error) { return uidOf(info) == 0, nil })
 }
 
-// TakeFrom is like Take, but changes the owner of files that belong to any user. It changes only those top-level
-// entries of dir for which own returns true, and everything below them. The name "." stands for dir itself.
+// TakeFrom is like Take, but changes the owner of files that belong to any user. The function own selects what to
+// change. TakeFrom calls it with "." for dir itself, and with the name of each top-level entry of dir. If own
+// returns true for an entry, TakeFrom changes that entry and everything below it.
 //
-// If such an entry is a symbolic link that belongs to root and has the name of one of the node's folders (see
-// IsOwnFolder), TakeFrom follows the link. For a link named ENTRY, it then calls own with "ENTRY/." for the target
-// directory, and with "ENTRY/NAME" for each entry NAME in that directory.
+// TakeFrom follows a symbolic link only if the link is a selected top-level entry, belongs to root, and has the
+// name of a folder that a node creates (see IsOwnFolder). It then treats the link's target like dir, but prefixes
+// the names that it passes to own. For a link named "store", it passes "store/." for the target directory, and
+// "store/NAME" for each entry NAME in that directory.
 func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
 	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
 		topLevel := !strings.Contains(name, "/")

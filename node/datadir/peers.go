@@ -26,9 +26,9 @@ type Peer struct {
 
 	Gossip string `json:"gossip,omitempty"` // the gossip address; older releases do not record it
 
-	// Seen is when gossip last showed the node alive, and Drives are the directories of its
-	// drives. Both are saved from cluster version 7 on. Drives is a pointer, nil if unknown, so
-	// that Peer stays comparable.
+	// Seen is when gossip last showed the node alive. Drives lists the node's drives, and is nil if they are
+	// unknown. Both fields are saved only at cluster version 7 or later. Drives is a pointer so that Peer values
+	// can be compared with ==.
 	Seen   time.Time    `json:"seen,omitzero"`
 	Drives *[]PeerDrive `json:"drives,omitempty"`
 }
@@ -65,8 +65,9 @@ func LoadPeers(dir string) (peers []Peer, err error) {
 	return peers, nil
 }
 
-// connect returns a client that calls the peers under the identity of the directory's node. It creates the client
-// on first use.
+// connect returns a client with which a command that works on a stopped node can call the peers. The client
+// identifies itself as that node, and authenticates with secret, the cluster secret. connect creates the client on
+// first use.
 func (d *Directory) connect(secret string) (_ *peer.Client, err error) {
 	if d.client != nil {
 		return d.client, nil

@@ -40,7 +40,9 @@ func explainPermission(dir string, err error) error {
 // mayBeShared reports whether dir contains files but is not a node's data directory. Other programs may use such a
 // directory, so the operator must not be advised to change its owner.
 func mayBeShared(dir string) (shared bool) {
-	entries, _ := os.ReadDir(dir) // an unreadable directory counts as not shared, because a node's directory has mode 0700
+	// If dir is unreadable, assume that it is a node's directory. Those have mode 0700, so other users cannot read
+	// them.
+	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if slices.Contains([]string{IdentityFile, SecretsFile, lockFile}, e.Name()) {
 			return false

@@ -16,15 +16,15 @@ import (
 const (
 	StoreDir          = "store" // the drive inside the data directory, which stores chunks
 	RegistryDir       = "registry"
-	QuarantinedPrefix = "registry-quarantined-" // a discarded registry; followed by its generation
+	QuarantinedPrefix = "registry-quarantined-" // a discarded copy of the registry; followed by the number of that copy
 )
 
-// MoveRegistryAside prepares the data directory dir for a new copy of the registry (the metadata store). Each copy
-// has a number, its generation, and generation is the number of the new copy. The function quarantines the
-// previous copy by renaming its directory.
+// MoveRegistryAside prepares the data directory dir for a new copy of the registry (the metadata store). A node
+// numbers its successive copies from 1, and generation is the number of the new copy. The function quarantines the
+// previous copy: it renames the copy's directory, so that the files are kept but the node no longer opens them.
 //
-// If the previous copy is already quarantined, then RegistryDir can only hold the result of an interrupted attempt
-// to create the new copy. That copy was never used, so it is deleted.
+// The previous copy may already have been quarantined by an earlier call. RegistryDir can then hold only the
+// result of an interrupted attempt to create the new copy. That result was never used, so it is deleted.
 func MoveRegistryAside(dir string, generation metadata.Generation) error {
 	if generation == 1 {
 		return nil

@@ -11,16 +11,14 @@ import (
 )
 
 // A node that is the only Raft voter cannot resync a damaged registry (the metadata store) from a leader. Instead
-// it rebuilds the registry from the intact parts of the old copy, its mirror on another drive, and its backups.
-// Each step is durable before the next begins:
+// it rebuilds the registry from three sources: the intact parts of the damaged copy, the mirror (a second copy on
+// another drive of the node), and backups. Each step is durable before the next begins:
 //
-//  1. The caller records in node.json that the registry is unusable.
-//  2. The new registry is built in registry-rebuilding/, which is then renamed to
-//     registry-rebuilt/.
-//  3. registry/ is renamed to registry-damaged/, which replaces any directory of that
-//     name from an earlier rebuild.
+//  1. The caller marks the registry as unusable in node.json, the node's identity file.
+//  2. The new registry is built in registry-rebuilding/, which is then renamed to registry-rebuilt/.
+//  3. registry/ is renamed to registry-damaged/. Any such directory from an earlier rebuild has been deleted.
 //  4. registry-rebuilt/ is renamed to registry/.
-//  5. The caller removes the record of step 1 from node.json.
+//  5. The caller removes the mark from node.json.
 //
 // After a crash between steps 3 and 4, FinishRebuild performs step 4. After a crash at any other point, the node
 // starts again at step 2, with whichever registry is then in registry/.
@@ -30,7 +28,7 @@ const (
 
 	// DamagedDir holds the registry that was most recently replaced. The node never reads it.
 	DamagedDir = "registry-damaged"
-	// BackupsDir holds the scheduled backups of a node that has no backup_dir.
+	// BackupsDir holds the node's scheduled backups if the setting backup_dir is empty.
 	BackupsDir = "backups"
 )
 

@@ -12,7 +12,8 @@ import (
 
 // The functions in this file let a node that has lost its data directory rejoin its cluster with its remaining
 // drives. A drive records its cluster ID but not its node ID. The caller therefore asks the cluster's registry
-// (the metadata store) which node the drives belong to, and rebuilds node.json from the response.
+// (the metadata store) which node the drives belong to, and rebuilds the node's identity file, node.json, from the
+// response.
 
 // UsedDrive is a directory that a node has already initialized as a drive.
 type UsedDrive struct {
@@ -21,8 +22,8 @@ type UsedDrive struct {
 	Dir     string
 }
 
-// FindUsedDrives returns the drives in storeDirs. If there are any, it also returns the drive in the data
-// directory dir, if that exists. It changes nothing.
+// FindUsedDrives returns the existing drives in the directories storeDirs. If it finds any, it also returns the
+// drive inside the data directory dir, if there is one. It changes nothing.
 func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	add := func(dir string) {
 		if store, cluster, err := chunkstore.Identify(vfs.OS{}, dir); err == nil {
@@ -38,9 +39,11 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	return used
 }
 
-// Reclaim records in id the drives in registered, which are the drives that the registry lists for the node. found
-// is the result of FindUsedDrives, and dir is the data directory. A registered drive that is not in found will
-// count as missing. A drive in found that is not registered is not recorded, so the node will leave it untouched.
+// Reclaim adds the node's drives to id. registered lists the drives that the registry has for the node, found is
+// the result of FindUsedDrives, and dir is the data directory.
+//
+// Every registered drive is added. If such a drive was not found, the node will report it as missing. A drive that
+// was found but is not registered is not added, so the node will leave it untouched.
 func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDrive) {
 	added := addedStores(dir)
 	for _, k := range registered {
@@ -49,9 +52,9 @@ func (id *Identity) Reclaim(dir string, registered []KnownStore, found []UsedDri
 		}
 		if i := slices.IndexFunc(found, func(d UsedDrive) bool { return d.Store == k.Store }); i >= 0 {
 			k.Dir = found[i].Dir
-			// A drive with another cluster ID dates from before the cluster was restored. The restored registry
-			// may be older than the drive's chunks, so the node must free no chunks until an operator releases the
-			// hold.
+			// A cluster gets a new ID when its registry is restored, so a drive with another cluster ID was last
+			// used before a restore. The restored registry may be too old to reference all chunks on that drive.
+			// RestoreHold keeps the node from deleting chunks until an operator allows it.
 			id.RestoreHold = id.RestoreHold || found[i].Cluster != id.Cluster
 		}
 		if k.Dir == filepath.Join(dir, StoreDir) {
@@ -72,8 +75,9 @@ func CheckMounted(dir string) error {
 	if err != nil {
 		return err
 	}
-	// A node leaves a trace file next to the mount point of its data directory (see LeaveTrace). A trace file next
-	// to an ancestor of dir therefore shows that this ancestor was a mount point.
+	// A node whose data directory is on a mounted drive leaves a small marker, the trace file, next to the mount
+	// point (see LeaveTrace). If the nearest trace file is next to an ancestor of dir, that ancestor was therefore
+	// a mount point when the node last ran.
 	if _, at, _ := nearestTrace(dir); at != "" && at != dir && !isMountPoint(at) && !isMountPoint(dir) {
 		return fmt.Errorf("%s was a mount point but is not mounted; mount its drive, or a new one. To use the directory as it is, delete %s", at, traceOf(at, dir))
 	}

@@ -18,9 +18,13 @@ import (
 func repairCommand(dir string) string { return "partd repair --data-dir " + terminal.Word(dir) }
 
 // Repair restores missing or damaged files that prevent a node or one of its drives ("stores" in the code) from
-// opening, and returns their paths. It restores node.json and secrets.json from their copies. It restores the
-// identity file of a drive from the headers of the drive's segments, which are the files that hold chunks. If a
-// drive has lost its segment directory, Repair creates an empty directory. The node must not be running.
+// opening, and returns their paths. dir is the data directory, and storeDirs are the directories of the drives
+// outside it. The node must not be running. Repair can restore the following:
+//
+//   - node.json (the node's identity) and secrets.json, from the copies that the node keeps next to them.
+//   - The identity file of a drive, which holds the drive's ID. The ID is also in the header of each segment, a
+//     file that holds chunks.
+//   - The segment directory of a drive, which is recreated empty.
 func Repair(dir string, storeDirs []string) (restored []string, err error) {
 	lock, err := lockAsOwner(dir)
 	if err != nil {
@@ -66,7 +70,7 @@ func repairStore(dir string, id Identity) (string, error) {
 
 // RestoreStoreIdentities restores the lost identity files of the node's drives. A starting node runs this part of
 // Repair automatically, which is safe because the segment headers contain the drive's ID. Errors are ignored here,
-// because OpenStores then reports the affected drive.
+// because the drive then fails to open, and OpenStores reports that.
 func RestoreStoreIdentities(dir string, storeDirs []string, id Identity, log *slog.Logger) {
 	for _, storeDir := range append([]string{filepath.Join(dir, StoreDir)}, withAdded(storeDirs, id.Stores)...) {
 		if file, err := restoreIdentity(storeDir, id); err == nil && file != "" {
@@ -119,8 +123,9 @@ func ReplaceStore(dir string, storeDirs []string) (lost layout.StoreID, err erro
 	return lost, Save(dir, id)
 }
 
-// replaceLastStore creates a drive in the first of storeDirs, for a node that has lost all its drives. Such a node
-// cannot start, and so cannot learn that an operator has marked its drives dead.
+// replaceLastStore creates a drive in the first of storeDirs, for a node that has lost all its drives. Normally a
+// node creates a new drive by itself, once it learns from the cluster that the lost drives are marked dead. A node
+// without any drive cannot start, however, and so never learns that.
 func replaceLastStore(dir string, storeDirs []string, id Identity) (lost layout.StoreID, err error) {
 	if len(storeDirs) == 0 {
 		return lost, errors.New("this node stores no chunks in its data directory; name the new drive with --store-dirs")

@@ -16,8 +16,11 @@ import (
 
 // Test setups often reset a node by deleting its data directory, and expect a new cluster at the next start. But
 // the directory is also empty if its drive is not mounted, or if a member of a larger cluster has lost its data.
-// The node must not bootstrap a new cluster in those two cases. The functions in this file tell the cases apart by
-// the node's trace file, which is kept outside the data directory (see trace.go).
+// The node must not bootstrap a new cluster in those two cases.
+//
+// The functions in this file tell the cases apart by the node's trace files. These are small markers outside the
+// data directory, which record that the directory held a node (see trace.go). Trace.Standalone is true if that
+// node was the only member of its cluster, and its directory was not a mount point.
 
 // LacksIdentity reports whether dir, or its identity file, does not exist. It returns false
 // if that cannot be determined.
@@ -52,7 +55,7 @@ func notRenamed(dir string, t Trace) bool {
 		if !e.IsDir() || !holdsNode(sibling) {
 			return false
 		}
-		id, _ := read(sibling) // zero if it is damaged
+		id, _ := read(sibling) // the identity is zero if it cannot be read
 		return id.Node == t.Node
 	})
 }
@@ -66,10 +69,12 @@ func ForgetDeleted(dir string) (bool, error) {
 	return clearTraces(dir)
 }
 
-// ForgetEmptied is like ForgetDeleted, but also accepts a directory that contains unrelated files, and a directory
-// on a separate file system that is currently mounted, such as a tmpfs. It keeps the trace files if that file
-// system is not mounted. It also keeps them if they list drives that were added with "partctl drive add", because
-// a recovery needs the list to find those drives.
+// ForgetEmptied is like ForgetDeleted, but clears the trace files in two further cases. The directory may contain
+// files that are not a node's. It may also be on a separate file system, such as a tmpfs, as long as that file
+// system is mounted now.
+//
+// ForgetEmptied keeps the trace files if they list drives that were added with "partctl drive add". No setting
+// lists those drives, so a recovery of the node could not find them without the trace files.
 func ForgetEmptied(dir string) (bool, error) {
 	for _, name := range []string{IdentityFile, IdentityFile + copySuffix, SecretsFile, RegistryDir, StoreDir} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
@@ -99,9 +104,13 @@ func clearTraces(dir string) (bool, error) {
 // CheckLeftovers returns an error if the data directory dir is empty while the drives in storeDirs still hold
 // data, so that no new cluster is bootstrapped over that data.
 //
-// Unless dir is known to have been deleted (see wasDeleted), CheckLeftovers returns nil in two such cases, in
-// which the node waits instead of bootstrapping: dir may be on a drive that is not mounted, or mayJoin is true.
-// mayJoin means that the node has a cluster secret, and so may be able to rejoin its cluster.
+// It returns nil if the node is going to wait instead of bootstrapping, which is so in these cases:
+//
+//   - /etc/fstab shows that the drive of dir is not mounted.
+//   - There is a trace file, so the drive of dir may not be mounted.
+//   - mayJoin is true. The node then has a cluster secret, and may be able to rejoin its cluster.
+//
+// The last two cases do not apply if dir is known to have been deleted (see wasDeleted).
 func CheckLeftovers(dir string, storeDirs []string, mayJoin bool) error {
 	if dir == "" || len(storeDirs) == 0 || !LacksIdentity(dir) || hasCopy(dir, IdentityFile) || Unmounted(dir) != "" {
 		return nil

@@ -20,16 +20,21 @@ import (
 
 // This file moves the data directory of a stopped node into a restored cluster, which the code calls a successor.
 // A restored cluster has a new cluster ID, but reuses the nodes and drives ("stores") of an old cluster, its
-// predecessor. One node builds the new registry (the metadata store) from a backup or from its own copy. The other
-// nodes are adopted: they start without a registry and resync it from that node.
+// predecessor. No directory changes its place: to "move" it means to change which cluster it belongs to.
+//
+// One node builds the new registry (the metadata store), either from a backup (a restore) or from its own copy of
+// the old registry (a recovery). The other nodes are adopted: they start without a registry and resync it from
+// that node.
 //
 // The move has these steps, each of which is durable before the next begins:
 //
 //	1. A registry with this node as its only voter is built in registry-successor/.
 //	   An adopted node skips this step.
-//	2. node.json records the restored cluster. The node now refuses to start.
-//	3. The drive in the data directory is relabelled with the new cluster ID.
-//	4. registry/ is renamed to registry-quarantined-<generation>/.
+//	2. The node's identity file, node.json, records that a move has begun. The node now
+//	   refuses to start.
+//	3. The new cluster ID is written to the drive in the data directory ("relabelling").
+//	4. The old registry is quarantined: registry/ is renamed to registry-quarantined-N/.
+//	   N is its generation, a number that increases with each copy that the node has.
 //	5. registry-successor/ is renamed to registry/.
 //	6. node.json records that the node belongs to the restored cluster.
 //
@@ -39,7 +44,7 @@ import (
 // Successor describes the restored cluster that a directory is being moved into.
 type Successor struct {
 	Cluster    layout.ClusterID    `json:"cluster"`
-	Generation metadata.Generation `json:"generation"` // the node's Identity.Generation in the restored cluster
+	Generation metadata.Generation `json:"generation"` // the generation of the node's registry in the restored cluster
 	By         Takeover            `json:"by"`
 
 	// Predecessor, Index and Created identify the source of the new registry. For a restore, they are the cluster,
@@ -134,7 +139,7 @@ func identify(path, name string) (Identity, error) {
 }
 
 // freshIdentity returns a new identity for a directory without node.json. It fails if the directory contains
-// anything other than system files and the leftovers of an interrupted restore.
+// anything other than operating system entries such as lost+found, and the leftovers of an interrupted restore.
 func freshIdentity(path, name string) (Identity, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -186,8 +191,8 @@ func (d *Directory) checkFormed() error {
 	return nil
 }
 
-// Survivor opens the node's copy of the registry so that a cluster can be recovered from it. The result uses the
-// cluster secret to query the other nodes at their last known addresses.
+// Survivor opens the node's copy of the registry, without starting Raft, so that a cluster can be recovered from
+// it. The result uses secret, the cluster secret, to query the other nodes at their last known addresses.
 func (d *Directory) Survivor(secret string) (*metadata.Survivor, error) {
 	if err := d.checkFormed(); err != nil {
 		return nil, err
@@ -205,11 +210,12 @@ func (d *Directory) Survivor(secret string) (*metadata.Survivor, error) {
 	})
 }
 
-// AskOthers calls s.AskOthers to check that a recovery is needed and safe, and returns the names and addresses of
-// the nodes that did not respond.
+// AskOthers checks that the old cluster has really lost its quorum, so that a recovery from s is needed and safe.
+// It returns the nodes that did not respond.
 //
-// It first asks every known peer to read the registry, and fails if any peer can. s.AskOthers alone is not enough,
-// because the local copy may be too old to list the current voters.
+// It makes two checks. First, it asks every known peer to read the registry, and fails if any peer can. Then
+// s.AskOthers contacts the voters that s lists, and fails if they can still form a majority. The second check
+// alone is not enough, because s may be too old to list the current voters.
 func (d *Directory) AskOthers(ctx context.Context, s *metadata.Survivor) (silent []Silence, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

@@ -11,10 +11,16 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Salvage opens the node's copy of the registry (the metadata store) so that a cluster can be recovered from it.
-// Unlike Directory.Survivor, it accepts a copy that is damaged, or that was copied while the node was running. If
-// the node has discarded a copy and has not finished resyncing, Salvage also reads the discarded copy, and returns
-// the copy with the more up-to-date log. backupDir is the setting backup_dir, and may be empty.
+// Salvage opens the stopped node's copy of the registry (the metadata store) without starting Raft, so that a
+// cluster that has lost its quorum can be recovered from that copy. Directory.Survivor does the same for an intact
+// copy. Salvage also accepts a copy that is damaged, or whose files were copied while the node was running.
+//
+// A node that finds its copy damaged discards it by moving it to a quarantine directory, and resyncs a new copy
+// from the other nodes. If that resync has not finished, Salvage opens both copies, and returns the one with the
+// more up-to-date log.
+//
+// secret is the cluster secret, for querying the other nodes. backupDir is the setting backup_dir, and may be
+// empty.
 func (d *Directory) Salvage(ctx context.Context, secret, backupDir string) (*metadata.Survivor, error) {
 	if err := d.checkFormed(); err != nil {
 		return nil, err

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// Secrets is the content of secrets.json. A node uses these values for settings that are not configured. The node
-// either generated them when it bootstrapped its cluster, or received them from the cluster that it joined.
+// Secrets is the content of secrets.json. A node uses each of these values only if the corresponding setting is
+// not configured. The node either generated them when it bootstrapped its cluster, or received them from the
+// cluster that it joined.
 type Secrets struct {
 	AccessKeyID     string `json:"access_key_id,omitempty"`
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
@@ -24,7 +25,7 @@ type Secrets struct {
 	Seeds []string `json:"seeds,omitempty"`
 
 	// Host is the address at which other nodes reach this node, if that differs from the address that the node
-	// detected. It applies only while the machine has that address.
+	// would detect automatically. It is used only while a network interface of the machine has that address.
 	Host string `json:"host,omitempty"`
 
 	// Told is true once the node has printed its access keys for the operator.
@@ -57,7 +58,7 @@ func SaveSecrets(dir string, s Secrets) error {
 	return nil
 }
 
-// Or returns s with its empty keys, cluster secret and seeds taken from others.
+// Or returns a copy of s in which each empty key, secret or list of seeds is replaced by its value in others.
 func (s Secrets) Or(others Secrets) Secrets {
 	s.AccessKeyID = cmp.Or(s.AccessKeyID, others.AccessKeyID)
 	s.SecretAccessKey = cmp.Or(s.SecretAccessKey, others.SecretAccessKey)
@@ -69,11 +70,11 @@ func (s Secrets) Or(others Secrets) Secrets {
 	return s
 }
 
-// Without returns s with each key or secret cleared that is set in others.
+// Without returns a copy of s without the keys and secrets for which others has a value.
 //
-// Callers use it to avoid saving a generated value for a setting that is configured. If the setting were later
-// removed by mistake, the node would silently fall back to the saved value, which cannot decrypt or authenticate
-// anything that used the configured value.
+// Callers pass the configured secrets as others, so that they do not save a generated value for a setting that is
+// configured. If the setting were later removed by mistake, the node would silently fall back to the saved value,
+// which cannot decrypt or authenticate anything that used the configured value.
 func (s Secrets) Without(others Secrets) Secrets {
 	for _, f := range []struct{ mine, given *string }{
 		{&s.AccessKeyID, &others.AccessKeyID}, {&s.SecretAccessKey, &others.SecretAccessKey},
@@ -102,8 +103,9 @@ func NewSecrets() Secrets {
 // token is configured.
 const TokenName = "admin-token"
 
-// Token returns the admin token stored in dir, which must already have a node.json. If there is no valid token,
-// Token generates a new token and saves it in a file that only the file's owner can read.
+// Token returns the admin token stored in the data directory dir. Call it only once the node's identity has been
+// saved in dir. If there is no valid token, Token generates a new token and saves it in a file that only the
+// file's owner can read.
 func Token(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, TokenName))
 	if token := strings.TrimSpace(string(b)); IsToken(token) {
@@ -121,9 +123,9 @@ func Token(dir string) (string, error) {
 
 const tokenPrefix = "partstore-"
 
-// IsToken reports whether text has the format of the tokens that Token generates. A client that was directed to a
-// token file checks this before it sends the contents, so that it cannot be tricked into disclosing some other
-// secret.
+// IsToken reports whether text has the format of the tokens that Token generates. An admin client that is told to
+// read its token from a file checks the contents with IsToken before it sends them. The client therefore cannot be
+// tricked into sending a file that holds some other secret.
 func IsToken(text string) bool {
 	secret, ok := strings.CutPrefix(text, tokenPrefix)
 	return ok && len(secret) == len(rand.Text()) && strings.Trim(secret, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""

@@ -23,28 +23,28 @@ type Trace struct {
 	Cluster layout.ClusterID `json:"cluster"`
 	Since   time.Time        `json:"since"`
 
-	// Standalone is true if the node was the only member of its cluster, and its directory was on the same mount
-	// as the trace file. An empty directory then means that the data was deleted: it cannot be on an unmounted
-	// drive or on another node.
+	// Standalone is true if the node was the only member of its cluster, and its data directory was on the same
+	// mount as the trace file. If such a trace file is found and the directory is empty, the data must have been
+	// deleted: no drive can be unmounted, and no other node has a copy.
 	Standalone bool `json:"standalone,omitempty"`
 }
 
 // traceFile is the content of a trace file.
 type traceFile struct {
 	Trace
-	// Added lists the node's drives that are not in its settings. A recovery needs the list to find the node's
-	// data.
+	// Added lists the drives that an operator added to the running node, and that are therefore not in its
+	// settings. If the data directory is lost, only this list says where those drives are.
 	Added []KnownStore `json:"added_drives,omitempty"`
 }
 
 const traceSuffix = ".partstore"
 
-// LeaveTrace writes up to two trace files for the data directory dir. The first is next to dir, and survives if
-// dir is emptied. If dir is below a mount point other than /, the second is next to that mount point, and is
-// visible when the drive is not mounted.
+// LeaveTrace writes up to two trace files for the data directory dir. The first is next to dir, so it survives if
+// dir is emptied. If dir is below a mount point other than /, the second is next to that mount point, so it is
+// visible even when the drive is not mounted.
 //
-// If there are two files, LeaveTrace reports only a failure to write the second. Where the node may not create
-// files, an operator can create an empty, writable file in advance.
+// If there are two files, LeaveTrace reports only a failure to write the second. If the node lacks permission to
+// create a trace file, an operator can create it in advance as an empty, writable file.
 func LeaveTrace(dir string, trace Trace) error {
 	t := traceFile{trace, addedStores(dir)}
 	dir, err := resolved(dir)
@@ -118,8 +118,9 @@ func resolved(dir string) (string, error) {
 	return vfs.Resolve(dir), nil
 }
 
-// writeTrace writes t to path, unless only t.Since has changed. It overwrites the file in place instead of
-// renaming a temporary file, because the node may not be allowed to create files in that directory.
+// writeTrace writes t to path, unless the file already matches t in everything but Since. It overwrites the file
+// in place instead of renaming a temporary file, because the node may not be allowed to create files in that
+// directory.
 func writeTrace(path string, t traceFile) error {
 	var old traceFile
 	if b, err := os.ReadFile(path); err == nil && json.Unmarshal(b, &old) == nil &&
@@ -133,7 +134,7 @@ func writeTrace(path string, t traceFile) error {
 	return writeSynced(path, append(b, '\n'))
 }
 
-// mountPoint is the highest directory on the file system of dir.
+// mountPoint returns the topmost directory, among dir and its ancestors, that is on the same file system as dir.
 func mountPoint(dir string) (string, error) {
 	mine, err := vfs.Device(dir)
 	for err == nil {
