@@ -9,12 +9,13 @@ import (
 )
 
 // batch is one or more consecutive stripes of a write, which are read from the client, hashed and written to the
-// drives together. The buffer for parity is allocated only after the payload has arrived. Each goroutine that
-// works on a batch holds a reference to it, and releasing the last reference frees it.
+// drives together. The payload is the client's data, and a block is a full-size shard. The buffer for parity is
+// allocated only after the payload has arrived. Each goroutine that works on a batch holds a reference to it, and
+// releasing the last reference frees the batch.
 type batch struct {
 	shape
 	buf      []byte
-	computed *[]byte  // buffer for the parity shards; nil until cut
+	computed *[]byte  // buffer for the parity shards; nil until the method cut is called
 	n        int      // payload bytes
 	shards   [][]byte // all shards of the first stripe, then those of the second, and so on
 	refs     atomic.Int32
@@ -39,11 +40,12 @@ func (s shape) bytes() int64 { return int64(s.stripes*(s.data+s.parity)) * layou
 const (
 	// inFlight is how many batches of one write may be in progress at once.
 	inFlight = 8
-	// extraBatches is how many more batches are allowed for each abandoned (failed or too slow) chunk. The
-	// goroutine of such a chunk may hold on to its batches for a while.
+	// extraBatches is how many more batches are allowed for each abandoned chunk, which is a chunk that has failed
+	// or was too slow. Each chunk is written by its own goroutine. The goroutine of an abandoned chunk may still
+	// be blocked on its drive, and keep its batches for a while.
 	extraBatches = 2
 	// batchBlocks is the largest number of payload blocks in a batch of several stripes. Such batches are used for
-	// fast clients while memory is ample.
+	// fast clients while memory is ample, that is, while at least half of the engine's memory pool is free.
 	batchBlocks = 8
 )
 
@@ -51,7 +53,8 @@ const (
 func maxBatches(s layout.Scheme) int { return inFlight + extraBatches*s.Total() }
 
 // newBatch returns an empty batch. It waits until the write is below its limit of batches and has the memory for
-// another. The batch has a single stripe, unless wide is set and memory is ample.
+// another. The caller sets wide if the client is sending fast. The batch has several stripes if wide is set and
+// memory is ample, and a single stripe otherwise.
 func (w *write) newBatch(wide bool) (*batch, error) {
 	s, large := shapeOf(w.scheme, 1), shapeOf(w.scheme, max(1, batchBlocks/int(w.scheme.Data)))
 	err := w.chunks.await(w.ctx, func() bool {
@@ -63,7 +66,9 @@ func (w *write) newBatch(wide bool) (*batch, error) {
 		case wide && w.engine.Ample() && w.memory.take(large.bytes()):
 			s = large
 		case w.memory.take(s.bytes()):
-		case lost > 0 && idle == good: // only abandoned chunks hold batches, and they may never release them
+		// All remaining chunks are waiting for data, so only abandoned chunks hold batches. Those batches may
+		// never be released, so exceed the memory limit instead of waiting for them.
+		case lost > 0 && idle == good:
 			w.memory.force(s.bytes())
 		default:
 			return false
@@ -112,8 +117,8 @@ func (b *batch) cut(s layout.Scheme, n int) {
 	}
 }
 
-// release drops a reference. When the last reference is dropped, the memory is returned immediately instead of
-// being kept for this write, because the client may be slow to send the next batch.
+// release drops a reference. When the last reference is dropped, the buffers go back to the engine's pools
+// immediately. They are not kept for the next batch of this write, because the client may be slow to send it.
 func (b *batch) release() {
 	if b.refs.Add(-1) > 0 {
 		return

@@ -6,18 +6,19 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// buffer is pooled memory for consecutive blocks that are read from one chunk. It has one owner at a time: first
-// the goroutine that reads the chunk, and then the Reader.
+// buffer is pooled memory for consecutive blocks (shards) that are read from one chunk. It has one owner at a
+// time, so it needs no lock. The first owner is the goroutine that reads the chunk, which then passes the buffer
+// to the Reader that decodes the part.
 type buffer struct {
 	data   []byte
 	shards [][]byte      // reusable slice for the blocks in data
 	refs   int           // reference count
-	using  chan struct{} // semaphore that limits the buffers of one chunk's goroutine; may be nil
+	using  chan struct{} // semaphore that limits how many buffers the reading goroutine has in use; may be nil
 	pool   *sync.Pool
 }
 
-// getBuffer returns a buffer for the given number of blocks, with one reference. If using is not nil, the caller
-// must have sent a value to it, and releasing the last reference receives that value.
+// getBuffer returns a buffer for the given number of blocks, with one reference. If the semaphore using is not
+// nil, the caller must have acquired it by sending a value. Dropping the last reference releases the semaphore.
 func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	pool := &e.buffers[blocks]
 	b, ok := pool.Get().(*buffer)

@@ -8,11 +8,16 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// chunkWriter writes one chunk of a part in its own goroutine. Its work consists of steps: writing its shards of a
-// batch of stripes, confirming that the drive accepts the chunk (see Confirmer), and committing. A chunk that
-// fails or is too slow is abandoned, and the write continues without it.
+// chunkWriter writes one chunk of a part in its own goroutine. Its work consists of steps, of which there are
+// three kinds:
 //
-// The fields from err onwards are guarded by chunkWriters.mu.
+//   - Writing the chunk's shards of one batch, which is a group of consecutive stripes.
+//   - Confirming that the drive accepts the chunk (see Confirmer).
+//   - Committing the chunk.
+//
+// A chunk that fails or is too slow is abandoned, and the write continues without it. Until then, the chunk is
+// "good". The type chunkWriters coordinates all chunks of a write, and its mutex guards the fields from err
+// onwards.
 type chunkWriter struct {
 	index  int
 	cancel context.CancelFunc
@@ -34,7 +39,8 @@ type chunkWriter struct {
 // returns when that queue last made progress.
 type queuedWriter interface{ QueueMoved() time.Time }
 
-// maxQueued is how much longer a step may take if other writers of the same drive are making progress.
+// maxQueued is the extra time that a step may take before its chunk counts as too slow, if other writers of the
+// same drive are making progress.
 const maxQueued = 2 * time.Second
 
 // progressed returns the last time that the chunk, or the queue of its drive, made progress.
@@ -45,8 +51,9 @@ func (c *chunkWriter) progressed() time.Time {
 	return links.Latest(c.last, c.drive.QueueMoved())
 }
 
-// queued reports whether the chunk appears to be merely waiting behind other writers of its drive: the drive has
-// made progress within limit, and the chunk itself within limit+maxQueued.
+// queued reports whether the chunk appears to be merely waiting behind other writers of its drive. limit is the
+// time without progress after which a chunk normally counts as too slow. The result is true if the drive has made
+// progress within limit, and the chunk itself within limit+maxQueued.
 func (c *chunkWriter) queued(now time.Time, limit time.Duration) bool {
 	return now.Sub(c.last) < limit+maxQueued && now.Sub(c.progressed()) < limit
 }
@@ -91,8 +98,9 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 	}
 }
 
-// stepBlocks limits how many blocks are written in one call. A local drive shows progress only when a call
-// returns, so longer calls would make a slow drive appear hung.
+// stepBlocks limits how many blocks (shards) are written to a drive in one call. Once that many have been
+// collected, no further batch is added. A local drive shows progress only when a call returns, so longer calls
+// would make a slow drive appear hung.
 const stepBlocks = 8
 
 // take waits for the next step, and appends it to steps together with any further steps that are already queued.

@@ -41,8 +41,8 @@ type RunWriter interface {
 }
 
 // Confirmer is implemented by a ShardWriter that can find out before Commit whether its drive accepts the chunk.
-// An Encoder calls Confirm before it discards the buffered start of the body, after which the write can no longer
-// be retried on other drives.
+// An Encoder keeps the start of the request body in memory, so that it can retry the write on other drives. It
+// calls Confirm before it discards those bytes, while a retry is still possible.
 type Confirmer interface {
 	// Confirm returns nil once the drive has agreed to store the chunk.
 	Confirm() error
@@ -69,8 +69,8 @@ type RunReader interface {
 // Config tunes an Engine.
 type Config struct {
 	// Hedge is the longest time that a read or write waits for a chunk that makes no progress, if it can continue
-	// without that chunk. Once the engine has measured the usual latency, it waits only a multiple of that
-	// latency, if that is shorter. Default 500ms.
+	// without that chunk. Once the engine has measured the usual latency of chunks, it waits for the shorter of
+	// Hedge and a multiple of that latency. Default 500ms.
 	Hedge time.Duration
 
 	// Stall is how long a read or write waits for a chunk that makes no progress, if it cannot continue without
@@ -88,17 +88,17 @@ type Config struct {
 // use.
 type Engine struct {
 	cfg      Config
-	batches  [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch, by number of stripes and of data shards
-	parities [batchBlocks][layout.MaxShards + 1]sync.Pool // *[]byte, by number of stripes and of parity shards
-	buffers  [maxRun + 1]sync.Pool                        // *buffer, by number of blocks
-	starts   sync.Pool                                    // *[]byte that holds the start of a body; see Encoder.start
+	batches  [batchBlocks][layout.MaxShards + 1]sync.Pool // *batch (stripes that are written together), by number of stripes and of data shards
+	parities [batchBlocks][layout.MaxShards + 1]sync.Pool // *[]byte for the parity of a batch, by number of stripes and of parity shards
+	buffers  [maxRun + 1]sync.Pool                        // *buffer for reading, by number of blocks (shards)
+	starts   sync.Pool                                    // *[]byte for the start of a request body; see Confirmer
 
 	memory        *shares.Pool
 	turns         *shares.Pool // limits the writes that run at full speed; see turn.go
-	pipelined     atomic.Int64 // bytes that writes have leased beyond their first stripe
+	pipelined     atomic.Int64 // bytes that writes have taken from memory to work on more than one stripe at a time
 	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
-	writes, reads latency      // usual time of the slowest drive operation in a write, and of reading a stripe
-	rebuilds      latency      // usual time of reading a stripe in Rebuild
+	writes, reads latency      // usual duration of a write's slowest drive operation, and usual time to read a stripe
+	rebuilds      latency      // usual time to read a stripe in Engine.Rebuild
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder
@@ -122,14 +122,16 @@ func New(cfg Config) *Engine {
 	}
 	return &Engine{
 		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
-		// Writes wait longer than reads for a slow chunk. Abandoning a chunk of a write means that it must be
-		// rebuilt later, while reading an additional chunk is cheap.
+		// Writes wait longer than reads for a slow chunk, because a chunk that a write abandons must be rebuilt
+		// later, while reading an additional chunk is cheap. The timeout is factor times the usual latency, and at
+		// least Config.Hedge divided by least.
 		writes: latency{factor: 8, least: 2}, reads: latency{factor: 4, least: 10}, rebuilds: latency{factor: 4, least: 10},
 	}
 }
 
-// Close waits for the goroutines of all reads and writes, including those of abandoned chunks. All reads and
-// writes must have ended. That cancels the contexts of their goroutines, so Close does not wait long.
+// Close waits for the goroutines of all reads and writes, including those of abandoned chunks. Call it only after
+// all reads and writes have ended. A read or write cancels its goroutines when it ends, so Close does not wait
+// long.
 func (e *Engine) Close() error {
 	e.chunks.Wait()
 	return nil

@@ -8,9 +8,14 @@ import (
 	"time"
 )
 
-// openData starts a stream, a goroutine that reads one chunk, for each data chunk that the requested range
-// touches. Each stream reads exactly the blocks that are needed from its chunk. Chunks in Source.Last are skipped.
-// If any needed chunk is better reconstructed from others, openData starts no streams.
+// This file collects the shards of one stripe for a Reader. Any k shards are enough to decode a stripe, where k is
+// the number of data shards. Each chunk is read by a stream, a goroutine that reads the chunk's shards (also called
+// blocks) ahead of the Reader. A stream is "late" if its next shard takes much longer than usual (see hedge.go).
+
+// openData starts a stream for each data chunk that the requested range touches. Each stream reads exactly the
+// blocks that are needed from its chunk. openData skips the chunks in Source.Last, which are probably unavailable.
+// It starts no streams at all if any needed chunk should be reconstructed from others instead, for example because
+// its drive is slow.
 func (r *Reader) openData() {
 	head := r.windowAt(r.offset)
 	tail := r.windowAt(max(r.offset, r.last*int64(r.src.Scheme.StripeSize())))
@@ -37,9 +42,8 @@ func (r *Reader) openData() {
 }
 
 // gather obtains the shards that are needed for w, the requested range within one stripe. As long as the streams
-// of those shards deliver on time, it just waits for them. If one fails or is late (see hedge.go), gather opens
-// enough other chunks to get any k shards, where k is the number of data shards, and reconstructs the missing
-// ones.
+// of those shards deliver on time, gather just waits for them. If a stream fails or is late, gather opens enough
+// other chunks to get any k shards, and reconstructs the missing shards.
 func (r *Reader) gather(w window) error {
 	began := time.Now()
 	var hedge *time.Timer
@@ -79,8 +83,8 @@ func (r *Reader) gather(w window) error {
 	}
 }
 
-// collect moves the shards of a stripe that have arrived from the streams to r.held, and drops streams that have
-// failed.
+// collect takes the shards of the given stripe that the streams have delivered, and stores them in r.shards and
+// their buffers in r.held. It drops streams that have failed.
 func (r *Reader) collect(stripe int64) {
 	for i, s := range r.streams {
 		if s == nil || r.held[i] != nil {
@@ -126,9 +130,9 @@ func (r *Reader) pending(i int, stripe int64) bool {
 	return s != nil && r.held[i] == nil && s.next <= stripe && stripe < s.end
 }
 
-// openSubstitutes opens further chunks if a shard that w needs has neither arrived nor is expected on time. It
-// opens enough of them that k shards have arrived or are expected on time. It fails if fewer than k are possible
-// even with the late streams.
+// openSubstitutes opens further chunks if a shard that w needs has not arrived, and its stream is late or absent.
+// It opens chunks until k shards have arrived or are expected on time. It fails if fewer than k shards would be
+// available even if all late streams delivered.
 func (r *Reader) openSubstitutes(w window) error {
 	broken := false
 	for i := w.lowest; i <= w.highest; i++ {

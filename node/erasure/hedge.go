@@ -10,12 +10,17 @@ import (
 )
 
 // Reads are hedged, so that one slow drive does not delay them. Each chunk is read by a stream, a goroutine that
-// reads ahead. When a stream's block takes much longer than usual (see latency.go), the Reader opens other chunks
-// too, and uses whichever shards arrive first.
+// reads ahead. A stream is "late" if it makes no progress for the hedge delay, a multiple of the usual latency
+// (see latency.go). The Reader then opens other chunks too, and uses whichever shards arrive first.
 
-// markLate marks a stream as late if its shard of the stripe is outstanding and it has made no progress for
-// hedgeDelay. It drops a stream whose node has given no indication of progress for Config.Stall. began is when the
-// Reader started to wait for this stripe.
+// markLate examines each stream whose shard of the given stripe has not arrived. began is when the Reader started
+// to wait for this stripe. markLate marks a stream as late if the stream has been silent for hedgeDelay. It drops
+// a stream if there has been no sign for Config.Stall, a much longer timeout, that the stream will continue.
+//
+// For a chunk on another node, links.Progress gives the time of the last progress of the stream itself (Own) and
+// of any stream from the same drive (Drive), and the last sign that the stream will continue (Alive). If the node
+// is much slower than the others (Slow), its progress is ignored, so the whole shard must arrive within
+// hedgeDelay.
 func (r *Reader) markLate(stripe int64, began, now time.Time, hedgeDelay time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {
@@ -47,9 +52,10 @@ func (r *Reader) dropStream(i int, stripe int64, err error) {
 	r.src.Report(i, err)
 }
 
-// finishStripe is called once enough shards of a stripe have arrived. It drops the streams that are still late,
-// stops all but the best k of the others (k is the number of data shards), and reconstructs the missing shards of
-// w, the requested range within the stripe. hedgeDelay is used only in the error message.
+// finishStripe is called once enough shards of a stripe have arrived. It drops the streams that are still late. Of
+// the remaining streams, it keeps the k that Reader.compare ranks highest, where k is the number of data shards.
+// It then reconstructs the missing shards of w, the requested range within the stripe. hedgeDelay is used only in
+// the error message.
 func (r *Reader) finishStripe(w window, hedgeDelay time.Duration) error {
 	open := make([]int, 0, layout.MaxShards)
 	for i, s := range r.streams {

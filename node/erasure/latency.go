@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// latency estimates how long an operation usually takes, in order to decide when a chunk is late. Like TCP's
-// estimate of the round-trip time, it keeps moving averages of the duration and of its deviation.
+// latency estimates how long it usually takes to read from or write to a chunk. Reads and writes use the estimate
+// to decide when a chunk is late, so that they continue without it. Like TCP's estimate of the round-trip time,
+// latency keeps moving averages of the duration and of its deviation.
 type latency struct {
-	factor time.Duration // an operation is late after this multiple of the usual duration
-	least  time.Duration // the timeout is at least the maximum timeout divided by least
+	factor time.Duration // the timeout is this multiple of the usual duration, which is mean + 4*deviation
+	least  time.Duration // sets the lower bound: the method timeout returns at least its limit divided by least
 
 	mu              sync.Mutex
 	samples         int

@@ -10,6 +10,11 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
+// This file calculates how much memory reads and writes need, and reserves it from the engine's pool,
+// Config.Memory. A reservation is called a lease. A block is a full-size shard. A write that is not small also
+// needs a turn, which is the permission to run at full speed; only a limited number of writes hold a turn at a time
+// (see turn.go).
+
 // idleChunk estimates the memory of an idle chunk writer: its goroutine, and either a network connection or a
 // nearly empty buffer.
 const idleChunk = 16 << 10
@@ -20,15 +25,14 @@ type Origin struct {
 	Cluster bool  // the whole body is read from this cluster
 }
 
-// Copy returns the Origin for copying length bytes from parts that are stored with scheme s. A zero scheme means
-// that the source is outside this cluster.
+// Copy returns the Origin for a write whose body is a copy of length bytes from parts that are stored with scheme
+// s. A zero scheme means that the source is outside this cluster.
 func Copy(s layout.Scheme, length int64) Origin {
 	return Origin{Memory: readMemory(s, readRun, length), Cluster: s.Data > 0}
 }
 
-// Reserve waits until a write of size bytes may begin; size is -1 if it is unknown. It reserves the minimum memory
-// for the write in a single step. Unless the write is small, it also waits for a turn. Turns limit how many writes
-// run at full speed (see turn.go).
+// Reserve waits until a write of size bytes may begin; size is -1 if it is unknown. It leases the minimum memory
+// for the write all at once. Unless size is known and at most layout.SmallPartSize, it also waits for a turn.
 //
 // The caller must call release when the write has been committed or aborted. The error wraps shares.ErrBusy or
 // ctx.Err().
@@ -45,8 +49,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 		enc.lease.Release()
 		enc.turn.end()
 	}
-	// Get the turn first, so that writes that wait for a turn hold no memory. If the memory is not available then,
-	// give up the turn while waiting for it.
+	// Get the turn first, so that writes that wait for a turn hold no memory. If the memory is not available
+	// immediately, give up the turn, wait for the memory, and then wait for a turn again.
 	if err = enc.turn.take(ctx); err == nil && !enc.lease.Try(need) {
 		enc.turn.end()
 		if err = enc.lease.Queue(ctx, need); err == nil {
@@ -72,9 +76,9 @@ func writeMemory(s layout.Scheme, size int64) int64 {
 	return start + shapeOf(s, 1).bytes() + int64(s.Total())*(first+idleChunk)
 }
 
-// ReserveWrite waits for the minimum memory with which a write of size bytes can finish regardless of other
-// requests; size is -1 if it is unknown. Pass the lease to Encoder.Within before the write begins. The write adds
-// to the lease while more memory is available.
+// ReserveWrite is an alternative to Encoder.Reserve that takes no turn. It waits for the minimum memory with which
+// a write of size bytes can finish regardless of other requests; size is -1 if it is unknown. Pass the lease to
+// Encoder.Within before the write begins. The write enlarges the lease while more memory is available.
 //
 // The caller must release the lease. The error wraps shares.ErrBusy or is ctx.Err().
 func (e *Engine) ReserveWrite(ctx context.Context, s layout.Scheme, size int64) (*shares.Lease, error) {
@@ -88,7 +92,9 @@ type batchMemory struct {
 	lease    *shares.Lease
 	turn     *turn
 	reserved int64
-	flowing  atomic.Bool // the last batch was written within clientWait of being filled
+	// flowing is true if the drives are keeping up: the last batch was written within clientWait (see turn.go)
+	// after it was filled.
+	flowing atomic.Bool
 
 	mu           sync.Mutex
 	used, leased int64
@@ -113,12 +119,13 @@ func (m *batchMemory) take(n int64) bool {
 // one stripe in progress.
 const manyWrites = 24
 
-// mayPipeline reports whether the write may lease n more bytes to have several batches in progress. The write must
-// have its turn, and the total for all writes is limited, because more than a few batches per CPU gain nothing.
+// mayPipeline reports whether the write may lease n more bytes to have several batches in progress at once. The
+// write must hold a turn. The total of such memory for all writes is limited too, because more than a few batches
+// per CPU gain nothing.
 //
-// Pipelining is also refused if there are many writes and this write's batches drain slowly, as on a saturated
-// network link. Reading from the clients in bursts would enlarge their TCP windows, and they would then flood this
-// node's link.
+// mayPipeline also returns false if there are more than manyWrites writes and this write's batches are written
+// slowly, as on a saturated network link. With several batches, the writes would read from their clients in
+// bursts. The bursts would enlarge the clients' TCP windows, and the clients would then flood this node's link.
 func (m *batchMemory) mayPipeline(n int64) bool {
 	e := m.engine
 	return m.turn.held() && (m.flowing.Load() || e.open.Load() <= manyWrites) && e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
@@ -143,7 +150,7 @@ func (m *batchMemory) give(n int64) {
 	}
 }
 
-// ReserveRead waits for the most memory that is needed to read length bytes from parts with scheme s.
+// ReserveRead waits for a lease that covers the peak memory use of reading length bytes from parts with scheme s.
 func (e *Engine) ReserveRead(ctx context.Context, s layout.Scheme, length int64) (*shares.Lease, error) {
 	return e.reserve(ctx, shares.Reading, readMemory(s, readRun, length))
 }
@@ -156,8 +163,9 @@ func (e *Engine) TryRead(ctx context.Context, s layout.Scheme, length int64) *sh
 	return nil
 }
 
-// TryWideRead is like TryRead, but for a read that uses WideRun and Reader.More. It returns nil unless memory is
-// ample, because a stalled client of such a read holds up to HeldByBatch bytes instead of HeldByPiece.
+// TryWideRead is like TryRead, but for a wide read. Such a read fetches WideRun blocks of a chunk at a time, and
+// uses Reader.More to send many blocks to the client at once. If the client stalls, a wide read holds up to
+// HeldByBatch bytes, instead of the smaller HeldByPiece. TryWideRead therefore returns nil unless Ample is true.
 func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64) *shares.Lease {
 	if l := e.memory.LeaseFor(ctx, shares.Reading); e.Ample() && l.Try(readMemory(s, WideRun(s), length)) {
 		return l
@@ -165,13 +173,13 @@ func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64)
 	return nil
 }
 
-// WideRun returns a larger value for Source.Run, the number of blocks that are read from a chunk at a time. It is
-// chosen so that one read from each data chunk yields about sendBlocks blocks in total, which are sent to the
-// client with one system call.
+// WideRun returns the value of Source.Run for a wide read. Source.Run is the number of blocks that are read from a
+// chunk at a time. The value is chosen so that one read from each data chunk yields about sendBlocks blocks in
+// total, which is the most that are sent to the client with one system call.
 func WideRun(s layout.Scheme) int { return min(max(sendBlocks/max(1, int(s.Data)), readRun), maxRun) }
 
-// HeldByBatch returns the most memory that the results of Reader.Next and Reader.More keep in use. It applies to
-// parts with at most as many data shards as s that are read with WideRun(s).
+// HeldByBatch returns the most memory that the slices from one call of Reader.Next and Reader.More keep in use
+// during a wide read with WideRun(s). The limit also holds for parts whose scheme has fewer data shards than s.
 func HeldByBatch(s layout.Scheme) int64 {
 	return int64(min(int(s.Data), sendBlocks)*WideRun(s)) * layout.BlockSize
 }
@@ -183,8 +191,8 @@ func readMemory(s layout.Scheme, run int, length int64) int64 {
 	return 2 * blocks * layout.BlockSize
 }
 
-// StepSize returns the number of bytes from offset to the end of the shard that contains it, in a part of size
-// bytes. Reading a part in such steps needs the least memory.
+// StepSize returns the number of bytes from offset to the end of the shard that contains that offset, in a part of
+// size bytes. Reading only these bytes is called a step. Reading a part step by step needs the least memory.
 func StepSize(s layout.Scheme, size, offset int64) int64 {
 	stripe := int64(s.StripeSize())
 	begin := offset / stripe * stripe
@@ -192,11 +200,11 @@ func StepSize(s layout.Scheme, size, offset int64) int64 {
 	return min(shard-(offset-begin)%shard, size-offset)
 }
 
-// ReserveStep waits for the memory to read one step (see StepSize), including the memory to reconstruct it from
-// other shards. Once the step has been read, the caller can reduce the lease to HeldByPiece.
+// ReserveStep waits for the memory to read one step (see StepSize), including the memory to reconstruct the step
+// from other shards. Once the step has been read, the caller can reduce the lease to HeldByPiece.
 //
-// Only the first step of a response is subject to the queue timeout. Later steps keep waiting, because failing
-// them would force the client to start again.
+// first is true for the first step of a response. Only that step fails when the pool's usual queue timeout
+// expires. Later steps wait much longer, because failing them would force the client to start its download again.
 func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (*shares.Lease, error) {
 	if !first {
 		ctx = shares.Patient(ctx)
@@ -204,7 +212,8 @@ func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (
 	return e.reserve(ctx, shares.Reading, int64(s.Data+2)*layout.BlockSize)
 }
 
-// Ample reports whether enough memory is free for optional uses, such as reading ahead for a slow client.
+// Ample reports whether at least half of the memory pool is free. Memory may then be spent on optional uses, such
+// as reading ahead for a slow client.
 func (e *Engine) Ample() bool { return e.memory.Ample() }
 
 // HeldByPiece is the most memory that one result of Reader.Next keeps in use, with the default Source.Run.

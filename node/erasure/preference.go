@@ -12,21 +12,22 @@ import (
 // decoding.
 type Preference struct {
 	// Distance is the relative cost of fetching each chunk. A read of whole stripes uses the chunks with the
-	// lowest distance, and decodes the data if some of them are parity chunks.
+	// lowest distance. If some of those are parity chunks, it reconstructs the data from them.
 	Distance [layout.MaxShards]uint8
 	// KeepData makes a read start with the data chunks regardless of their distance. Set it if fetching them costs
 	// less than decoding.
 	KeepData bool
 	// Slow has bit i set if chunk i is on a slow drive or node. The chunk is then reconstructed from others if
-	// possible, even for a short range.
+	// possible, even if the read needs only a few bytes of it.
 	Slow uint32
-	// Better reports whether the unused chunk spare should be read instead of the chunk current, for which the
-	// read keeps waiting. It may be nil.
+	// Better is called when a read keeps waiting for the chunk with the index current. It reports whether the read
+	// should switch to the chunk with the index spare, which is not being read. Better may be nil.
 	Better func(spare, current int) bool
 }
 
-// The classes of a chunk, best first. A chunk is slow if it is in Preference.Slow, unlikely if it is in
-// Source.Last, and failed if it has caused an error during this read.
+// The classes of a chunk, best first. A chunk is slow if it is in Preference.Slow. It is unlikely if it is in
+// Source.Last, the set of chunks that are probably missing or offline. It is failed if it has caused an error
+// during this read. Every other chunk is usable.
 const (
 	usable = iota
 	slow
@@ -61,8 +62,8 @@ func (r *Reader) compare(a, b int) int {
 	return cmp.Or(r.class(a)-r.class(b), r.src.compare(a, b))
 }
 
-// Others returns the indexes of all chunks except i, best first. Rebuild starts by reading the first Scheme.Data
-// of them.
+// Others returns the indexes of all chunks except i, best first. To rebuild chunk i, Engine.Rebuild starts by
+// reading the first k of them, where k is the number of data shards.
 func (s Source) Others(i int) (chunks []int) {
 	for j := range s.Scheme.Total() {
 		if j != i {
@@ -74,8 +75,8 @@ func (s Source) Others(i int) (chunks []int) {
 }
 
 // shouldReconstruct reports whether data chunk i should be reconstructed instead of read, because enough other
-// chunks rank higher. For a range shorter than a stripe, a usable chunk is always read directly, because
-// reconstruction would fetch several shards instead of one.
+// chunks rank higher. For a range shorter than a stripe, a chunk of the class usable is always read directly,
+// because reconstruction would fetch several shards instead of one.
 func (r *Reader) shouldReconstruct(i int) bool {
 	short := r.src.Scheme.Data > 1 && r.end-r.offset < min(int64(r.src.Scheme.StripeSize()), r.src.Size)
 	if r.class(i) == usable && (short || r.src.Prefer.KeepData) {
@@ -93,10 +94,13 @@ func (r *Reader) shouldReconstruct(i int) bool {
 // reviewInterval is how often a waiting read checks whether it should switch to a better chunk.
 const reviewInterval = 150 * time.Millisecond
 
-// review is called after each wait for a stripe; since is when the wait began. It adds that time to the streams
-// (chunk readers) that were outstanding. Once per reviewInterval, it replaces streams that have delayed the read
-// for most of the interval, unless the read is about to end. The old stream is stopped instead of being left to
-// compete with its replacement, because both would share this node's network link.
+// review switches a read away from chunks that keep delaying it. Each chunk is read by a goroutine, called a
+// stream. review is called after each wait for a stripe, and since is when the wait began. It adds the duration of
+// the wait to each stream that has still not delivered its shard.
+//
+// Once per reviewInterval, review replaces the streams for which the read has waited most of that interval, unless
+// the read is about to end. It stops the old stream, because the old and the new stream would otherwise compete
+// for this node's network link.
 func (r *Reader) review(stripe int64, since time.Time) {
 	now := time.Now()
 	for i, s := range r.streams {

@@ -25,7 +25,8 @@ type Source struct {
 	// Prefer ranks the chunks that are not in Last.
 	Prefer Preference
 
-	// Run is how many blocks of a chunk are read at a time. It is 0 for the default, or the result of WideRun.
+	// Run is how many consecutive blocks (shards) of a chunk are read at a time; such a group of blocks is called
+	// a run. Set Run to 0 for the default, or to the result of WideRun for fewer, larger reads.
 	Run int
 }
 
@@ -41,13 +42,13 @@ type Reader struct {
 
 	offset, end int64 // the range of payload bytes that has not been fetched yet
 	last        int64 // the stripe that holds the last byte of the range
-	rebuilt     int   // index of the chunk that Rebuild is computing, or -1 when reading payload
+	rebuilt     int   // index of the chunk that Engine.Rebuild is computing with this Reader, or -1 for an ordinary read
 
 	streams []*stream // by chunk index; nil for a chunk that is not being read
 	lost    []int64   // by chunk index, the stripe at which the chunk last failed, or -1
 	causes  []error   // by chunk index, the error of that failure
 
-	reviewed       time.Time // when review last considered replacing streams
+	reviewed       time.Time // when the method review last considered replacing slow streams
 	reviewedStripe int64
 
 	held   []*buffer // by chunk index, the buffers that hold the shards of the current stripe
@@ -62,8 +63,8 @@ type Reader struct {
 // has been read. The Reader returns exactly the requested bytes or an error.
 //
 // The Reader fetches only the blocks that the range needs. It reads parity only in place of a data chunk that is
-// missing, damaged, slow or more expensive to fetch. Errors wrap ErrTooFewShards together with the errors of the
-// chunks, or context.Cause(ctx).
+// missing, damaged, slow or more expensive to fetch. If too few chunks can be read, the error wraps
+// ErrTooFewShards and the errors of the chunks. If ctx ends, the error is context.Cause(ctx).
 func (e *Engine) Open(ctx context.Context, src Source, offset, length int64) (*Reader, error) {
 	r, err := e.newReader(ctx, src, offset, length)
 	if err != nil || length == 0 {
@@ -134,9 +135,10 @@ func (r *Reader) More(dst [][]byte) [][]byte {
 	return dst
 }
 
-// stripeInRuns reports whether every data stream has its shard of the next stripe in its current run, the group of
-// blocks that it read together. Later runs do not count even if they have arrived, because holding their buffers
-// would keep the streams from reading ahead.
+// stripeInRuns reports whether the next stripe can be returned from the runs that the Reader has already begun to
+// use. That requires the stream of every data chunk to have its shard of the stripe in its current run. Later runs
+// do not count even if they have arrived, because holding their buffers too would keep the streams from reading
+// ahead.
 func (r *Reader) stripeInRuns() bool {
 	stripe := r.offset / int64(r.src.Scheme.StripeSize())
 	return !slices.ContainsFunc(r.streams[:r.src.Scheme.Data], func(s *stream) bool {
@@ -233,10 +235,12 @@ func (r *Reader) next() (window, error) {
 
 // window is the portion of one stripe that the requested range covers.
 type window struct {
-	stripe          int64
-	shard           int // length of the stripe's shards
-	from, to        int // the needed payload bytes, as offsets within the stripe
-	lowest, highest int // inclusive range of the shards that hold those bytes; in Rebuild, the shard being computed
+	stripe   int64
+	shard    int // length of the stripe's shards
+	from, to int // the needed payload bytes, as offsets within the stripe
+	// lowest and highest are the first and last shard that hold those bytes. In Engine.Rebuild, both are the shard
+	// that is being computed.
+	lowest, highest int
 }
 
 // windowAt returns the window that starts at offset, and ends with the stripe or with the requested range.

@@ -9,20 +9,20 @@ import (
 // errBeingRebuilt is returned in place of opening the chunk that is being rebuilt.
 var errBeingRebuilt = errors.New("chunk is being rebuilt")
 
-// rebuildHedges multiplies Config.Hedge for a rebuild, so that it waits longer than a client's read before it
-// replaces a slow chunk with another. Rebuilds are often the cause of the drives' long queues, and reading further
-// chunks would only make those longer.
+// A read waits up to Config.Hedge for a slow chunk before it reads another chunk instead. A rebuild waits up to
+// rebuildHedges times as long. When drives are slow during a rebuild, the rebuild itself is often the cause, and
+// reading further chunks would only add to their load.
 const rebuildHedges = 4
 
-// BlockWriter accepts the blocks of a chunk, in order.
+// BlockWriter accepts the blocks of a chunk, in order. A block is the chunk's shard of one stripe.
 type BlockWriter interface{ WriteBlock(shard []byte) error }
 
 // Rebuild computes chunk i of a part from the other chunks. When the first shard is ready, it calls begin, and
 // then writes all shards to the BlockWriter that begin returns. The caller is responsible for committing or
 // aborting that writer.
 //
-// For each stripe, Rebuild needs any Scheme.Data verified shards from the other chunks. It fails with
-// ErrTooFewShards if fewer can be read.
+// For each stripe, Rebuild needs any k verified shards from the other chunks, where k is the number of data
+// shards. It fails with ErrTooFewShards if fewer can be read.
 func (e *Engine) Rebuild(ctx context.Context, src Source, i int, begin func() (BlockWriter, error)) error {
 	open := src.Open
 	src.Last |= 1 << i

@@ -11,12 +11,15 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
+// This file reads a single chunk on behalf of a Reader, which decodes a part. A block is the chunk's shard of one
+// stripe. A stream reads several consecutive blocks at a time, and such a group of blocks is called a run.
+
 const (
-	// readRun is how many blocks a stream reads at a time, unless Source.Run is larger.
+	// readRun is the default number of blocks in a run. A caller can choose a larger number in Source.Run.
 	readRun = 2
-	// maxRun is the largest Source.Run. A drive stores that many blocks of a chunk contiguously.
+	// maxRun is the largest number of blocks in a run. A drive stores that many blocks of a chunk contiguously.
 	maxRun = 8
-	// sendBlocks is the most blocks that Reader.Next and More return together.
+	// sendBlocks is the most blocks that a Reader returns at once, from one call of Next and one of More.
 	sendBlocks = 16
 	// readRuns is how many runs a stream has buffers for: one that the Reader is using, and one that is being read
 	// ahead.
@@ -37,8 +40,8 @@ type block struct {
 	err   error
 }
 
-// stream reads a range of one chunk for a Reader. A goroutine reads ahead and sends the results to runs. That
-// goroutine uses only runs and link; the other fields belong to the Reader.
+// stream reads a range of one chunk for a Reader. A goroutine reads ahead and sends the results to the channel
+// runs. That goroutine uses only the fields runs and link; the other fields belong to the Reader.
 type stream struct {
 	index  int
 	next   int64 // stripe of the next block to take
@@ -46,9 +49,9 @@ type stream struct {
 	cancel context.CancelFunc
 	runs   chan run
 	now    run  // the run from which the Reader is taking shards
-	late   bool // the outstanding block has exceeded the hedge delay; see hedge.go
+	late   bool // the next block is overdue, so the Reader should read other chunks too; see hedge.go
 	opened time.Time
-	waited time.Duration // how long the Reader has waited for this stream since Reader.review last reset this
+	waited time.Duration // how long the Reader has recently waited for this stream; Reader.review resets it periodically
 	link   links.Tracker
 }
 
@@ -114,9 +117,9 @@ func nextRun(chunk ShardReader, in *buffer) ([][]byte, error) {
 	return append(in.shards[:0], in.data[:n]), nil
 }
 
-// checkRun checks the lengths of the shards in a run that starts at stripe s. If one is wrong, it removes that
-// shard and all later ones, and returns an error. Otherwise it returns err, the error from reading the run, with
-// io.EOF turned into an unexpected EOF.
+// checkRun checks the lengths of the shards in a run that starts at stripe s. If a length is wrong, checkRun
+// removes that shard and all later ones, and returns an error. If all lengths are right, it returns err, the error
+// from reading the run, with io.EOF turned into an unexpected EOF.
 func (r *Reader) checkRun(in *run, s int64, err error) error {
 	for i, shard := range in.shards {
 		if want := r.shardSize(s + int64(i)); len(shard) != want {

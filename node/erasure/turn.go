@@ -17,12 +17,15 @@ import (
 // out, and every drive would need a write buffer for each upload.
 //
 // A write therefore needs a turn to begin, to process data that arrives quickly, and to commit. It gives up the
-// turn while it waits for its client. A write never waits in the memory queue while it holds a turn, so the queue
-// for turns cannot deadlock.
+// turn while it waits for its client. It also never waits for memory from the engine's pool while it holds a turn.
+// If it did, the writes that hold memory and the writes that hold turns could wait for each other forever.
 const (
-	// Turns are leases on a shares.Pool whose unit is bytes of drive write buffers. A turn costs turnPerChunk for
-	// each chunk of the write, and at least minTurn; a short write costs less. The pool's size is that of
-	// Config.Memory, but at least minTurns and at most turnsPerCPU for each CPU.
+	// Turns are implemented with a shares.Pool, a semaphore that serves clients fairly. Its unit is one byte of
+	// the write buffers that the drives need for a write.
+	//
+	// A turn costs turnPerChunk for each chunk of the write, but at least minTurn in total. newTurn reduces that
+	// cost for a write that is too short to fill the buffers. The pool has the same size as the memory pool,
+	// Config.Memory, but at least minTurns, and at most turnsPerCPU for each CPU.
 	turnPerChunk = 512 << 10
 	minTurn      = 2 << 20
 	turnsPerCPU  = 64 << 20
@@ -30,13 +33,13 @@ const (
 
 	// clientWait is how long a write may wait for one read from its client before it loses its turn.
 	clientWait = 50 * time.Millisecond
-	// While other writes are waiting, a turn lasts at most maxTurnTime. It is shorter if serving every waiting
-	// write once would otherwise take longer than roundTime, which is below the timeouts of common clients.
+	// While other writes are waiting, a turn lasts at most maxTurnTime. If many are waiting, turns are shortened
+	// so that every waiting write gets one within about roundTime, which is below the timeouts of common clients.
 	maxTurnTime = 4 * time.Second
 	roundTime   = 25 * time.Second
 )
 
-// newTurns returns the pool of turns for a node with the given number of bytes of payload memory.
+// newTurns returns the pool of turns for an engine whose memory pool has the given size in bytes.
 func newTurns(memory int64) *shares.Pool {
 	return shares.New(min(max(memory, minTurns), int64(runtime.GOMAXPROCS(0))*turnsPerCPU))
 }
@@ -47,9 +50,11 @@ type turn struct {
 	pool  *shares.Pool
 	lease *shares.Lease
 	cost  int64
-	copy  bool  // the body is read from this cluster, so the write keeps its turn while it reads
-	left  int64 // bytes of the body that have not been read; negative if unknown
-	done  int64 // bytes read during the current turn
+	// copy is true if the write copies data that is stored in this cluster. Such a write has no client to wait
+	// for, so it keeps its turn while it reads.
+	copy bool
+	left int64 // bytes of the body that have not been read; negative if unknown
+	done int64 // bytes read during the current turn
 
 	mu    sync.Mutex
 	since time.Time // when the current turn began; zero while the write holds none
@@ -88,8 +93,9 @@ func (t *turn) take(ctx context.Context) error {
 	return nil
 }
 
-// takeLast is like take, but for the commit. A commit frees memory, so it should not wait behind the same client's
-// other writes. It therefore uses a different shares.Use, which has its own position in the queue.
+// takeLast is like take, but gets the turn in which the write commits. A commit frees memory, so it should not
+// wait behind the same client's other writes. The pool queues each client's leases separately for each shares.Use,
+// so takeLast switches to a lease with a Use that the other turns do not have.
 func (t *turn) takeLast(ctx context.Context) error {
 	if !t.held() {
 		t.lease = t.pool.LeaseFor(shares.WithoutLine(ctx), shares.Writing)
@@ -97,9 +103,9 @@ func (t *turn) takeLast(ctx context.Context) error {
 	return t.take(ctx)
 }
 
-// renew is like take, but first gives up the current turn if its time is over and other writes are waiting. A
-// write that is nearly finished keeps its turn: this applies if the rest of the body is no longer than what was
-// read during the current turn.
+// renew is like take, but first gives up the current turn if the turn's time is over and other writes are waiting.
+// A write that is nearly finished keeps its turn. Nearly finished means that the rest of the body is no longer
+// than what the write has read during the current turn.
 func (t *turn) renew(ctx context.Context) error {
 	if t == nil {
 		return nil
@@ -126,8 +132,8 @@ func (t *turn) end() {
 	}
 }
 
-// read calls readFull, and gives up the turn if the client takes longer than clientWait. fast reports whether the
-// data arrived within that time, and is always true for a copy within the cluster.
+// read fills buf from body, and gives up the turn if the client takes longer than clientWait. fast reports whether
+// the data arrived within that time, and is always true if t.copy is set.
 func (t *turn) read(body io.Reader, buf []byte) (n int, fast bool, err error) {
 	began := time.Now()
 	if t != nil && !t.copy {

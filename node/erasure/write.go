@@ -14,9 +14,9 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Encoder erasure-codes one request body and writes it as chunks. If Write fails, it may be called again with
-// other drives or another scheme, as long as Retryable returns true. Call Close when done. An Encoder is not safe
-// for concurrent use.
+// Encoder erasure-codes one request body and writes it as chunks. It keeps the start of the body in memory. If
+// Write fails before it has read beyond that start, Retryable returns true, and Write may be called again with
+// other drives or another scheme. Call Close when done. An Encoder is not safe for concurrent use.
 type Encoder struct {
 	engine         *Engine
 	lease          *shares.Lease
@@ -33,8 +33,9 @@ func (e *Engine) NewEncoder(body io.Reader) *Encoder {
 	return &Encoder{engine: e, body: body, hash: func() digest.Hash { return digest.New(false) }}
 }
 
-// Within makes the Encoder charge its memory to lease, which comes from Engine.ReserveWrite, and returns the
-// Encoder. Without Within or Reserve, the Encoder's memory is not charged to any pool.
+// Within makes the Encoder charge its memory to lease, a reservation from Engine.ReserveWrite, and returns the
+// Encoder. Alternatively, Encoder.Reserve makes the reservation itself. If neither is called, the Encoder's memory
+// is not charged to any pool.
 func (enc *Encoder) Within(lease *shares.Lease) *Encoder {
 	enc.lease = lease
 	return enc
@@ -50,13 +51,14 @@ func (enc *Encoder) Hash(fresh func() digest.Hash) *Encoder {
 // Sink tells Write where and how to store the body.
 type Sink struct {
 	Scheme layout.Scheme
-	Quorum int        // number of chunks that must be durable; 0 means Scheme.WriteQuorum
+	Quorum int        // number of chunks that must be durable, the write quorum; 0 means Scheme.WriteQuorum
 	Create CreateFunc // called once for each chunk index, concurrently
-	Report ReportFunc // may be nil
+	Report ReportFunc // called for each chunk that fails or is abandoned; may be nil
 
-	// GiveUp, if set, can end the wait for a chunk before Config.Stall. While at least one other chunk has
-	// finished its work, GiveUp is called periodically for each unfinished chunk, with the time of that chunk's
-	// last progress. If it returns true, the chunk is abandoned.
+	// A write that cannot succeed without a chunk normally waits for that chunk for a long time, Config.Stall.
+	// GiveUp, if set, can end the wait sooner. While at least one chunk has finished its work, GiveUp is called
+	// periodically for each unfinished chunk, with the time of that chunk's last progress. If GiveUp returns true,
+	// the chunk is abandoned.
 	GiveUp func(index int, since time.Time) bool
 }
 
@@ -143,7 +145,9 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 				b.release()
 				return size, err
 			}
-			n, wide = n+read, fast // for a slow client, larger batches would hold more memory and gain nothing
+			// wide requests a next batch of several stripes. For a slow client, such a batch would hold more
+			// memory and gain nothing.
+			n, wide = n+read, fast
 		}
 		whole = enc.end != nil && len(rest) == 0
 		size += int64(n)
@@ -154,18 +158,18 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 	return size, nil
 }
 
-// readAfterStart reads the part of the body that follows enc.start. Once that has begun, the write cannot be
-// retried. The first call therefore waits until a write quorum (Sink.Quorum) of drives has accepted all earlier
-// data.
+// readAfterStart reads bytes of the body that follow enc.start into buf. fast reports whether they arrived
+// quickly. These bytes are not kept, so the write cannot be retried once any have been read. The first call
+// therefore waits until a write quorum of drives has accepted all earlier data.
 func (enc *Encoder) readAfterStart(w *write, buf []byte) (n int, fast bool, err error) {
 	if !enc.startDiscarded {
 		w.chunks.confirm()
 		if err := w.chunks.await(w.ctx, w.chunks.quorumDone); err != nil {
 			return 0, false, err
 		}
-		// Return the memory that writeMemory reserved only for the beginning of the write: the start of the body,
-		// each chunk writer's first block, and the parity of one stripe. From now on, parity and drive buffers
-		// exist only briefly, while a batch is being written.
+		// Return the memory that was reserved only for the beginning of the write (see writeMemory): the start of
+		// the body, the first shard of each chunk, and the parity of one stripe. From now on, parity and drive
+		// buffers exist only briefly, while a batch is being written, so they need no reservation.
 		kept := len(enc.start) + (w.scheme.Total()+shapeOf(w.scheme, 1).parity)*layout.BlockSize
 		enc.Close()
 		enc.lease.Return(int64(kept))
@@ -184,7 +188,7 @@ func (w *write) encode(b *batch, n int) error {
 	b.cut(w.scheme, n)
 	b.refs.Add(1)
 	w.unhashed <- b
-	if w.scheme.Data > 1 { // with one data shard, cut has already pointed the parity shards at the data
+	if w.scheme.Data > 1 { // with one data shard, each parity shard equals the data shard, and b.cut has already set them
 		for stripe := range slices.Chunk(b.shards, w.scheme.Total()) {
 			if err := w.coder.Encode(stripe); err != nil {
 				return err
@@ -223,11 +227,11 @@ type Pending struct {
 // Good returns a mask in which bit i is set if chunk i has received all its shards.
 func (p *Pending) Good() uint32 { return p.write.chunks.done() }
 
-// Commit commits the chunks in Good in parallel. It returns when all of them are durable, or when a write quorum
-// is durable and the others have exceeded the hedge delay (see Config.Hedge).
+// Commit commits, in parallel, the chunks that Good reports. It returns when all of them are durable. Once a write
+// quorum is durable, it waits for the others only briefly (see Config.Hedge).
 //
-// Bit i of durable is set if chunk i is durable, even if Commit also returns an error. A chunk that was in Good
-// but is not in durable may or may not exist.
+// Bit i of durable is set if chunk i is durable, even if Commit also returns an error. A chunk that Good reported
+// but that is not in durable may or may not exist on its drive.
 func (p *Pending) Commit() (durable uint32, err error) {
 	if p.ended {
 		return 0, errors.New("commit: the write has ended")

@@ -11,11 +11,12 @@ import (
 )
 
 // chunkWriters coordinates the chunk writers of one write, of which at least quorum must succeed. Each writer has
-// its own goroutine, and executes steps: writing a batch of stripes, confirming that its drive accepts the chunk,
-// and committing. The goroutine that called Encoder.Write queues the steps, waits for them, and abandons chunks
-// that hold up the others.
+// its own goroutine, and executes steps. A step writes a batch (a group of consecutive stripes), confirms that the
+// drive accepts the chunk, or commits the chunk. The goroutine that called Encoder.Write queues the steps, waits
+// for them, and abandons chunks that hold up the others.
 //
-// A chunk is good until it fails or is abandoned. It is idle if it has finished all its steps.
+// A chunk is "good" until it fails or is abandoned. It is "idle" while it has finished all the steps that were
+// queued for it.
 type chunkWriters struct {
 	quorum int
 	hedge  time.Duration
@@ -39,7 +40,7 @@ func (e *Engine) startChunks(ctx context.Context, sink Sink) *chunkWriters {
 		wake:   make(chan struct{}, 1),
 	}
 	ws.report = func(i int, err error) {
-		if sink.Report != nil && ctx.Err() == nil { // a client that leaves says nothing about the drive
+		if sink.Report != nil && ctx.Err() == nil { // if the request was cancelled, the error is not the drive's fault
 			sink.Report(i, err)
 		}
 	}
@@ -73,7 +74,8 @@ func (ws *chunkWriters) endBatches() {
 // commit tells every good chunk to commit.
 func (ws *chunkWriters) commit() { ws.eachGood(func(c *chunkWriter) { c.commit <- struct{}{} }) }
 
-// eachGood counts a new step for every good chunk, and calls hand to queue it.
+// eachGood calls the function hand for every good chunk. hand must queue one step, which eachGood adds to the
+// chunk's count of steps.
 func (ws *chunkWriters) eachGood(hand func(*chunkWriter)) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -226,8 +228,8 @@ func (ws *chunkWriters) abandonStragglers(now time.Time) {
 	}
 }
 
-// hung returns the unfinished chunks that Sink.GiveUp says to abandon. It asks only if at least one good chunk is
-// idle. The caller holds ws.mu.
+// hung returns the unfinished chunks for which ws.giveUp, an optional callback of the write's caller, returns
+// true. It calls giveUp only if at least one good chunk is idle. The caller of hung must hold ws.mu.
 func (ws *chunkWriters) hung() (out []*chunkWriter) {
 	if ws.giveUp == nil || !slices.ContainsFunc(ws.all, func(c *chunkWriter) bool { return c.err == nil && c.idle() }) {
 		return nil
@@ -240,14 +242,17 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 	return out
 }
 
-// stragglers returns the good chunks that are too slow and should be abandoned. If a quorum of chunks has been
-// idle for the hedge delay, those are the chunks that have made no progress for that long. If fewer than a quorum
-// are idle, the write cannot succeed without some of the unfinished chunks, so the much longer stall delay applies
-// instead. Config.Hedge and Config.Stall describe the two delays.
+// stragglers returns the good chunks that are too slow and should be abandoned. How long a chunk may go without
+// progress depends on whether the write needs it:
+//
+//   - If fewer than quorum chunks are idle, the write cannot succeed without some of the unfinished chunks. The
+//     limit is stall, a long timeout.
+//   - If at least quorum chunks are idle, the write can do without the others. The limit is hedge, a short
+//     timeout. No chunk is abandoned until a quorum has been idle for that long.
 //
 // Chunks that share a network link can drift far apart. A chunk on another node therefore counts as making
-// progress as long as that node does. The exception is a node that is much slower than the others, whose chunks
-// must finish each step within the hedge delay.
+// progress as long as that node does. There is one exception, in the second case: if a node is much slower than
+// the others, its chunks must finish each step within hedge.
 func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now time.Time) []*chunkWriter {
 	var idleSince []time.Time
 	for _, c := range all {
