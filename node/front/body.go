@@ -25,8 +25,9 @@ var (
 	ErrSlowDocument = fmt.Errorf("%w: it was sent too slowly", ErrIncompleteBody)
 )
 
-// Body wraps the body of a request. It counts the bytes read, enforces size and time limits, and charges the
-// memory that the request uses to its client.
+// Body wraps the body of a request. It counts the bytes read, and enforces size and time limits. It also accounts
+// for the memory that the request uses. That memory comes from a shares.Pool, which all requests on the node
+// share, and which divides it fairly among clients.
 type Body struct {
 	r          *http.Request
 	limit      int64 // maximum size in bytes
@@ -74,9 +75,9 @@ func (b *Body) Received() (bytes int64, last time.Time) { return b.read, b.last 
 // Announced returns the Content-Length of the request, or -1 if it is unknown.
 func (b *Body) Announced() int64 { return b.announced }
 
-// Share returns a context that identifies the client to package shares, which divides the node's resources fairly
-// among clients. Until Release is called, the memory that Hold takes from the pool is charged to that client. Call
-// Share again after authentication, when the client's user is known.
+// Share attributes the request to client, and returns a context that identifies this client to package shares.
+// From now until Release, Hold takes its bytes from the pool memory, and charges them to that client. Call Share
+// again after authentication, when the client's user is known.
 func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.Pool, log *slog.Logger) context.Context {
 	ctx = shares.With(ctx, client, lineOf(ctx, client, log))
 	b.lease.Release()
@@ -134,9 +135,9 @@ func (b *Body) All(limit int64) ([]byte, error) {
 	return b.Unwrapped(b, limit)
 }
 
-// Unwrapped is like All, but reads from r, a reader that wraps b, for example to decode it. It takes memory from
-// the pool as the bytes arrive and does not trust the announced length. It takes twice the buffer size, because
-// the data is copied when the buffer grows and again when the caller parses it.
+// Unwrapped is like All, but reads from r. r must be a reader on top of b, such as a decoder. Unwrapped takes
+// memory from the pool as the bytes arrive, and does not trust the announced length. It takes twice the size of
+// its buffer, because the data is copied when the buffer grows and again when the caller parses it.
 func (b *Body) Unwrapped(r io.Reader, limit int64) ([]byte, error) {
 	defer b.LimitTime()()
 	var text []byte

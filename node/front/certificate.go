@@ -33,7 +33,7 @@ type pemPair struct{ cert, key string }
 // LoadCertificate reads a certificate chain and its key. One file may contain both. An expired certificate is
 // accepted, because the node must still start: the rest of the cluster depends on it.
 func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
-	if strings.Contains(certFile+keyFile, "-----BEGIN") { // an error from opening such a "path" would print the key
+	if strings.Contains(certFile+keyFile, "-----BEGIN") { // the caller passed PEM text as a path; the error from opening that path would print the key
 		return nil, errors.New("expected file paths, not the contents of the files")
 	}
 	c := &Certificate{certFile: certFile, keyFile: keyFile}
@@ -49,7 +49,7 @@ func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
 	c.state.Store(&certificateState{pair: pair})
 	c.config = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
-		NextProtos:     []string{"http/1.1", "http/1.0"}, // no HTTP/2, which BenchmarkProtocols shows to be slower
+		NextProtos:     []string{"http/1.1", "http/1.0"}, // no HTTP/2, because it transfers objects more slowly
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.state.Load().pair, nil },
 	}
 	return c, nil
@@ -61,9 +61,9 @@ func (c *Certificate) Leaf() *x509.Certificate { return c.state.Load().pair.Leaf
 // Fault returns the reason why Reload rejected the current files, or nil if they are in use.
 func (c *Certificate) Fault() error { return c.state.Load().fault }
 
-// Reload reads the files and reports whether it switched to a new pair. It validates the contents only once two
-// consecutive calls have read the same ones, because the two files cannot be replaced atomically. It must not be
-// called concurrently.
+// Reload reads the files and reports whether it switched to a new pair. The two files cannot be replaced
+// atomically, so a single read might see a new certificate with the old key. Reload therefore considers new
+// contents only once two consecutive calls have read the same contents. It must not be called concurrently.
 func (c *Certificate) Reload(now time.Time) (renewed bool) {
 	files, err := c.read()
 	if files != c.seen {

@@ -11,16 +11,19 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// conn is the lowest layer of a client connection, below TLS and HTTP. It measures the client's speed, and fails a
-// read or write if the client makes no progress for the timeout in the field stall.
+// conn is the lowest layer of a client connection, below TLS and HTTP. It fails a read or write if the client
+// makes no progress for the timeout in the field stall. It also measures the client's speed, in the field pace, so
+// that the node can disconnect a slow client whose memory other requests need.
 type conn struct {
 	net.Conn
 	stall      time.Duration
 	pace       pace
-	stream     pace          // counts an endless response as one long wait; see BeginStream
-	lease      *shares.Lease // this connection's unit of the node's connection limit
-	awaitsBody bool          // a request body is incomplete; only the reading goroutine uses this
-	closing    atomic.Bool   // set on Close, so that the TLS close alert does not wait for a stalled client
+	stream     pace          // measures the time spent in an endless response, such as a stream of events; see BeginStream
+	lease      *shares.Lease // counts this connection against the node's connection limit
+	awaitsBody bool          // true while more of a request body is expected; only the reading goroutine uses this
+	// closing is set before the TLS layer is closed, so that sending the TLS close alert does not wait for a
+	// stalled client.
+	closing atomic.Bool
 
 	mu       sync.Mutex
 	deadline time.Time // the read deadline that the HTTP server has set; zero for none
@@ -70,8 +73,9 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return c.Conn.SetReadDeadline(t)
 }
 
-// cutOff makes pending and future reads fail with ErrCutOff, and also any write that has to wait for the client.
-// Writes that do not wait still succeed, so a client that was uploading can receive an error response.
+// cutOff disconnects the client. It makes pending and future reads fail with ErrCutOff. A write fails in the same
+// way if it has to wait for the client. Writes that do not wait still succeed, so a client that was uploading can
+// receive an error response.
 func (c *conn) cutOff() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,9 +93,9 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.write(func(written int) (int, error) { return c.Conn.Write(p[written:]) })
 }
 
-// write calls send, with the number of bytes written so far, until send returns without a timeout. Each try has a
-// short deadline, so that the client's progress can be sampled in between. write returns the timeout error if the
-// client has received nothing for c.stall.
+// write calls send repeatedly until send returns without a timeout. It passes the number of bytes written so far,
+// so that send can continue from there. Each call has a short deadline, so that write can measure the client's
+// progress between calls. write returns the timeout error if the client has received nothing for c.stall.
 //
 // Progress is measured by how much the kernel's send queue has shrunk, as well as by the bytes written. A large
 // socket buffer accepts new data only in large steps, so the bytes written alone would make a slow client look

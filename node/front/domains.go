@@ -26,8 +26,8 @@ func SplitTarget(target string) (path, rawQuery string) {
 	return path, rawQuery
 }
 
-// NormalHost drops the port, the brackets of an IPv6 address and the root dot,
-// and lower-cases the rest.
+// NormalHost returns the host name in hostport in lower case. It removes the port, the brackets of an IPv6
+// address, and a trailing dot.
 func NormalHost(hostport string) string {
 	host := hostport
 	if h, _, err := net.SplitHostPort(hostport); err == nil {
@@ -57,7 +57,8 @@ func ValidDomain(s string) bool {
 	return true
 }
 
-// Domains are the base domains under which clients reach the service, normalized with NormalHost.
+// Domains are the base domains under which clients reach the service, normalized with NormalHost. A client can
+// name a bucket in a subdomain of a base domain, as in bucket.s3.example.com.
 type Domains []string
 
 // NewDomains normalizes names. It treats the wildcard *.example.com as example.com.
@@ -73,9 +74,9 @@ func (d Domains) Cover(host string) bool {
 	return slices.ContainsFunc(d, func(base string) bool { return host == base || strings.HasSuffix(host, "."+base) })
 }
 
-// For returns the base domains that apply to host. That is d, except that a subdomain of localhost that d does not
-// cover gets the base domain localhost. Such names resolve to the loopback address without DNS, so they should
-// work without configuration.
+// For returns the base domains that apply to host, which are normally d. If host is a subdomain of localhost that
+// d does not cover, For returns only localhost. Such names resolve to the loopback address without DNS, so they
+// should work without configuration.
 func (d Domains) For(host string) Domains {
 	if strings.HasSuffix(host, ".localhost") && !d.Cover(host) {
 		return Domains{"localhost"}

@@ -34,8 +34,9 @@ type ErrForm string
 
 func (e ErrForm) Error() string { return string(e) }
 
-// ReadForm reads the fields up to the one named "file". The caller then reads the file from Form.File. ReadForm
-// calls hold to reserve memory for the fields; see Body.Hold.
+// ReadForm reads the fields up to the one named "file". The caller then reads the file from Form.File. As the
+// fields arrive, ReadForm calls hold with a number of bytes to reserve in the node's memory budget, and stops if
+// hold fails.
 func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form, error) {
 	_, params, err := mime.ParseMediaType(contentType)
 	if err != nil || params["boundary"] == "" {
@@ -79,8 +80,9 @@ func (f *Form) ContentMD5() string {
 	return cmp.Or(field, f.FileMD5)
 }
 
-// formError returns err if it comes from reading the body or from a limit. It replaces any other error, which
-// comes from the multipart parser, with an ErrForm that has the given text.
+// formError returns err unchanged if it comes from reading the body, or from a size or memory limit. Any other
+// error comes from the multipart parser, and formError replaces it with an ErrForm whose text is the second
+// argument.
 func formError(err error, otherwise string) error {
 	switch own := ErrForm(""); {
 	case errors.As(err, &own), errors.Is(err, ErrIncompleteBody), errors.Is(err, ErrBodyTooLarge), errors.Is(err, shares.ErrBusy):
@@ -89,8 +91,9 @@ func formError(err error, otherwise string) error {
 	return ErrForm(otherwise)
 }
 
-// fieldReader reads the fields of a form. It fails once its limit, the field left, is used up. As the bytes
-// arrive, it reserves twice their size in memory, because each field is copied when it is complete.
+// fieldReader reads the part of a body that holds the form's fields. It fails once it has read the number of bytes
+// in left. As the bytes arrive, it reserves twice their size in memory, because each form field is copied when it
+// is complete.
 type fieldReader struct {
 	r    io.Reader
 	left int64
@@ -130,10 +133,12 @@ func (f filePart) Read(p []byte) (int, error) {
 
 // formParam returns a parameter of a part's Content-Disposition header, or "" if it is absent.
 //
-// It does not use package mime, because browsers do not escape backslashes. A backslash may be a literal
-// character, or the second byte of a GBK or Big5 character, and so may directly precede the closing quote. A quote
-// therefore ends a value only if the end of the header or another parameter follows it. Some other clients do
-// escape quotes, so \" inside a value is read as a quote.
+// It does not use package mime, which treats every backslash as an escape. Browsers do not escape backslashes, so
+// a value may end in one, directly before the closing quote. That backslash may be a literal character, or the
+// second byte of a character in the Chinese encodings GBK and Big5.
+//
+// formParam therefore finds the closing quote by what follows it: either the end of the header, or another
+// parameter. Some clients other than browsers do escape quotes, so \" before the closing quote is read as a quote.
 func formParam(disposition, name string) string {
 	_, rest, _ := strings.Cut(disposition, ";")
 	for rest != "" {

@@ -18,8 +18,9 @@ const maxHeadLines = 512
 var errManyHeaders = errors.New("the request has too many header lines")
 
 // framing prevents HTTP request smuggling. It scans all bytes read from one connection, and parses just enough to
-// know where each request ends. net/http is more tolerant: if a request states its length in two ways, net/http
-// picks one, and a proxy in front of this node may have picked the other. framing refuses a request that has
+// know where each request ends. net/http alone is too tolerant: if a request states its length in two ways,
+// net/http picks one, and a proxy in front of this node may have picked the other. In this file, "chunk" refers to
+// HTTP's chunked encoding. framing refuses a request that has
 //
 //   - both Content-Length and Transfer-Encoding, or either of them twice,
 //   - a Content-Length that is not plain digits, or a Transfer-Encoding other than chunked,
@@ -39,7 +40,7 @@ type framing struct {
 
 	length int64 // the Content-Length, or -1 if there is none
 	coded  bool
-	err    error // once set, it is never cleared
+	err    error // why a request was refused; once set, it is never cleared
 }
 
 type state int

@@ -21,11 +21,13 @@ type gatherBuffer [maxGathered + 4<<10]byte
 
 var gatherBuffers = sync.Pool{New: func() any { return new(gatherBuffer) }}
 
-// framedKey is the context key for the framedConn that a request arrived on.
+// framedKey is the context key for the connection that a request arrived on. The value is a *framedConn, the
+// net.Conn that net/http writes to.
 type framedKey struct{}
 
-// Gather arranges for the headers and a short body to be sent in one write. Call it before WriteHeader. The
-// handler must then write a body of exactly length bytes, or abort the connection.
+// Gather arranges for the headers and the body of the response to be sent in one write, if the body's length is in
+// the range above. Call it before WriteHeader. The handler must then write a body of exactly length bytes, or
+// abort the connection.
 func (a *Answer) Gather(length int64) {
 	if length < minGathered || length > maxGathered || a.Status != 0 || a.method == http.MethodHead {
 		return
@@ -35,8 +37,9 @@ func (a *Answer) Gather(length int64) {
 	}
 }
 
-// Write writes to the connection. After Answer.Gather, it buffers the data until the total exceeds the length of
-// the body. Up to that point another write is certain to follow, because the response also includes the headers.
+// Write writes to the connection. After Answer.Gather, Write holds data back while the total is at most the length
+// of the body. The response consists of the headers and the body, so it cannot be complete at that point, and
+// another Write is certain to follow. The first Write that exceeds that length sends everything.
 func (c *framedConn) Write(p []byte) (int, error) {
 	if c.gathered == nil {
 		return c.Conn.Write(p)

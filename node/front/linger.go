@@ -7,23 +7,28 @@ import (
 )
 
 // Limits on how much of a request body is read and discarded after an error response. Some clients send the whole
-// body before they read, and would otherwise never see the response.
+// body before they read the response. If the node closed the connection at once, they would never see the error.
 const (
 	lingerBytes     = 64 << 20
 	userLingerBytes = 6 << 30 // for an authenticated client: a 5 GiB part plus encoding overhead
 	// lingerTime limits the total time spent discarding. For an authenticated client, the limit grows by one
-	// second for every minSpeed bytes that it sends.
+	// second for every minSpeed bytes that the client sends. minSpeed is the slowest acceptable speed of a client,
+	// in bytes per second.
 	lingerTime = 5 * time.Second
-	// expectTime is how long to wait for the first body bytes from a client that asked for "100 Continue". Such a
-	// client may have timed out and begun to send before the error response reached it.
+	// expectTime is how long to wait for the first body bytes from a client that sent "Expect: 100-continue". Such
+	// a client normally sends no body after an error response. But its wait for the server may have timed out, in
+	// which case it began to send before the response arrived.
 	expectTime = time.Second
-	// smallRest is an amount of unread body that net/http discards on its own.
+	// smallRest is the size up to which Leave lets net/http discard the unread rest of a body.
 	smallRest = 128 << 10
 )
 
-// Leave responds to a request whose body will not be used, by calling respond to write the response. If too much of
-// the body is unread for net/http to discard, Leave then reads and discards it for a limited time. Closing the
-// connection while the client is still sending would reset it, and the client could lose the response.
+// Leave responds to a request whose body will not be used. It calls respond to write the response. Leave then
+// reads and discards the rest of the body for a limited time, because closing the connection while the client is
+// still sending would reset the connection, and the client could lose the response.
+//
+// Leave discards nothing if the body has ended. It also discards nothing if at most smallRest bytes are known to
+// remain, unless the client sent "Expect: 100-continue".
 func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	expects := strings.EqualFold(b.r.Header.Get("Expect"), "100-continue")
 	small := b.announced >= 0 && b.announced-b.read <= smallRest && !expects
@@ -38,7 +43,7 @@ func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 		return
 	}
 	if a, ok := w.(*Answer); ok {
-		a.delivered = !a.Abandoned() // a later disconnect does not count as abandoning the request
+		a.delivered = !a.Abandoned() // the response has been sent, so logs must not report a later disconnect as a cancelled request
 	}
 	first := lingerTime
 	if expects && b.read == 0 {
@@ -47,8 +52,8 @@ func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	b.discard(rc, first)
 }
 
-// discard reads and drops the rest of the body, within the limits above. It gives up if the first data does not
-// arrive within the given duration.
+// discard reads and drops the rest of the body, within the limits at the top of this file. It gives up if no data
+// arrives within the duration first.
 func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
 	limit := int64(lingerBytes)
 	if b.authenticated {

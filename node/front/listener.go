@@ -13,11 +13,12 @@ import (
 
 // NewListener wraps ln for the HTTP server of a client API. Its connections have these properties:
 //
-//   - A request whose length is ambiguous is refused (see framing).
-//   - A connection fails if, for about the stall timeout, the client sends no more of an incomplete request body
-//     or receives no more of a response.
-//   - A client that is merely slow is disconnected only while other requests wait for resources that it holds.
-//   - Each connection takes one unit from the pool conns, which never gives all its units to one address. A
+//   - A request whose length is ambiguous is refused. The type framing checks this.
+//   - A connection fails if the client makes no progress for about the duration stall, either in sending a request
+//     body or in receiving a response.
+//   - A client that is merely slow is disconnected only while other requests wait for memory that the client
+//     holds.
+//   - Each connection takes one unit from the pool conns, which never gives all its units to one client address. A
 //     connection that gets no unit is closed immediately.
 //
 // If cert is not nil, the listener offers TLS, as OfferTLS does.
@@ -54,9 +55,11 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// frame stacks the layers of a connection: conn at the bottom, then TLS if it is enabled, then framedConn.
-// framedConn must be above TLS because it parses plaintext. conn must be below TLS because it retries writes that
-// time out, and a write timeout permanently breaks a tls.Conn.
+// frame stacks the layers of a connection. The bottom layer is c, which enforces the stall timeout. Above it is
+// TLS, if that is enabled, and at the top is a framedConn.
+//
+// The framedConn must be above TLS because it parses plaintext. c must be below TLS because it uses short write
+// timeouts to measure progress, and a write timeout permanently breaks a tls.Conn.
 func (l listener) frame(c *conn) net.Conn {
 	if l.cert == nil {
 		return &framedConn{Conn: c, paced: c}
@@ -65,21 +68,21 @@ func (l listener) frame(c *conn) net.Conn {
 	return framedTLSConn{&framedConn{Conn: secured, paced: c}, secured}
 }
 
-// framedConn is the top layer of a client connection, which the HTTP server uses. It checks the framing of
-// requests.
+// framedConn is the top layer of a client connection, which the HTTP server uses. It passes all incoming bytes
+// through its field framing, which refuses requests whose length is ambiguous.
 type framedConn struct {
 	net.Conn
 	paced   *conn   // the bottom layer of Conn
 	framing framing // only the reading goroutine uses this
 
-	gathered   []byte // the start of a response, not yet written; nil unless Answer.Gather was called
+	gathered   []byte // the start of a response, held back so that it is sent in one write; see Answer.Gather
 	gatherUpTo int
 }
 
-// Read returns the bytes that framing accepts, and then framing's error. The HTTP server therefore never sees the
-// complete headers of a refused request.
+// Read returns only the bytes that c.framing accepts. Once c.framing has refused a request, Read returns the
+// reason as its error. The HTTP server therefore never sees the line that caused the refusal.
 func (c *framedConn) Read(p []byte) (int, error) {
-	if errors.Is(c.framing.err, errManyHeaders) { // fake an endless line, so that net/http responds with 431
+	if errors.Is(c.framing.err, errManyHeaders) { // fake an endless header line, so that net/http responds with 431 (headers too large)
 		return copy(p, bytes.Repeat([]byte{'x'}, len(p))), nil
 	}
 	if c.framing.err != nil {

@@ -59,9 +59,10 @@ func (p Proxies) Listener(ln net.Listener) net.Listener {
 // X-Forwarded-For headers.
 //
 // Each proxy appends the address that it received the request from to X-Forwarded-For. Source starts at remote,
-// walks that list backwards, and returns the first address that is not a trusted proxy. It therefore never reaches
-// entries that a client has forged. If all addresses are trusted, it returns the leftmost one. If it reaches an
-// entry that is not an address, such as "unknown", it returns the zero Addr.
+// walks that list backwards, and returns the first address that is not a trusted proxy. Entries that a client has
+// forged come earlier in the list than the client's real address, so Source does not reach them. If all addresses
+// are trusted, Source returns the leftmost one. If it reaches an entry that is not an address, such as "unknown",
+// it returns the zero Addr.
 func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
 	from := hostAddr(remote)
 	if !p.trusts(from) {

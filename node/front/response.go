@@ -18,10 +18,12 @@ type Answer struct {
 	Began  time.Time // when the status was sent
 	Sent   int64     // body bytes sent so far
 
-	ctx       context.Context // the request's context
-	method    string
-	gone      bool // a write to the client has failed
-	delivered bool // Body.Leave flushed the whole response before the client disconnected
+	ctx    context.Context // the request's context
+	method string
+	gone   bool // a write to the client has failed
+	// delivered is true if the whole response is known to have been sent, so that a later disconnect does not
+	// count as abandoning the request. Only Body.Leave sets it.
+	delivered bool
 }
 
 // NewAnswer wraps w, the ResponseWriter for r. Nothing may have been written to w yet.

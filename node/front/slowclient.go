@@ -15,7 +15,8 @@ const (
 	// minSpeed is the expected minimum speed of a client, in bytes per second. A slower client may be disconnected
 	// if other requests are waiting for its memory.
 	minSpeed = 16 << 10
-	// slowAfter is how far a client must fall behind minSpeed to count as slow.
+	// slowAfter is how far a client must fall behind to count as slow: its transfers must have taken this much
+	// longer than they would at minSpeed.
 	slowAfter = 5 * time.Second
 	// paceStep is how often a blocked write samples the client's progress.
 	paceStep = time.Second
@@ -28,9 +29,11 @@ var ErrCutOff = fmt.Errorf("%w, and the client is slow", shares.ErrBusy)
 // send or receive.
 type pace struct {
 	mu    sync.Mutex
-	began time.Time     // start of the current wait; zero if the node is not waiting
-	since time.Time     // time of the last sample
-	late  time.Duration // how far the client is behind minSpeed; shrinks to 0 when it is faster
+	began time.Time // start of the current wait; zero if the node is not waiting
+	since time.Time // time of the last sample
+	// late is how much longer the transfers have taken than they would at minSpeed. Faster transfers reduce it,
+	// but not below 0.
+	late  time.Duration
 	total time.Duration // total duration of the waits that have ended
 	bytes int64         // bytes sent and received so far
 }
@@ -100,8 +103,8 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 }
 
 // WaitsForClient reports whether the request with the context ctx has been waiting for at least d for its client
-// to send more of the body or receive more of the response. It always returns true during an endless response (see
-// BeginStream).
+// to send more of the body or receive more of the response. It always returns true during an endless response,
+// such as a stream of events (see BeginStream).
 func WaitsForClient(ctx context.Context, d time.Duration) bool {
 	c, ok := ctx.Value(connKey{}).(*conn)
 	return ok && (c.pace.waits(d) || c.stream.waits(0))
@@ -128,8 +131,9 @@ func ClientBytes(ctx context.Context) int64 {
 	return c.pace.bytes
 }
 
-// lineOf returns the request's connection as a shares.Line, through which a memory pool detects and disconnects a
-// slow client. It returns nil if ctx has no connection.
+// lineOf returns the request's connection as a shares.Line. Through that interface, the node's memory pool asks
+// whether the client is slow, and disconnects it if other requests need its memory. lineOf returns nil if ctx has
+// no connection.
 func lineOf(ctx context.Context, client shares.Client, log *slog.Logger) shares.Line {
 	if c, ok := ctx.Value(connKey{}).(*conn); ok {
 		return line{c, client, log}

@@ -45,7 +45,9 @@ func (l tlsListener) Accept() (net.Conn, error) {
 type tlsConn struct {
 	*peekConn
 	session *tls.Conn
-	stream  func() io.ReadWriter // returns session, or peekConn for plain HTTP; blocks until negotiate has decided
+	// stream returns session for TLS, or peekConn for plain HTTP. The first call waits for the client's first
+	// byte, and for the handshake if there is one.
+	stream func() io.ReadWriter
 }
 
 func newTLSConn(below net.Conn, cert *Certificate) *tlsConn {

@@ -8,12 +8,12 @@ import (
 )
 
 // This file lets a handler send several buffers with one writev system call. net/http has no vectored write, but a
-// ResponseWriter's ReadFrom passes its argument on to the connection's ReadFrom. WriteBuffers uses that to pass a
-// *net.Buffers to framedConn.ReadFrom. When net/http does not pass it on, the buffers are read like any other
-// io.Reader.
+// ResponseWriter's ReadFrom passes its argument on to the connection's ReadFrom. WriteBuffers uses that route to
+// pass a *net.Buffers to the connection, which is a framedConn. In the cases where net/http does not call the
+// connection's ReadFrom, it copies from the buffers as from any other io.Reader.
 
-// WriteBuffers writes the buffers in order, with one system call if possible. It may modify the elements of the
-// outer slice, but not the bytes.
+// WriteBuffers writes the buffers to the response body in order, with one system call if possible. It may modify
+// the elements of the outer slice, but not the bytes.
 func (a *Answer) WriteBuffers(buffers [][]byte) (int, error) {
 	var n int64
 	var err error
@@ -34,8 +34,8 @@ func (c *framedConn) ReadFrom(r io.Reader) (int64, error) {
 	if secured, is := c.Conn.(*tlsConn); is && ok && c.gathered == nil && secured.stream() == secured.session {
 		return tlsbatch.Write(secured.session, *list...)
 	}
-	// Writing directly to the socket is only correct if the connection has no TLS layer, and if Answer.Gather is
-	// not holding back earlier bytes of the response.
+	// c.paced is the bottom layer of the connection, directly above the socket. Writing to it is correct only if
+	// there is no TLS layer in between, and if c.gathered is not holding back earlier bytes of the response.
 	if !ok || c.Conn != net.Conn(c.paced) || c.gathered != nil {
 		return io.Copy(struct{ io.Writer }{c}, r)
 	}
