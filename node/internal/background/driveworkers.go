@@ -23,7 +23,9 @@ import (
 //   - The re-encoder rewrites parts with the current erasure coding scheme.
 //   - The scrub reads all chunks to find corruption.
 //
-// The new healer reports the drive as unchecked until the drive's chunks have been compared with the registry.
+// NewWorkers also adds the drive to w.walker, which periodically compares the chunks on all of the node's drives
+// with the part records in the registry. Until the drive has had its first comparison, its healer reports the
+// drive as unchecked.
 func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	var workers drives.Workers
 	recordEvent := func(kind, reason string) { w.cfg.Events.Record(kind, d.ID(), reason) }
@@ -60,8 +62,8 @@ func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	return &workers
 }
 
-// Forget implements drives.WorkerFactory. It removes a closed drive from the periodic comparison with the
-// registry, and keeps the drive's orphan scan from being reported as overdue.
+// Forget implements drives.WorkerFactory. It removes a closed drive from w.walker, and keeps the drive's orphan
+// scan from being reported as overdue.
 func (w *Work) Forget(d *drives.Drive) {
 	w.walker.Remove(d.Workers().Healer)
 	w.orphanTask(d).Skip()
@@ -75,7 +77,7 @@ func (w *Work) orphanTask(d *drives.Drive) schedule.Task {
 // stateFile returns the path of the file, in the data directory, in which the named worker saves its progress on
 // the drive id.
 func (w *Work) stateFile(worker string, id layout.StoreID) string {
-	name := worker + ".json" // the name for the drive that is in the data directory
+	name := worker + ".json" // the drive inside the data directory has no ID in its file names
 	if id != w.cfg.Dir.Identity().Store {
 		name = fmt.Sprintf("%s-%s.json", worker, id)
 	}
@@ -85,8 +87,8 @@ func (w *Work) stateFile(worker string, id layout.StoreID) string {
 // maxHealMemory caps the memory for healing. It is enough to keep one node's drives and a fast network link busy.
 const maxHealMemory = 128 << 20
 
-// healMemory returns how many bytes healing may use for all drives of the node together: a quarter of the setting
-// payload_memory, which is in MiB, up to maxHealMemory.
+// healMemory returns how many bytes healing may use for all drives of the node together. That is a quarter of
+// c.PayloadMemory, the node's memory budget for object data in MiB, but at most maxHealMemory.
 func (c Config) healMemory() int64 { return min(int64(c.PayloadMemory)<<20/4, maxHealMemory) }
 
 // SchemePaused reports whether an operator has paused the re-encoding of parts in the given storage class.
@@ -102,7 +104,8 @@ func (w *Work) hasSpaceToReencode(d *drives.Drive) bool {
 	return err == nil && space.FreeBytes > layout.ClientShare(space.CapacityBytes)
 }
 
-// Reencoded returns the sums of the Parts and Moved counters of the re-encoders of all open drives.
+// Reencoded returns the progress of re-encoding, summed over all open drives. It sets only the fields Parts and
+// Moved of the result.
 func (w *Work) Reencoded() (sum repair.ReencoderState) {
 	for _, d := range w.cfg.Drives.List() {
 		one := d.Workers().Reencoder.State()

@@ -16,6 +16,11 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
+// This file connects garbage collection to the node's drives and to other nodes. Two conditions stop a node from
+// deleting chunks. The first is a hold, which is a pause of all deletions after a restore, during a backup, or at
+// an operator's request (see package holds). The second is diverged metadata: two copies of the registry each have
+// changes that the other lacks, so neither copy knows all the chunks that are in use.
+
 // chunkHolders implements repair.Stores for garbage collection. The collector runs on the Raft leader, and works
 // through the registry's queue of deleted parts. It uses chunkHolders to find the drive that holds each chunk, and
 // to delete the chunk there.
@@ -24,10 +29,14 @@ type chunkHolders struct{ *Work }
 // Holder implements repair.Stores. It returns the drive that must delete chunk i of a deleted part, or zero if the
 // chunk can be skipped. The second result is false if the drive is unknown.
 //
-// An old placement group, which accepts no new parts, can be removed only after its garbage is deleted. So that an
-// offline drive cannot block the removal forever, Holder skips a chunk in an old group if its drive is offline and
-// either is marked out or dead, or is no longer used because the scheme is now 1+0 (a single copy). If that drive
-// returns, its orphan scan deletes the chunk, because no record references it.
+// Holder skips a chunk only in an old placement group, which is a group that accepts no new parts. Such a group
+// can be removed only after its garbage is deleted, and an offline drive must not block that forever. The chunk is
+// therefore skipped if its drive is offline and one of these holds:
+//
+//   - The drive is marked out or dead.
+//   - The cluster has changed to the scheme 1+0 (a single copy), and so may no longer use the drive.
+//
+// If the drive returns, its scan for orphans deletes the chunk, because no record references the chunk.
 func (w chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
 	store, known := w.cfg.View.Holders.ID(l, i)
 	view := w.cfg.View.Current()
@@ -88,11 +97,10 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 }
 
 // drop deletes chunks from a drive of this node, and reports for each chunk whether it is gone. It deletes nothing
-// during a hold (see package holds), or while the metadata has diverged, which means that another node's copy of
-// the registry has changes that this node's copy lacks.
+// during a hold, or while the metadata has diverged.
 func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader may not know about this node's hold or the divergence.
+	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader that sent the request may not know of either condition.
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
 		return gone
 	}
@@ -127,9 +135,9 @@ func (w *Work) OwnGarbage() (all repair.Amount) {
 	return all
 }
 
-// garbageQueue is the registry with a different Now method. The registry's clock stops while there are no writes.
-// RunningTime includes that idle time, so the grace period before a chunk is deleted also expires in an idle
-// cluster.
+// garbageQueue is the registry with a different Now method. Garbage is deleted only after a grace period, which is
+// measured with Now. The registry's own Now advances only with writes, so the period would never expire in an idle
+// cluster. RunningTime also advances while there are no writes.
 type garbageQueue struct{ *metadata.Raft }
 
 func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }
@@ -156,9 +164,10 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 	}, err
 }
 
-// keepDuringHold wraps needs, which reports whether an orphan (a chunk that no record references) must be kept.
-// The returned function keeps every orphan during a hold. It still calls needs, because that call also recovers
-// parts from their orphans; see repair.Salvage.
+// keepDuringHold wraps the function needs, which reports whether an orphan (a chunk that no record references)
+// must be kept. The returned function keeps every orphan during a hold. It still calls needs, which has a useful
+// side effect: if a part's recorded chunks are gone, needs stores the part again from its orphans (see
+// repair.Salvage).
 func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
 		needed, err := needs(ctx, info)
@@ -166,8 +175,8 @@ func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool
 	}
 }
 
-// HandleHold serves calls.Hold, which changes this node's holds. If the change releases the hold that follows a
-// restore, HandleHold also starts the orphan scans immediately.
+// HandleHold serves calls.Hold, which starts or ends a hold on this node. If the change releases the hold that
+// follows a restore, HandleHold also starts the scans for orphans immediately.
 func (w *Work) HandleHold(ctx context.Context, from layout.NodeID, change holds.Change) (struct{}, error) {
 	_, err := w.cfg.Holds.Handle(ctx, from, change)
 	if err == nil && change.Release {

@@ -22,8 +22,8 @@ func (w *Work) openLostParts() *lost.Parts {
 	}, statefile.Load[[]lost.Part](w.cfg.Logger, file))
 }
 
-// HandleLost serves calls.Lost. It returns the upload ID of each lost part that this node has recorded, which the
-// caller uses to find the affected objects.
+// HandleLost serves calls.Lost, a request from another node. For each lost part that this node has recorded, it
+// returns the ID of the upload that created the part. The caller uses those IDs to find the affected objects.
 func (w *Work) HandleLost(context.Context, layout.NodeID, struct{}) ([]layout.UploadID, error) {
 	return w.lostParts.Uploads(), nil
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// prefetchRequest lists chunks on one drive that a healer is about to read, so that the drive's node can read them
-// ahead into its cache.
+// prefetchRequest asks a node to load chunks from one of its drives into the page cache. A healer, the worker that
+// rebuilds the missing chunks of another drive, sends it for the chunks that it is about to read.
 type prefetchRequest struct {
 	Store  layout.StoreID  `json:"store"`
 	Chunks []prefetchChunk `json:"chunks"`
@@ -21,8 +21,8 @@ type prefetchChunk struct {
 	Index   uint8            `json:"index"`
 }
 
-// prefetch asks a drive of this or another node to read the given chunks into the page cache. It does not wait for
-// the data.
+// prefetch asks a drive of this or another node to read the given chunks into the page cache. It waits until the
+// drive has been given the request, but not until the data has been read.
 func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.ChunkID) error {
 	if d, ours := w.cfg.Drives.Get(store); ours {
 		done := make(chan struct{})
@@ -32,7 +32,7 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 		}()
 		select {
 		case <-done:
-		case <-ctx.Done(): // a hung drive must not block the healer, which works for another drive
+		case <-ctx.Done(): // if this drive hangs, it must not block the healing of a different drive
 		}
 		return ctx.Err()
 	}

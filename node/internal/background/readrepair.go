@@ -19,16 +19,18 @@ import (
 // node queues the suspect, and reports it once, in the background, to the node that owns the chunk's drive. That
 // node checks the chunk and rebuilds it if necessary. The read does not wait for any of this.
 
-// Limits for suspects. Each queue holds at most maxSuspects chunks. A chunk that was handled is not queued again
-// for suspectAgain. A report to another node times out after suspectTimeout.
+// Limits for suspects. Each queue holds at most maxSuspects chunks. After a chunk has been processed, it is not
+// queued again until the duration suspectAgain has passed. A report to another node times out after
+// suspectTimeout.
 const (
 	maxSuspects    = 4096
 	suspectAgain   = 10 * time.Minute
 	suspectTimeout = 5 * time.Second
 )
 
-// Suspects holds the queues of chunks to report and to heal. It is separate from Work, which processes the queues,
-// because the registry can call Displaced while it is opening, before a Work can be created.
+// Suspects holds the queues of chunks to report and to heal. Work, which runs the node's background workers,
+// processes the queues. Suspects is a separate type because it must exist earlier: a Work needs an open registry,
+// but the registry can already call the method Displaced while it is opening.
 type Suspects struct {
 	drives *drives.Set
 	read   *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
@@ -49,9 +51,11 @@ func (q *Suspects) Unreadable(upload layout.UploadID, p metadata.Part, i int, er
 	}
 }
 
-// Displaced is called for a chunk of a new part that was written to a drive which was replaced in its placement
-// group during the upload. If the replacement drive belongs to this node, Displaced queues the chunk for healing.
-// No report is sent to other nodes, because each node gets the same call from its own copy of the registry.
+// Displaced handles a slot that moved to another drive while a part was being uploaded. The part's chunk for that
+// slot was written to the old drive, so the new drive, d.Holder, lacks it. The registry calls Displaced when it
+// applies the commit of such a part. If the new drive belongs to this node, Displaced queues the chunk for
+// healing. It sends no report to other nodes, because each node gets the same call from its own copy of the
+// registry.
 func (q *Suspects) Displaced(d metadata.Displaced) {
 	if _, ours := q.drives.Served(d.Holder); ours {
 		q.own.Add(repair.Suspect{Upload: d.Upload, Number: d.Number, Chunk: layout.ChunkID{Attempt: d.Attempt, Index: d.Index}})
@@ -113,8 +117,8 @@ func (w *Work) healSuspect(ctx context.Context, x repair.Suspect) {
 	}
 }
 
-// HealSoon queues the chunks of p for healing that belong on this node's drives and that the part's record does
-// not list as durable.
+// HealSoon queues chunks of the part p for healing. It queues each chunk that belongs on a drive of this node,
+// unless the part's record lists the chunk as durable.
 func (w *Work) HealSoon(view *layout.View, p metadata.OwnedPart) {
 	group, _ := view.GroupOf(p.Layout)
 	for i, slot := range p.Layout.Slots {

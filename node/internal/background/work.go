@@ -56,8 +56,8 @@ type Config struct {
 	HealBandwidth, PayloadMemory int
 }
 
-// Work holds the background workers that a node has once, and creates the workers of each drive (it implements
-// drives.WorkerFactory).
+// Work holds the background workers that serve the whole node. It also creates the workers of which each drive has
+// its own (it implements drives.WorkerFactory).
 type Work struct {
 	Garbage *repair.Collector
 	Tasks   *schedule.Tasks
@@ -120,9 +120,9 @@ func (w *Work) OverdueTasks() []string {
 	return names
 }
 
-// HealStatus returns the healing statistics of this node, summed over its open drives. The counters whose names
-// start with All are totals since each drive was opened. The other counters of the healers describe their latest
-// pass.
+// HealStatus returns the healing statistics of this node, summed over its open drives. Each drive is healed in
+// repeated passes over its chunks. In the result, Chunks, Recorded, Rebuilt, Left and Narrow describe the latest
+// pass of each drive. The fields whose names start with All are totals since each drive was opened.
 func (w *Work) HealStatus() (all admin.Heal) {
 	for _, d := range w.cfg.Drives.List() {
 		last, sum := d.Workers().Healer.Last()
