@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Question describes a service that one node calls on one or more nodes, possibly including itself. The admin API
-// uses it to collect information from the whole cluster.
+// Question describes a request that one node sends to one or more nodes, possibly including itself. Service is the
+// name under which the other nodes handle the request. The admin API uses Questions to collect information from
+// the whole cluster.
 type Question[Request, Response any] struct {
 	Service string
 	Local   func(context.Context, layout.NodeID, Request) (Response, error) // handles the request if the target is this node

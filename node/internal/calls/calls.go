@@ -31,16 +31,16 @@ const (
 	Hold          = "gc/hold"           // pauses or resumes the freeing of chunks
 	Scrub         = "scrub"             // starts the scrub of a drive
 	AddDrive      = "drive/add"         // adds a drive to the node
-	Serves        = "serves"            // reports whether the node is busy with client requests
-	Load          = "load"              // returns the client load of the node
-	Clients       = "load/clients"      // returns statistics on recent client requests, which pace healing
-	Diverged      = "registry/split"    // announces that copies of the registry have diverged
+	Serves        = "serves"            // reports whether the node is busy with client requests; used instead of Load before cluster version 7
+	Load          = "load"              // returns the average number of client requests that the node is working on
+	Clients       = "load/clients"      // returns statistics on recent client requests, from which the caller sets its healing speed
+	Diverged      = "registry/split"    // announces that two copies of the registry have conflicting changes
 	Transfer      = "registry/transfer" // asks the leader to transfer leadership
 	Watch         = "watch"             // returns recent client requests, for "partctl trace" and "partctl top"
 	Doctor        = "doctor"            // runs the checks of "partctl doctor"
 	Support       = "support"           // returns diagnostics for a support bundle
 	Figures       = "figures"           // returns the node's statistics for the cluster overview
-	Offline       = "offline"           // lists the known peers that are down
+	Offline       = "offline"           // lists the nodes that the called node knows and that are down
 	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
 	Receiving     = "upload/receiving"  // reports whether the node is receiving a part of an upload
 )
