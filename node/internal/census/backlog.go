@@ -15,10 +15,13 @@ import (
 // backlog is the background work that remains, in bytes, according to one census (a count of all parts; see
 // Counter).
 type backlog struct {
-	heal Progress // chunks that are missing from this node's drives
-	// chunks on any node whose slots have yet to be reassigned, because their drive is draining, out or dead
+	heal Progress // chunks that are missing from this node's drives and must be rebuilt or copied there
+	// queued is the size of the chunks, on any node, whose drive is draining, out or dead but still holds their
+	// slot. These chunks become healing work once the slot is assigned to another drive.
 	queued int64
-	scheme Progress // parts in the whole cluster that must be re-encoded, because their placement group is old
+	// scheme covers the parts in the whole cluster that must be re-encoded, because they are in a placement group
+	// that accepts no new parts.
+	scheme Progress
 }
 
 // Progress describes one kind of background work, such as healing. Left and Done are in bytes. Done and Seconds
@@ -48,8 +51,8 @@ type backlogCounter struct {
 	cfg Config
 
 	last    backlog
-	at      time.Time // when last was computed or confirmed
-	written int64     // bytes that this node's healers had written when last was computed
+	at      time.Time // when last was computed, or was found to be still current
+	written int64     // total bytes that healing had written on this node when last was computed
 
 	scan backlogScan // for the census in progress
 }
@@ -71,7 +74,8 @@ type chunkIndex interface {
 	Usage() chunkstore.Usage
 }
 
-// backlogScan computes a backlog from the layouts of parts, without any I/O. own holds this node's drives, and
+// backlogScan computes a backlog from the layouts of parts, without any I/O. A part's layout says in which group
+// and slots its chunks are, and which of them are durable. The field own holds this node's drives, and the field
 // leaving is true for every drive in the cluster that is draining, out or dead.
 type backlogScan struct {
 	view    *layout.View
@@ -82,8 +86,11 @@ type backlogScan struct {
 // estimate computes the backlog from tallies, each of which counts the parts that share a layout.
 //
 // It does not look up individual chunks, so it estimates the bytes that a local drive lacks as the larger of two
-// values. The first is the size of the drive's chunks that the registry does not record as durable. The second is
-// the number of chunks that the drive should have minus the number that it has, times the average chunk size.
+// values:
+//
+//   - The size of the chunks that belong on the drive, but that the registry does not record as durable.
+//   - The number of chunks by which the drive falls short of the expected number, multiplied by the average chunk
+//     size.
 func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	type expected struct{ chunks, bytes, notDurable int64 }
 	drives := map[layout.StoreID]*expected{}
@@ -154,8 +161,9 @@ func (c *backlogCounter) end(b backlog) backlog {
 // rateWindow is the time constant of the moving average in Progress.Rate.
 const rateWindow = 20 * time.Second
 
-// advance sets p to the progress before, plus done bytes in an interval of the given length. p.Left must already
-// be set. An interval in which nothing was done, such as a pause, affects neither Pace nor Rate.
+// advance continues the earlier progress before, and stores the result in p. It adds done bytes, which were done
+// in the given number of seconds. p.Left must already be set. An interval in which nothing was done, such as a
+// pause, affects neither Pace nor Rate.
 func (p *Progress) advance(before Progress, done int64, seconds float64) {
 	p.Done, p.Seconds = before.Done+done, before.Seconds
 	if done > 0 {

@@ -1,7 +1,8 @@
 // Package census periodically counts the cluster's parts by layout, that is, by where their chunks are stored. One
-// such count is called a census. Package status uses it to report fault tolerance, and to estimate how much
-// healing, moving and re-encoding is left. A census reads the registry's index, and causes no I/O on the drives
-// that store chunks.
+// such count is called a census. The count for one layout is a tally.
+//
+// Package status uses the census to report fault tolerance, and to estimate the backlog: how much healing, moving
+// and re-encoding is left. A census reads only the registry, and causes no I/O on the drives that store chunks.
 package census
 
 import (
@@ -30,8 +31,9 @@ type Config struct {
 	Logger   *slog.Logger
 
 	HealInterval time.Duration
-	// HealSoon requests immediate healing of an exposed part. A part is exposed if it has less redundancy than the
-	// state of its placement group implies; see redundancy.Exposed.
+	// HealSoon requests immediate healing of an exposed part. A part is exposed if it has fewer durable chunks
+	// than its write quorum, although its placement group looks fully redundant. Earlier releases could
+	// acknowledge such parts; see redundancy.Exposed.
 	HealSoon func(*layout.View, metadata.OwnedPart)
 }
 
@@ -39,7 +41,7 @@ type Config struct {
 type Counter struct {
 	cfg     Config
 	last    atomic.Pointer[census] // nil before the first census
-	watched atomic.Bool            // true if an operator has requested the overview since the last census
+	watched atomic.Bool            // true if Watched has been called since the last census
 }
 
 // NewCounter returns a Counter that has no census until Run or TakeNow takes the first.
@@ -48,8 +50,8 @@ func NewCounter(cfg Config) *Counter { return &Counter{cfg: cfg} }
 // Watched records that an operator is viewing the status overview, so that Run takes the next census sooner.
 func (ct *Counter) Watched() { ct.watched.Store(true) }
 
-// TakeNow takes a census immediately. That census has the work that is left, but no progress, which only Run
-// tracks.
+// TakeNow takes a census immediately. The resulting backlog says how much work is left, but not how much has been
+// done or how fast. Only Run measures that, by comparing consecutive censuses.
 func (ct *Counter) TakeNow(ctx context.Context) error {
 	return ct.take(ctx, &backlogCounter{cfg: ct.cfg})
 }
@@ -80,8 +82,9 @@ func (ct *Counter) censusBasis() censusBasis {
 }
 
 // Run takes a census every censusInterval, or less often if that would use more than 1/censusShare of a CPU core.
-// While an operator is viewing the overview, the limit is 1/watchedShare of a core. These limits never delay a
-// census by more than half of Config.HealInterval, the time between healing passes.
+// While an operator is viewing the status overview, Run may use 1/watchedShare of a core instead. Neither CPU
+// limit extends the pause between two censuses beyond half of Config.HealInterval, the time between healing
+// passes.
 const (
 	censusInterval = 5 * time.Second
 	censusShare    = 1000
@@ -115,8 +118,9 @@ func (ct *Counter) Run(ctx context.Context) error {
 	})
 }
 
-// renewCensus avoids a new census if nothing has changed. If the last census has the current basis and found no
-// work and no exposed part, renewCensus sets its time to now and returns true.
+// renewCensus reports whether the last census is still valid, so that no new census is needed. That is so if its
+// basis has not changed, and it found neither a backlog nor an exposed part. renewCensus then sets the time of the
+// last census to now.
 func (ct *Counter) renewCensus() bool {
 	last, now := ct.last.Load(), time.Now()
 	if last == nil || last.basis != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
@@ -170,7 +174,8 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	if total > fewParts {
 		return c, nil, nil
 	}
-	const limit = 3 * fewParts // AllParts also returns deleted and empty parts, which total does not include
+	// AllParts also returns deleted and empty parts, which total does not count, so allow for more than fewParts
+	const limit = 3 * fewParts
 	filter := repair.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
 	if err != nil || len(parts) == limit {
@@ -189,7 +194,8 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 }
 
 // Tolerance counts the placement groups and the parts by how many more drives they can lose, given the drives that
-// are up in view. The counts of parts come from the last census.
+// are up in view. The count -1 stands for those that already have too few chunks available. The counts of parts
+// come from the last census.
 func (ct *Counter) Tolerance(view *layout.View) (m admin.Margins) {
 	var parts map[int]int64
 	if c := ct.last.Load(); c != nil {
