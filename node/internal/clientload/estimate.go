@@ -10,8 +10,13 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
-// Speed returns how fast a node can rebuild and copy chunks. nodes is the number of nodes that store data. Speed
-// assumes that they all have this node's settings and network link.
+// The methods in this file estimate the speed of background work, for the forecasts that operators see. They share
+// three parameters. policy holds the cluster-wide bandwidth limit and priority that an operator has set for that
+// work. nodes is the number of nodes that store data. stores is the number of drives that are busy while one chunk
+// is processed, such as two for a copy.
+
+// Speed estimates how fast a node can rebuild and copy chunks. The estimate assumes that all nodes have this
+// node's settings and network link.
 func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, nodes int) layout.Speed {
 	return layout.Speed{
 		Rebuild: mo.healLimit(policy, nodes),
@@ -21,21 +26,21 @@ func (mo *Monitor) Speed(ctx context.Context, policy metadata.RepairPolicy, node
 }
 
 // healLimit returns how many bytes per second one node may read and write for healing, or +Inf if there is no
-// limit. A cluster-wide limit in policy is divided equally among the given number of nodes.
+// limit. A per-node limit in policy overrides this node's own setting. If policy also has a limit for the whole
+// cluster, the result is at most an equal share of that limit.
 func (mo *Monitor) healLimit(policy metadata.RepairPolicy, nodes int) float64 {
 	return cmp.Or(float64(policy.BandwidthOr(int64(mo.cfg.HealBandwidth), nodes)), math.Inf(1))
 }
 
-// Seconds estimates how long the given number of nodes need to read and write a total of bytes as background work.
-// The estimate includes the pauses that the work makes for clients at the current load. stores is the number of
-// drives that each step of the work keeps busy.
+// Seconds estimates how long the nodes together need to read and write the given number of bytes as background
+// work. The estimate includes the pauses that the work makes for clients at the current load.
 func (mo *Monitor) Seconds(ctx context.Context, policy metadata.RepairPolicy, bytes int64, nodes, stores int) int64 {
 	return int64(math.Round(float64(bytes) / float64(nodes) / mo.yieldingRate(ctx, policy, nodes, stores)))
 }
 
-// yieldingRate returns how many bytes per second one node reads and writes for background work that yields to
-// clients. The rate is limited by the hardware and by healLimit. It is reduced further according to the current
-// client load, unless policy.Hurries gives the work high priority. The arguments are as for Seconds.
+// yieldingRate returns how many bytes per second one node reads and writes for background work that pauses to make
+// way for clients. The rate is limited by the hardware and by healLimit. It is reduced further according to the
+// current client load, unless an operator has given the work high priority (policy.Hurries).
 func (mo *Monitor) yieldingRate(ctx context.Context, policy metadata.RepairPolicy, nodes, stores int) float64 {
 	view := mo.cfg.View()
 	hardware := layout.Speed{Link: mo.cfg.LinkSpeed()}.NodeRate(len(view.Stores), len(view.Nodes))

@@ -7,18 +7,23 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
+// This file detects whether healing slows down a node's client requests. It compares the latency of each request
+// with the usual latency, which is the latency without fast healing. A request that takes clearly longer is called
+// "late". Healing reduces its rate when too many requests are late, but never below a minimum rate.
+
 const (
-	// A request that transfers more than requestBytes counts as one request per requestBytes, so that the
-	// latencies of large and small requests are comparable.
+	// A request that transfers more than requestBytes counts as several requests: one for every requestBytes
+	// bytes. This makes the latencies of large and small requests comparable.
 	requestBytes = 1 << 20
 
-	// The histogram of latencies starts at minLatency and has four buckets for each doubling, up to about 26 s.
+	// The usual latency is kept as a histogram. It starts at minLatency and has four buckets for each doubling, up
+	// to about 26 s.
 	minLatency     = 100 * time.Microsecond
 	latencyBuckets = 72
 
-	// The weight of a request in the histogram halves every usualHalfLife. If the total weight falls below
-	// minUsualRequests, the usual latency is unknown. All requests then count as late, which slows healing down
-	// until the usual latency has been measured again.
+	// The weight of a request in the histogram starts at 1 and halves every usualHalfLife. If the total weight
+	// falls below minUsualRequests, the usual latency is unknown. All requests then count as late. That makes
+	// healing slow down to its minimum rate, at which the usual latency can be measured again.
 	usualHalfLife    = time.Minute
 	minUsualRequests = 20
 	assumedLatency   = 20 * time.Millisecond // used while the usual latency is unknown; about one read from a spinning drive
@@ -33,9 +38,9 @@ const (
 	recentSlice  = time.Second / recentSlices
 )
 
-// latencyMeter detects whether healing slows down a node's client requests. It compares their latency with the
-// usual latency. It learns the usual latency only from requests that are undisturbed, meaning that no node is
-// healing faster than its minimum rate at the time.
+// latencyMeter holds the usual latency of a node's requests, and the counts of recent and late requests. It learns
+// the usual latency only from requests that are undisturbed, meaning that no node is healing faster than its
+// minimum rate at the time. Requests before disturbedUntil count as disturbed.
 //
 // The zero value is ready to use. A latencyMeter is not safe for concurrent use.
 type latencyMeter struct {
@@ -98,8 +103,9 @@ func (m *latencyMeter) usualP99() time.Duration {
 	return time.Duration(float64(minLatency) * math.Exp2(float64(bucket)/4))
 }
 
-// lastSecond returns the statistics of the requests in the last second. It leaves the field Load for the caller to
-// set.
+// lastSecond returns the statistics of the requests in the last second. UsualLoad is the average number of
+// requests that would be in progress if each had the usual latency. The caller must set the field Load, which is
+// the actual number.
 func (m *latencyMeter) lastSecond(now time.Time) (c repair.Clients) {
 	m.advance(now)
 	for _, slice := range m.recent {

@@ -33,10 +33,10 @@ type Meter struct {
 // meteredRequest is a request in flight.
 type meteredRequest struct {
 	ctx     context.Context
-	counted time.Time     // the request's work up to this time is included in Meter.average
-	waited  time.Duration // total time spent waiting for the client, as of counted
-	worked  time.Duration // working time that has not been passed to Meter.latency yet
-	bytes   int64         // the connection's byte count when worked was last 0
+	counted time.Time     // the time spent on the request is included in Meter.average up to this instant
+	waited  time.Duration // total time that the node had waited for the client on this connection at the instant counted
+	worked  time.Duration // time spent working on the request since the last call of observe that recorded it
+	bytes   int64         // total bytes that the connection had transferred when worked began to accumulate
 }
 
 // Track counts the request with the context ctx as in flight until the caller calls done.
@@ -58,8 +58,9 @@ func (m *Meter) Track(ctx context.Context) (done func()) {
 	}
 }
 
-// observe passes the work of r since the previous observation to the latency meter. It does nothing if r has
-// transferred fewer than minBytes since then.
+// observe records the latency of r in m.latency. A long request is recorded in portions: each call passes on the
+// time and the bytes since the previous portion. observe does nothing if this portion has fewer than minBytes
+// bytes.
 func (m *Meter) observe(r *meteredRequest, minBytes int64) {
 	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= minBytes {
 		m.latency.observe(m.at, r.worked, bytes-r.bytes)
@@ -68,8 +69,10 @@ func (m *Meter) observe(r *meteredRequest, minBytes int64) {
 }
 
 // clients returns the current load and the request statistics of the last second, including long transfers that
-// are still in flight. If disturbed is positive, healing may slow requests down for that long from now, so the
-// latency meter does not learn the usual latency from them.
+// are still in flight.
+//
+// If disturbed is positive, healing may slow requests down for that long from now. m.latency learns the usual
+// latency, without healing, as a baseline, so it leaves the requests of that period out of the baseline.
 func (m *Meter) clients(disturbed time.Duration) repair.Clients {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,18 +128,20 @@ func (m *Meter) HandleLoad(context.Context, layout.NodeID, struct{}) (float64, e
 	return m.load(), nil
 }
 
-// HandleClients serves calls.Clients while the node is starting and does not know the size of its cluster yet.
-// Afterwards, Monitor.HandleClients serves the call.
+// HandleClients serves calls.Clients, with which a healing node asks for this node's request statistics. It is
+// used while this node is starting and does not know the size of its cluster yet. Afterwards,
+// Monitor.HandleClients serves the call.
 func (m *Meter) HandleClients(_ context.Context, _ layout.NodeID, request clientsRequest) (repair.Clients, error) {
 	return m.respond(request, 0), nil
 }
 
 // respond returns this node's request statistics for a node that is healing. nodes is the number of nodes in the
-// cluster.
+// cluster, or 0 if that is unknown.
 func (m *Meter) respond(request clientsRequest, nodes int) repair.Clients {
 	var disturbed time.Duration
-	// The disturbance is assumed to last until the caller is likely to have asked again. That takes longer in a
-	// large cluster, because the caller asks only about sampleSize nodes at a time.
+	// Disturbs means that the caller is healing fast enough to slow down requests. Assume that it continues to do
+	// so until it is likely to have asked this node again. That takes longer in a large cluster, because the
+	// caller asks only about sampleSize random nodes each time.
 	if request.Disturbs {
 		disturbed = 2500 * time.Millisecond * time.Duration(1+nodes/(sampleSize+2))
 	}

@@ -17,8 +17,11 @@ import (
 	"github.com/partstore/partstore/node/repair"
 )
 
+// Background work, such as healing, slows down while clients are busy. A node's load is the average number of
+// client requests that the node is working on. A request is "late" if it takes clearly longer than usual.
+//
 // A node that has no clients of its own, such as a new node, must not conclude that the whole cluster is idle.
-// While it has low-priority work, it therefore asks a sample of the other nodes for their load.
+// While it has background work, it therefore asks a sample of the other nodes for their load.
 
 const (
 	sampleAge     = time.Second // how long Load reuses the responses of a sample
@@ -114,14 +117,14 @@ func (mo *Monitor) askLoad(ctx context.Context, id layout.NodeID) float64 {
 // clientsRequest is the request of calls.Clients, which asks a node for the load and latency of its client
 // requests.
 type clientsRequest struct {
-	// Disturbs is true if the caller is healing faster than its minimum rate. The receiver must then not take its
-	// current latency as the usual latency, against which it decides whether a request is late.
+	// Disturbs is true if the caller is healing faster than its minimum rate, and so may be slowing down requests.
+	// The receiver must then not learn its usual latency from its current requests.
 	Disturbs bool `json:"disturbs"`
 }
 
 // Clients sums the request statistics of this node and of a sample of the other nodes. Healing uses the result to
-// adjust its speed. The other nodes matter because their requests use the same drives and network links. For
-// disturbs, see clientsRequest.Disturbs.
+// adjust its speed. The other nodes matter because their requests use the same drives and network links. disturbs
+// is true if this node is healing faster than its minimum rate.
 func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
