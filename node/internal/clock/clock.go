@@ -17,22 +17,22 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// Clock tracks the cluster time, which is the time that the wall clocks of a majority of the reference nodes agree
-// on (see Reference). Data that expires by age is deleted according to the cluster time, so one clock that is
-// wrong or that jumps cannot cause a deletion.
+// Clock tracks the cluster time. That is the time on which the wall clocks of a majority of the reference nodes
+// agree; these are normally the Raft voters (see Reference). Data that expires by age is deleted according to the
+// cluster time, so one clock that is wrong or that jumps cannot cause a deletion.
 //
 // Request signatures contain a timestamp, so a node whose own clock is far off would reject all of them as
 // expired. Clock lets the node detect this. The node then reports that it is not ready, and responds to those
 // requests with 503. If no majority agrees, no clock is considered wrong. If most clocks are wrong by the same
 // amount, the correct clocks are considered wrong; the cluster cannot detect that case.
 //
-// Three alternatives would be worse:
-//   - Verifying signatures against the cluster time would hide the fault, while the wrong clock would still set
-//     the timestamps of objects.
-//   - Checking the clock against the timestamps of clients would let anyone with an access key take nodes out of
-//     service.
-//   - Refusing to start is impossible for a node that starts before the others, because it has no clock to compare
-//     with. It would also make the node's chunks unavailable, although they are valid.
+// Three other ways to handle a wrong clock would be worse:
+//   - The node could verify signatures against the cluster time. That would hide the fault, while the wrong clock
+//     would still set the timestamps of objects.
+//   - The node could compare its clock with the timestamps of clients. Anyone with an access key could then take
+//     nodes out of service by sending wrong timestamps.
+//   - The node could refuse to start. Its chunks would then be unavailable, although they are valid. Also, the
+//     first node to start has no other clock to compare with.
 type Clock struct {
 	now func() time.Time // this node's own wall clock
 
@@ -48,7 +48,7 @@ func New(now func() time.Time) *Clock { return &Clock{now: now} }
 // Peers provides access to the wall clocks of the reference nodes, which may include this node.
 type Peers struct {
 	Nodes func() []layout.NodeID                                  // returns the nodes whose clocks are compared
-	Ask   func(context.Context, layout.NodeID) (time.Time, error) // reads a node's clock; an old release yields the zero time
+	Ask   func(context.Context, layout.NodeID) (time.Time, error) // reads a node's clock; returns the zero time if the node's release is too old to report it
 }
 
 const (
@@ -108,9 +108,10 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	return time.Time{}, fmt.Errorf("cannot determine the cluster time: of %d nodes, %d responded and %d agree", len(nodes), len(known), agree)
 }
 
-// clockAtRequest estimates what a remote clock showed when a request began. The clock was read at an unknown point
-// during the request, which began at the local time began and lasted took. If the reading lies within that
-// interval, the network delay explains the difference, and the clocks are considered equal.
+// clockAtRequest estimates what a remote clock showed when the request to read it began. The request began at the
+// local time began, and its duration was took. The remote node read its clock at an unknown point in between. If
+// the reading lies within that interval, the network delay explains the difference, and the clocks are considered
+// equal.
 func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 	if d := reading.Sub(began); d >= 0 && d <= took {
 		return began
