@@ -1,6 +1,6 @@
 // Package configured applies the items that a node's settings declare: buckets, webhooks, and the provisioning
-// document, which describes buckets, users and similar items in a file. The node does this at every start, before
-// it serves clients.
+// document, a file that describes buckets, users and similar items. To apply an item means to create or update it
+// in the registry. The node does this at every start, before it serves clients.
 package configured
 
 import (
@@ -39,7 +39,7 @@ type Config struct {
 // Applier applies the items that one node's settings declare.
 type Applier struct {
 	cfg     Config
-	finding atomic.Pointer[string] // the value that Problems returns
+	finding atomic.Pointer[string] // how the registry differs from the provisioning document, as the method Problems reports it
 }
 
 // NewApplier returns an Applier. Nothing is applied until Run is called.
@@ -51,11 +51,12 @@ func (ap *Applier) Empty() bool {
 }
 
 // Run creates the configured buckets that are missing, applies the webhooks and the provisioning document, and
-// then calls serveClients. If there is a provisioning document, Run keeps comparing it with the registry until ctx
-// is done.
+// then calls serveClients. If there is a provisioning document, Run does not return, but keeps comparing the
+// document with the registry until ctx is done.
 //
-// While the registry is unavailable, Run retries, unless the registry's volume is full. If a bucket cannot be
-// created for another reason, Run logs the error and continues, so that the node still serves the other buckets.
+// While the registry is unavailable, Run retries. It does not retry if the registry's file system is full, which
+// the registry's status reports as Room "none". If creating a bucket fails and is not retried, Run logs the error
+// and continues, so that the node still serves the other buckets.
 func (ap *Applier) Run(ctx context.Context, serveClients func()) error {
 	buckets, err := ParseBuckets(ap.cfg.Buckets)
 	if err != nil {

@@ -42,8 +42,9 @@ func (ap *Applier) ensureBucket(ctx context.Context, b admin.NewBucket) error {
 	if !errors.Is(err, metadata.ErrBucketNotFound) {
 		return err
 	}
-	// Anonymous downloads need cluster version 7. A new cluster raises its version just before it creates its
-	// placement groups, so if there are no groups yet, ask the caller to retry.
+	// Anonymous downloads need cluster version 7. A new cluster starts at a lower version, and raises it just
+	// before it creates its first placement groups. If there are no groups yet, the version is therefore about to
+	// rise, so ask the caller to retry.
 	if t, _ := ap.cfg.Registry.LocalTopology(); b.Download && len(t.Groups) == 0 && !ap.cfg.Registry.Knows(metadata.Version7) {
 		return calls.ErrStarting
 	}

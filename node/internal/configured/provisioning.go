@@ -13,14 +13,19 @@ import (
 	"github.com/partstore/partstore/node/provision"
 )
 
+// The provisioning document (Config.Provision) is a file in which an operator declares buckets, users and similar
+// items. The document has a revision number, which the operator raises to change existing items. This file writes
+// the items to the registry, and reports where the registry differs from the document.
+
 const (
 	provisionInterval = 3 * time.Second // how often provision checks whether the registry has changed
 	maxListedProblems = 3               // the most problems that Problems lists; the log lists all of them
 )
 
-// provision applies the provisioning document (Config.Provision) and then calls serveClients. It does so even if
-// some items cannot be applied: an item may need a newer cluster version, and waiting for it would block a rolling
-// upgrade. Until ctx is done, it then applies the document again whenever the registry has changed.
+// provision applies the provisioning document and then calls serveClients. It calls serveClients even if some
+// items cannot be applied, because an item may need a newer cluster version, and waiting for that version would
+// block a rolling upgrade. provision then applies the document again whenever the registry has changed, until ctx
+// is done.
 func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	plan, err := provision.Compile(ap.cfg.Provision, ap.cfg.IAM)
 	if err != nil {
@@ -35,7 +40,7 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 		}
 	}
 	serveClients()
-	var compared uint64 // the value of Registry.Changes just before the last successful converge
+	var compared uint64 // the registry's change counter just before the last successful call of converge
 	return tick.Every(ctx, provisionInterval, func() error {
 		if changes := ap.cfg.Registry.Changes(); changes != compared && ap.converge(ctx, plan) == nil {
 			compared = changes
@@ -44,9 +49,9 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	})
 }
 
-// converge writes the items of plan that are new or have a newer revision than the registry, and saves the
-// remaining differences for Problems. It returns an error only if ctx is done or the caller should retry (see
-// registryIsStarting).
+// converge applies plan, the compiled document. It writes each item that is missing from the registry, or that the
+// registry has from an older revision of the document. It saves a summary of the remaining differences, which
+// Problems returns. It returns an error only if ctx is done or the caller should retry (see registryIsStarting).
 func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	topology, _ := ap.cfg.Registry.LocalTopology()
 	written, problems, err := ap.cfg.Provisioner.Converge(ctx, plan)
@@ -68,9 +73,11 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	return nil
 }
 
-// registryIsStarting reports whether a write that failed with err may succeed soon. That is the case if the
-// registry is unavailable although its volume is not full, or if the write needs a newer cluster version and the
-// cluster is new. The argument before is the topology as it was before the write.
+// registryIsStarting reports whether a write that failed with err may succeed soon. The argument before is the
+// topology as it was before the write. There are two such cases:
+//
+//   - The registry is unavailable, and the cause is not a full file system (Room "none").
+//   - The write needs a newer cluster version, and the cluster is so new that it has no placement groups yet.
 func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool {
 	return errors.Is(err, metadata.ErrUnavailable) && ap.cfg.Registry.Status().Room != "none" ||
 		errors.Is(err, metadata.ErrNotYet) && len(before.Groups) == 0 // a new cluster raises its version just before it creates its placement groups

@@ -10,9 +10,12 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// applyWebhooks creates or updates a notification target for each of Config.Webhooks, and removes the targets
-// named in Config.RemovedWebhooks. It does not contact the webhook endpoints. It retries while the registry is
-// starting. Other errors are only logged, so that they do not prevent the node from serving clients.
+// applyWebhooks makes the registry match the webhooks in the node's settings. The registry stores each webhook as
+// a target, a named destination for event notifications. applyWebhooks creates or updates a target for each of
+// Config.Webhooks, and removes the targets named in Config.RemovedWebhooks.
+//
+// It does not contact the webhook endpoints. It retries while the registry is starting. Other errors are only
+// logged, so that they do not prevent the node from serving clients.
 func (ap *Applier) applyWebhooks(ctx context.Context) {
 	apply := func(name string, change func() error) {
 		for stopped := ctx.Err(); stopped == nil; stopped = tick.Sleep(ctx, calls.StartRetry) {
@@ -47,8 +50,8 @@ func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	return err
 }
 
-// removeWebhook removes the named target, even if buckets still use it. It keeps a target that ensureWebhook
-// cannot have created.
+// removeWebhook removes the named target, even if buckets still use it. It keeps a target that an operator has
+// evidently added by hand, instead of through the settings.
 func (ap *Applier) removeWebhook(ctx context.Context, name string) error {
 	t, err := ap.cfg.Registry.Target(ctx, name)
 	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && !target.LooksConfigured(t) {
