@@ -40,8 +40,9 @@ type AddReply struct {
 // addWait is how long HandleAdd waits for the drive. It is shorter than the timeout of a call between nodes.
 const addWait = 3 * time.Second
 
-// HandleAdd serves calls.AddDrive. It opens or creates the drive and registers it, unless req is a dry run. If the
-// directory is busy or does not respond within addWait, the reply is Pending.
+// HandleAdd serves calls.AddDrive. Unless req is a dry run, it opens or creates the drive, and adds the drive to
+// the registry. The reply has Pending set if another operation is already using the directory, or if the drive
+// does not respond within addWait.
 func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddRequest) (AddReply, error) {
 	if !dm.open.Attempts.Begun() {
 		return AddReply{}, calls.ErrStarting
@@ -71,7 +72,7 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 			reply.Drive.Done = true
 			return reply, dm.registerDrive(ctx, d)
 		}
-		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // if the drive was added but is already closed again, the caller must retry
+		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // the drive was added but has already been closed again, so make the caller retry
 		return reply, nil
 	case <-ctx.Done():
 		return AddReply{Pending: true}, nil
@@ -82,8 +83,8 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 var errAskAgain = errors.New("the request has ended")
 
 // addDrive validates req.Dir. Unless req is a dry run, it then opens the drive in that directory, or creates a new
-// drive there. It does not start to open or create a drive after ctx has ended. Otherwise a slow drive could be
-// added after the operator's command has already failed.
+// drive there. It does not start to open or create a drive after ctx has ended, so that a slow drive is not added
+// after the operator's command has already failed.
 func (dm *Manager) addDrive(ctx context.Context, req AddRequest) (added admin.AddedDrive, err error) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found, err := dm.examineDir(cfg, req)
@@ -138,8 +139,10 @@ func (dm *Manager) sharingWarnings(req AddRequest) []string {
 }
 
 // examineDir checks that req.Dir can be used. If the directory already holds a drive of this node, examineDir
-// returns that drive. If a new drive can be created there, the result has a zero ID. If a drive is open at that
-// path but the directory no longer holds it, examineDir closes that drive.
+// returns that drive. If a new drive can be created there, the result has a zero ID.
+//
+// The operator may have unmounted a drive that the node still has open, and mounted another at the same path.
+// examineDir then closes the old drive.
 func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found datadir.Store, err error) {
 	switch info, err := os.Stat(req.Dir); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -151,7 +154,7 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	}
 	found = cfg.Identify(req.Dir)
 	if d, open := dm.table.list().openIn(req.Dir); open && d.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
-		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // Drive.checkPresence may be blocked on the old mount
+		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // the periodic check that normally notices this may be blocked on the old mount
 		dm.closeDrive(d, *d.gone.Load())
 	}
 	if found.Err == nil {
@@ -170,8 +173,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	return found, cfg.CheckNew(drive)
 }
 
-// checkExisting returns nil if req can proceed although its directory already holds found, which is a drive of
-// this node. This is the normal case for a repeated request.
+// checkExisting is called if the directory of req already holds a drive of this node, which is passed as found.
+// That is normal if the request is being repeated. checkExisting returns nil if req can proceed with that drive.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
 	d, open := dm.Get(found.ID)

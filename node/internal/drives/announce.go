@@ -16,8 +16,8 @@ import (
 )
 
 // Announce tells the other nodes through gossip whether each drive is writable, full, fenced (read-only after a
-// failed fsync) or missing. It runs until ctx ends. A node whose registry is unusable runs Announce; a node with a
-// working registry runs Manager.Watch instead.
+// failed fsync) or missing. It runs until ctx ends. Announce needs no registry, and is run by a node whose copy of
+// the registry cannot be used. All other nodes run Manager.Watch instead.
 func (ds *Set) Announce(ctx context.Context) error {
 	var last announced
 	for {
@@ -60,12 +60,15 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 
 // announced holds the drive states from the previous call of announce.
 type announced struct {
-	states   []cluster.StoreInfo // states of all open drives, and of closed drives that are fenced
-	gossiped []cluster.StoreInfo // the list that was sent to the other nodes; see Set.announcement
+	states []cluster.StoreInfo // states of all open drives, and of closed drives that are fenced
+	// gossiped is the list that was sent to the other nodes. It may omit drives if the cluster version limits
+	// their number.
+	gossiped []cluster.StoreInfo
 }
 
-// announce checks the drives, logs the states that differ from last, gossips the list if it has changed, and
-// updates last. manyDrives says whether the cluster version allows announcing more than cluster.MaxStores drives.
+// announce determines the state of each drive, and compares the states with those in last. It logs each change,
+// gossips the list if it has changed, and updates last. manyDrives says whether the cluster version allows
+// announcing more than cluster.MaxStores drives.
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
 	var infos []cluster.StoreInfo
@@ -111,8 +114,8 @@ func (ds *Set) reportMissing(d *Drive) {
 	}
 }
 
-// state returns the state to announce for the drive, and updates its fill level. Other nodes treat a missing drive
-// as if this node had started without it, until the drive returns.
+// state returns the state to announce for the drive. It also updates d.fill, which says how full the drive is.
+// While a drive is announced as missing, other nodes treat it as if this node had started without it.
 func (d *Drive) state() cluster.StoreState {
 	if d.absence() != nil {
 		return cluster.StoreMissing
@@ -133,8 +136,8 @@ func (d *Drive) state() cluster.StoreState {
 }
 
 // saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
-// dead. The next start needs this information before it opens the registry: it expects to find every listed drive
-// that is not dead, and creates no new drive while one of those is missing.
+// dead. The node needs this information at its next start, before it opens the registry. It then expects to find
+// every listed drive that is not dead, and creates no new drive while one of those is missing.
 func (dm *Manager) saveDriveStates() {
 	topology, _ := dm.open.Registry.LocalTopology()
 	dm.saveRetired(topology)

@@ -26,8 +26,11 @@ var (
 const readersTimeout = 5 * time.Minute
 
 // whyClose returns the reason why a drive should be closed now, or nil if it should stay open. A drive is closed
-// if it has left its directory, or if the cluster no longer needs it and it is marked dead or is fenced (read-only
-// after a failed fsync).
+// in these cases:
+//
+//   - Its directory no longer holds it, for example because it was unmounted.
+//   - It is marked dead, and the cluster no longer needs it (see driveNeeded).
+//   - It is fenced (read-only after a failed fsync), and the cluster no longer needs it.
 func (dm *Manager) whyClose(d *Drive) error {
 	if why := d.gone.Load(); why != nil {
 		return *why
@@ -50,7 +53,9 @@ func (dm *Manager) whyClose(d *Drive) error {
 		return errMarkedDead
 	}
 	if fenced == nil {
-		return nil // the drive hangs, so closing would not release its files; it is used again if it responds
+		// The drive is neither dead nor fenced, so it is unneeded only because it hangs. Closing it would not
+		// release its files, so keep it open in case it responds again.
+		return nil
 	}
 	return fmt.Errorf("%w; %w", fenced, errEmptied)
 }
@@ -58,7 +63,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 // needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. failed is true if the
 // drive is fenced or hangs.
 func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
-	if !dm.open.Attempts.Begun() { // the node has not registered yet, so its copy of the registry may be out of date
+	if !dm.open.Attempts.Begun() { // the node is still starting, so its copy of the registry may be out of date
 		return true
 	}
 	t, _ := dm.open.Registry.LocalTopology()
@@ -66,13 +71,13 @@ func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
 }
 
 // driveNeeded reports whether the cluster may still read chunks from the drive id. failed is true if the drive is
-// fenced or hangs. A slot is a position in a placement group, and is "leaving" a drive while its chunks are being
-// copied from that drive to another.
+// fenced or hangs. A slot is a position in a placement group. After a slot has been assigned to another drive, it
+// is "leaving" its old drive until its chunks have been copied.
 //
 //   - A failed drive that is marked out is needed while it has slots, including leaving ones.
 //   - A failed drive that is marked dead is not needed.
-//   - A working drive that is marked dead is needed while a slot is leaving it, or while it has a slot that
-//     another drive could take over.
+//   - A working drive that is marked dead is needed while a slot is leaving it. It is also needed while it has a
+//     slot that another drive could take over, because that drive will copy the chunks from it.
 //   - Every other drive is needed.
 func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 	switch state := t.Duty(id).State; {
