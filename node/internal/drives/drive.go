@@ -23,25 +23,27 @@ type Drive struct {
 	Dir   string
 	Freed FreedCounts // chunks deleted as garbage or orphans
 
-	workers  atomic.Pointer[Workers]
-	probes   driveProbes
-	fill     fillLevel   // fill level at the last call of Drive.state
-	heldBack atomic.Bool // true if the drive stays unregistered until an upgrade; see drivelimit.go
+	workers atomic.Pointer[Workers]
+	probes  driveProbes
+	fill    fillLevel // how full the drive was when the node last computed the state that it gossips
+	// true if the drive exceeds the per-node limit of an old cluster version, and stays unregistered; see
+	// drivelimit.go
+	heldBack atomic.Bool
 
 	realDir   string      // Dir as an absolute path, with symbolic links resolved
 	separate  bool        // true if the drive and the data directory are on different file systems
-	mirroring atomic.Bool // true while Set.copyToMirror is writing to this drive
+	mirroring atomic.Bool // true while Set.copyToMirror is copying the data directory's files to this drive
 	stop      func()      // stops the drive's workers; guarded by table.mu
 
 	absentSince     atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
-	identityFile    fs.FileInfo               // the file that holds the drive's ID; used only by checkPresence
-	gone            atomic.Pointer[error]     // nil until Dir no longer holds the opened files; then the reason
+	identityFile    fs.FileInfo               // the file that holds the drive's ID; Drive.checkPresence uses it to notice an exchanged drive
+	gone            atomic.Pointer[error]     // nil while the drive is in Dir; once it was unmounted or exchanged, the error that says so
 	reportedMissing atomic.Bool               // true once the current absence has been logged
-	unneededSince   time.Time                 // when the cluster stopped needing the drive, or zero; used only by Manager.Run
+	unneededSince   time.Time                 // when the cluster stopped needing the drive, or zero while it is needed; used only by Manager.Run
 }
 
 func (ds *Set) newDrive(opened datadir.Store) *Drive {
-	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, checkPresence detects the cause later
+	info, _ := chunkstore.StatIdentity(opened.Dir) // if this fails, Drive.checkPresence later finds and reports the cause
 	abs, _ := filepath.Abs(opened.Dir)             // the error is ignored because the directory has just been opened
 	return &Drive{Disk: opened.Disk, Dir: opened.Dir, realDir: vfs.Resolve(abs), identityFile: info, separate: datadir.OnOtherDrive(opened.Dir, ds.cfg.DataDir), stop: func() {}}
 }

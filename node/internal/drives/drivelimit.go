@@ -24,8 +24,9 @@ func (dm *Manager) allowsManyDrives(t metadata.Topology) bool {
 	return dm.open.Registry.Knows(metadata.Version7) || len(t.Members) == 0 && dm.minVersionAllowsManyDrives()
 }
 
-// minVersionAllowsManyDrives is like allowsManyDrives, for a node whose registry is unusable or still empty. It
-// uses the minimum cluster version that the node has recorded in node.json.
+// minVersionAllowsManyDrives is like allowsManyDrives, for a node whose registry is unusable or still empty. In
+// place of the cluster version, it uses this node's minimum version, which is stored in the identity file
+// node.json.
 func (ds *Set) minVersionAllowsManyDrives() bool {
 	return ds.cfg.Dir.Identity().Version >= metadata.Version7
 }
@@ -63,8 +64,8 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 			return !slices.ContainsFunc(usable, func(d *Drive) bool { return d.ID() == info.ID })
 		})
 	}
-	// The compact format abbreviates IDs, so list the closed drives too. Otherwise their IDs could match an open
-	// drive.
+	// The compact format abbreviates drive IDs, so the ID of a closed drive could be mistaken for that of an open
+	// drive with the same abbreviation. To prevent that, list the closed drives too.
 	for _, id := range ds.knownDrives() {
 		infos = withMissing(infos, cluster.StoreInfo{ID: id})
 	}
@@ -96,7 +97,7 @@ func (dm *Manager) ToRegister() ([]metadata.Store, error) {
 		}
 		space, err := d.Space()
 		if err != nil && d.absence() != nil {
-			continue // finishDriveChanges registers the drive when it returns
+			continue // the drive is missing; Manager.finishDriveChanges registers it when it returns
 		}
 		if err != nil {
 			return nil, fmt.Errorf("drive %s: %w", d.Dir, err)

@@ -25,9 +25,10 @@ func (l fillLevel) String() string {
 	return [...]string{"less than 80 %", "80 %", "90 %", "all"}[l]
 }
 
-// next returns the level that follows l, given the drive's current free space. The level rises immediately. It
-// falls only when the free space exceeds the threshold by 1% of the capacity or 64 MiB, whichever is less. This
-// hysteresis keeps the announced state and the log from flapping.
+// next returns the drive's new level, given its previous level l and its current free space. The level rises as
+// soon as the free space falls below a level's threshold. It falls only when the free space exceeds that threshold
+// by 1% of the capacity or by 64 MiB, whichever is less. This hysteresis keeps the announced state and the log
+// from flapping.
 func (l fillLevel) next(space chunkstore.Space) fillLevel {
 	level := func(free int64) fillLevel {
 		switch {
@@ -55,8 +56,9 @@ func (ds *Set) Space(d *Drive) chunkstore.Space {
 	return space
 }
 
-// reopenIfSpaceFreed restarts the node within its process (Config.Reopen) if a drive could not be created because
-// its file system was full, and the file system now has free space. The restart creates the drive.
+// reopenIfSpaceFreed looks for a new drive that could not be created at startup because its file system was full.
+// If that file system now has free space, it restarts the node within its process (Config.Reopen). The restart
+// creates the drive.
 func (ds *Set) reopenIfSpaceFreed() {
 	for _, c := range ds.table.closed() {
 		if !c.ID.IsZero() || !vfs.IsFull(c.Err) || membership.TrySpace(c.Dir) != nil {

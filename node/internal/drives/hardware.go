@@ -16,8 +16,8 @@ import (
 
 // This file identifies the host, file systems and disks that a node uses, so that operators can be warned about
 // nodes or drives that would fail together. Each node includes these identifiers in its status. The node that
-// serves an admin request compares the identifiers of all nodes; see admin.SharingOf. They are never stored,
-// because they change when a host restarts.
+// serves an admin request compares the identifiers of all nodes; see admin.SharingOf. The identifiers are never
+// written to disk, because they change when a host restarts.
 
 // Hardware identifies a node's host, and the volumes of its data directory and drives. A volume is the file system
 // and disk that hold a directory. Releases before 0.5 report the zero value.
@@ -95,7 +95,9 @@ func (ds *Set) hardware(drives []*Drive) Hardware {
 	h := Hardware{Host: cmp.Or(hostID(), ds.cfg.Self.String())}
 	h.Data = ds.dataVolume.get(h.Host, ds.cfg.DataDir)
 	for _, d := range drives {
-		if d.absentFor() == 0 { // If the drive is unmounted, a lookup would find the file system of its mount point.
+		// Skip a missing drive. If it is unmounted, a lookup would find the file system that contains its mount
+		// point.
+		if d.absentFor() == 0 {
 			h.Drives = append(h.Drives, driveVolume{d.ID(), d.probes.volume.get(h.Host, d.Dir)})
 		}
 	}

@@ -14,11 +14,12 @@ import (
 const (
 	awakeTimeout   = 5 * time.Second  // how long a write waits for a drive that synced in the last minute
 	spinUpTimeout  = 20 * time.Second // how long a write waits for a drive that may have spun down
-	OfflineTimeout = 30 * time.Second // how long the presence check may block before the drive is reported offline
+	OfflineTimeout = 30 * time.Second // how long the check in Drive.absence may block before the drive is reported offline
 )
 
-// driveProbes holds the state for detecting that a drive hangs. Each probe runs one kind of call in the background
-// and waits only briefly for the result, so that status requests, metrics and readiness checks do not block on the
+// driveProbes holds the state for detecting that a drive hangs. A probe.Probe runs one kind of call on the drive
+// in a background goroutine, and waits only briefly for the result. If the call has not finished by then, the
+// probe returns probe.ErrPending. Status requests, metrics and readiness checks therefore do not block on the
 // drive.
 type driveProbes struct {
 	space           probe.Probe[chunkstore.Space]
@@ -89,9 +90,14 @@ func (dm *Manager) MirrorStalled(dir string, err error) {
 }
 
 // AbandonIfHung reports whether an upload should abandon a chunk write that has been waiting for the drive id
-// since the given time. It returns true if the drive belongs to this node and hangs, and the node's other drives
-// are enough for uploads. In that case, new uploads avoid the drive, and the registry stops waiting for its mirror
-// there.
+// since the given time. It returns true if all of these hold:
+//
+//   - The drive belongs to this node.
+//   - The write has timed out, or the drive was found to hang after the write began.
+//   - When the drive was found to hang, the node's other drives were enough for uploads.
+//
+// After such a timeout, new uploads avoid the drive. If the drive holds the registry's mirror, the registry also
+// stops waiting for writes to that mirror.
 func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	d, ours := dm.Get(id)
 	if !ours {
@@ -99,7 +105,7 @@ func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	}
 	timeout := spinUpTimeout
 	if synced := d.probes.synced.Load(); synced != nil && since.Sub(*synced) < time.Minute {
-		timeout = awakeTimeout + max(0, synced.Sub(since)) // a drive that still completes syncs is busy, not hung
+		timeout = awakeTimeout + max(0, synced.Sub(since)) // count from the last completed sync, because a drive that still syncs is busy, not hung
 	}
 	if at := d.probes.hungAt.Load(); at != nil && at.After(since) {
 		return true

@@ -100,8 +100,9 @@ func (dm *Manager) startDriveWorkers(ctx context.Context, d *Drive) {
 			}
 		})
 	}
-	// Run waits for these workers before it returns, but only while the drive is open. The workers of a closed
-	// drive may be blocked on it forever, so the stop function releases the WaitGroup without waiting for them.
+	// Run waits for dm.table.workers before it returns. It must not wait for the workers of a drive that has been
+	// closed, because they may be blocked on that drive forever. d.stop, which is called when the drive is closed,
+	// therefore releases dm.table.workers without waiting for the workers.
 	dm.table.workers.Add(1)
 	done := sync.OnceFunc(dm.table.workers.Done)
 	d.stop = func() { cancel(); done() }
@@ -132,9 +133,12 @@ func (dm *Manager) useDrive(opened datadir.Store) error {
 }
 
 // finishDriveChanges performs the remaining steps of "partctl drive add" and "partctl drive replace", even if the
-// command was interrupted. It registers open drives that the registry does not list, and marks a replaced drive
-// dead once it is empty. When a drive that was added at run time is dead, empty and closed, finishDriveChanges
-// removes it from node.json, the node's identity file.
+// command was interrupted. A drive is empty here if it holds no slot and no slot is still moving away from it.
+//
+//   - It registers the open drives that the registry does not list, except those over the limit of drivelimit.go.
+//   - It marks a replaced drive dead once the drive is empty.
+//   - It removes a drive from node.json, the node's identity file, once the drive is dead, empty and closed. This
+//     applies only to drives that were added while the node was running.
 func (dm *Manager) finishDriveChanges(ctx context.Context) {
 	if !dm.open.Attempts.Begun() || !dm.open.Registry.Knows(metadata.Version9) {
 		return

@@ -19,8 +19,8 @@ import (
 // Package metadata writes the registry's part of the mirror. This file tells it which drives can hold a mirror,
 // and copies the other files of the data directory, such as node.json.
 
-// mirror records which drive holds the mirror. began is when the registry started to use that drive, and calling
-// drop makes the registry stop using it.
+// mirror records which drive holds the mirror. began is when the registry started to use that drive. Calling drop
+// makes the registry stop using the mirror on that drive.
 type mirror struct {
 	mu    sync.Mutex
 	drive *Drive // nil if there is no mirror
@@ -56,9 +56,9 @@ func (ds *Set) beginMirror(dir string, drop func(error)) error {
 	return chunkstore.ErrMissing
 }
 
-// MirrorFiles copies the files of the data directory, except the registry, to the mirror, if there is one. Call it
-// after changing one of those files and before relying on the change. If the copy fails, the registry stops using
-// that mirror.
+// MirrorFiles copies the files of the data directory, except the registry, to the mirror. It does nothing if there
+// is no mirror. Call it after changing one of those files and before relying on the change. If the copy fails, the
+// registry stops using that mirror.
 func (ds *Set) MirrorFiles() {
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()
@@ -73,9 +73,9 @@ func (ds *Set) MirrorFiles() {
 
 // copyToMirror copies the files to the mirror's drive. The caller must hold ds.mirror.mu.
 //
-// It returns an error if the drive is closed, is known to hang, or does not finish within spinUpTimeout. It must
-// not block indefinitely, because an update of node.json holds the lock on the node's identity while it waits for
-// the copy.
+// It returns an error if the drive is closed or is known to hang, or if the copy does not finish within
+// spinUpTimeout. The timeout is needed because every update of node.json waits for this copy while it holds the
+// lock on the node's identity. A hung drive would otherwise block all users of that lock.
 func (ds *Set) copyToMirror() error {
 	d := ds.mirror.drive
 	if !slices.Contains(ds.List(), d) {

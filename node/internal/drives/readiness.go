@@ -15,10 +15,15 @@ import (
 )
 
 // CheckWritable is the part of the node's readiness check that tests the drives. It returns nil if at least one
-// drive accepts a test write or is only full; see tryWrites.
+// drive accepts a test write, or refuses it only because the drive is full; see tryWrites.
 //
 // Frequent readiness checks must not keep idle drives from spinning down. CheckWritable therefore skips the write
-// if the registry is idle or is just waking up, the previous test passed, and drivesLookHealthy finds no problem.
+// if all of these hold:
+//
+//   - The previous test write passed.
+//   - The registry is idle: this is a single-node cluster that has stopped writing because nothing changes. The
+//     registry also counts as idle while its first write after such a period waits for a drive to spin up.
+//   - drivesLookHealthy finds no problem.
 func (dm *Manager) CheckWritable(ctx context.Context) error {
 	if dm.trialPassed.Load() && (dm.open.Registry.Idle() || dm.open.Registry.Waking()) && dm.drivesLookHealthy() {
 		return nil
@@ -28,8 +33,8 @@ func (dm *Manager) CheckWritable(ctx context.Context) error {
 	return err
 }
 
-// drivesLookHealthy reports whether at least one drive responds and no drive has failed. It reads only each
-// drive's identity file, which stays in the page cache, so it does not spin up a drive.
+// drivesLookHealthy reports whether at least one drive responds and no drive has failed. It reads only the small
+// file that holds each drive's ID. That file stays in the page cache, so reading it does not spin up a drive.
 func (dm *Manager) drivesLookHealthy() (responds bool) {
 	for _, d := range dm.List() {
 		_, err := d.probes.identity.Start(func() (struct{}, error) {

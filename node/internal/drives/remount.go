@@ -14,15 +14,15 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// This file detects that a drive was unmounted or exchanged, and opens it again when it returns.
+// This file detects that a drive was unmounted or exchanged, and opens the drive again when it returns.
 //
-// A drive that has left its directory is closed, and its in-memory state is discarded, because the drive that
-// returns may be a copy or may hold older data. The returning drive is opened in the same way as when the node
-// starts. It is reported as unchecked until its chunks have been compared with the registry; see "Checking a drive
-// that comes back" in node/repair/DESIGN.md.
+// When a drive is no longer found in its directory, the node closes it and discards its in-memory state. That
+// state cannot be reused, because the drive that returns may be a copy or may hold older data. The returning drive
+// is opened in the same way as when the node starts. The node's status shows it as "unchecked" until its chunks
+// have been compared with the registry; see "Checking a drive that comes back" in node/repair/DESIGN.md.
 
-// checkPresence sets Drive.gone if the directory no longer holds the files that were opened. It is called only
-// through the probe in Drive.absence, which runs one call at a time.
+// checkPresence checks that the drive's directory still holds the files that were opened. If it does not,
+// checkPresence stores the reason in d.gone. Its only caller, Drive.absence, never runs two calls at once.
 func (d *Drive) checkPresence() {
 	if d.gone.Load() != nil {
 		return
@@ -35,7 +35,9 @@ func (d *Drive) checkPresence() {
 		err = chunkstore.ErrMissing
 	case err != nil: // for example, the file system has shut down
 		err = fmt.Errorf("cannot be read: %w", err)
-	case !os.SameFile(info, d.identityFile): // Some file systems change inode numbers, so let the chunk store compare its files.
+	// The file with the drive's ID has another inode number. Some file systems change inode numbers, so ask the
+	// chunk store whether its files were really replaced.
+	case !os.SameFile(info, d.identityFile):
 		d.identityFile, err = info, d.SameFiles()
 	}
 	if err != nil {
@@ -43,12 +45,13 @@ func (d *Drive) checkPresence() {
 	}
 }
 
-// maxReopenPause is the longest pause between two attempts to open a drive. The pause grows to this length because
-// each attempt may read all of the drive's segment files.
+// maxReopenPause is the longest pause between two attempts to open a drive. It is long because each attempt may
+// read all of the drive's data files.
 const maxReopenPause = 10 * time.Minute
 
-// scanDirs checks each watched directory that has no open drive, and opens a drive of this node that has appeared
-// there. It does not wait for the result.
+// scanDirs looks at each directory in which this node expects a drive but has none open. If one of the node's
+// drives has appeared there, scanDirs opens it. The work runs in the background, and scanDirs does not wait for
+// it.
 func (dm *Manager) scanDirs() {
 	for _, dir := range dm.table.vacantDirs() {
 		if state := dm.table.claim(dir, false); state != nil {
@@ -60,8 +63,9 @@ func (dm *Manager) scanDirs() {
 	}
 }
 
-// scanDir opens the drive in dir, if there is one and the cluster needs it. After a failure, it backs off
-// exponentially. The caller must have claimed dir; state is the result of table.claim.
+// scanDir opens the drive in dir, if dir holds a drive and the cluster still needs that drive. After a failure, it
+// backs off exponentially. The caller must have obtained exclusive use of dir from table.claim, which also returns
+// state, the backoff state of dir.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found := cfg.Identify(dir)
@@ -100,8 +104,9 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 }
 
-// whyNotFound returns a new reason why the drive c is closed, or nil to keep the current reason. found is the
-// result of a scan that could not identify a drive in found.Dir.
+// whyNotFound is called after a scan has failed to identify a drive in found.Dir; found.Err is the scan's error. c
+// is a closed drive, and c.Err is the reason that the node's status gives for it. whyNotFound returns a new value
+// for c.Err, or nil to keep the current value.
 func whyNotFound(c closedDrive, found datadir.Store) error {
 	switch {
 	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):

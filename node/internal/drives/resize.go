@@ -29,8 +29,9 @@ const (
 
 // sizeTracker decides when to register a new size for one drive.
 type sizeTracker struct {
-	last      int64         // the most recently measured size, in bytes
-	direction int           // 1 or -1 if the size is far enough above or below the registered size, otherwise 0
+	last int64 // the most recently measured size, in bytes
+	// 1 if the size is above the registered size by more than about 3%, -1 if it is that far below, otherwise 0
+	direction int
 	since     time.Time     // when direction last changed
 	delay     time.Duration // how long a difference must persist; 0 means firstResizeDelay
 }
@@ -85,7 +86,8 @@ func (dm *Manager) WatchSizes(ctx context.Context) error {
 func (dm *Manager) checkDriveSize(ctx context.Context, d *Drive, registered int64, t *sizeTracker) {
 	space, err := d.LastSpace()
 	size := space.CapacityBytes
-	if d.absentFor() > 0 { // If the drive is unmounted, the measured size belongs to the file system of its mount point.
+	// If the drive is unmounted, the measured size is that of the file system that contains its mount point.
+	if d.absentFor() > 0 {
 		d.probes.volume.forget()
 		size = 0
 	}

@@ -30,10 +30,10 @@ type Config struct {
 	Now     func() time.Time
 	Logger  *slog.Logger
 
-	// Observer returns the function that records how long each read and sync of a drive takes. do names the
-	// operation.
+	// Observer returns the function that records how long each read and sync of a drive takes. The argument do is
+	// the name of the operation, "read" or "sync".
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
-	// Reopen shuts the node down with the given reason, and has it started again in the same process.
+	// Reopen shuts the node down with the given reason. The node is then started again in the same process.
 	Reopen func(reason error)
 
 	DataDir              string
@@ -49,8 +49,9 @@ type Set struct {
 	cfg        Config
 	table      table
 	mirror     mirror
-	dataVolume volumeProbe   // identifies the file system and disk of the data directory
-	changed    chan struct{} // signaled when a drive is fenced (turns read-only after a failed fsync), opened or closed
+	dataVolume volumeProbe // identifies the file system and disk of the data directory
+	// signaled when a drive is opened, closed or fenced; a fenced drive is read-only because an fsync failed
+	changed chan struct{}
 }
 
 // NewSet returns an empty Set.
@@ -98,7 +99,7 @@ func (ds *Set) storesConfig(id datadir.Identity) datadir.StoresConfig {
 			tick.Wake(ds.changed)
 		},
 		OnDamage: func(store layout.StoreID, chunk layout.ChunkID) {
-			if d, open := ds.Get(store); open && d.Workers() != nil { // If the drive has no healer yet, the scrub finds the damage later.
+			if d, open := ds.Get(store); open && d.Workers() != nil { // If the drive's workers have not been created yet, the periodic scrub finds the damaged chunk later.
 				d.Workers().Healer.Doubt(chunk)
 			}
 		},
@@ -144,8 +145,9 @@ func (ds *Set) Served(id layout.StoreID) (chunkstore.Store, bool) {
 	return nil, false
 }
 
-// FirstDrive returns the ID of the drive that a new node has created in its data directory. It returns zero if the
-// node has already created its registry, or stores no chunks in the data directory.
+// FirstDrive returns the ID of the drive that a new node has created inside its data directory. A node is new
+// until it has created its copy of the registry. FirstDrive returns the zero ID if the node is not new, or if it
+// stores no chunks in the data directory.
 func (ds *Set) FirstDrive() layout.StoreID {
 	if ds.cfg.NoChunksInDataDir || ds.cfg.Dir.Identity().Registry != 0 {
 		return layout.StoreID{}

@@ -28,11 +28,12 @@ type Status struct {
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
-	CapacityBytes int64 `json:"capacity_bytes,omitempty"` // the current size, not the registered one; releases before 0.5 omit it
+	// the size as measured now, which may differ from the size in the registry; releases before 0.5 omit it
+	CapacityBytes int64 `json:"capacity_bytes,omitempty"`
 
-	// Unchecked is true until the drive's chunks have been compared with the registry after the drive was opened.
-	// MissingChunks is the number of chunks that the drive should have but lacks. Releases before 0.5 report
-	// neither field, so their drives count as checked.
+	// After a drive is opened, the node compares the drive's chunks with the part records in the registry.
+	// Unchecked is true until that comparison has finished. MissingChunks is the number of chunks that the drive
+	// should have but lacks. Releases before 0.5 report neither field, so their drives count as checked.
 	Unchecked     bool `json:"unchecked,omitempty"`
 	MissingChunks int  `json:"missing_chunks,omitempty"`
 }
@@ -93,8 +94,8 @@ func (dm *Manager) CountUnopened() (missed int) {
 	return missed
 }
 
-// ForBackup returns the drives that a backup of the node must list. The list includes closed drives that are not
-// marked dead, because earlier backups contain their chunks.
+// ForBackup returns the drives that a backup of the node must list. Besides the open drives, these are the closed
+// drives that are not marked dead, because earlier backups of the node contain chunks of those drives.
 func (dm *Manager) ForBackup() (drives []admin.BackupDrive, err error) {
 	for _, s := range dm.List() {
 		drives = append(drives, admin.BackupDrive{ID: s.ID(), Dir: s.Dir})

@@ -15,6 +15,9 @@ import (
 // table tracks the open and closed drives of a node, and the directories in which drives may appear. Drives are
 // opened and closed while the node runs. A table is safe for concurrent use: readers load an immutable snapshot
 // without locking, and writers replace the snapshot while they hold mu.
+//
+// A directory is "watched" if Manager.scanDirs checks it periodically for a drive to open. A goroutine must
+// "claim" a directory, which gives it exclusive use, before it examines the directory or opens a drive there.
 type table struct {
 	current atomic.Pointer[driveList]
 
@@ -36,7 +39,7 @@ type driveList struct {
 type closedDrive struct {
 	datadir.Store
 	since  time.Time // when the drive became unavailable
-	failed bool      // true if the drive was fenced or hung when it was closed
+	failed bool      // true if the drive hung, or was fenced (read-only after a failed fsync), when it was closed
 }
 
 // fenced reports whether the drive was closed because it is fenced (read-only after a failed fsync) and its data
@@ -46,7 +49,7 @@ func (c closedDrive) fenced() bool { return errors.Is(c.Err, errEmptied) }
 // driveDir is the state of a directory that holds, or may come to hold, a drive of this node.
 type driveDir struct {
 	claimed time.Time // when the current claim began, or zero if there is none; see table.claim
-	watched bool      // true if Manager.scanDirs checks the directory; false while "drive add" is only examining it
+	watched bool      // false only while "partctl drive add" is examining a new directory
 
 	// After an attempt to open the drive fails, pause is the current backoff and retry is the time of the next
 	// attempt. Only the goroutine that has claimed the directory uses these fields.
@@ -98,7 +101,9 @@ func (t *table) insert(d *Drive, start func(context.Context)) error {
 		return errors.New("the same drive is open in " + l.open[i].Dir)
 	}
 	start(t.workerCtx)
-	if t.dirs[d.Dir] == nil { // Another goroutine took over the caller's claim, and its release deleted the entry.
+	// The entry can be missing if another goroutine took over the caller's claim (see claim) and then called
+	// release.
+	if t.dirs[d.Dir] == nil {
 		t.dirs[d.Dir] = &driveDir{}
 	}
 	t.dirs[d.Dir].watched = true
@@ -166,12 +171,12 @@ func (t *table) vacantDirs() (dirs []string) {
 	return dirs
 }
 
-// claim gives the caller exclusive use of a directory until it calls release, so that a hung drive blocks at most
-// one goroutine. claim returns nil if the directory is already claimed.
+// claim gives the caller exclusive use of a directory until the caller calls release. A hung drive therefore does
+// not block one more goroutine at every scan. claim returns nil if the directory is already claimed.
 //
-// If takeOver is true, claim replaces a claim that is older than OfflineTimeout, because a working drive may have
-// been mounted at that path in the meantime. The drive's lock file still prevents two goroutines from opening the
-// same drive.
+// If takeOver is true, claim replaces a claim that is older than OfflineTimeout. The holder of that claim is
+// probably blocked on a hung drive, and a working drive may have been mounted at the same path since. The drive's
+// lock file still prevents two goroutines from opening the same drive.
 func (t *table) claim(dir string, takeOver bool) *driveDir {
 	t.mu.Lock()
 	defer t.mu.Unlock()
