@@ -11,6 +11,9 @@ import (
 	"github.com/partstore/partstore/node/dialect"
 )
 
+// This file records who changed the cluster's configuration. An event is an entry in the cluster's event list,
+// which is stored in the registry and shown to operators.
+
 // auditTimeout limits how long RecordChange delays the response to an admin request.
 const auditTimeout = 2 * time.Second
 

@@ -73,8 +73,8 @@ func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} 
 // eventRetry is the interval between attempts to store an event.
 const eventRetry = time.Second
 
-// Run stores the queued events in the registry, in order, until ctx is done. It keeps running after one of the
-// node's drives has failed, and records that event too, because the registry may be on another drive.
+// Run stores the queued events in the registry, in order, until ctx is done. It retries an event until the
+// registry has stored it or rejected it as invalid.
 func (r *Recorder) Run(ctx context.Context, registry *metadata.Raft) error {
 	for {
 		select {
