@@ -18,11 +18,13 @@ import (
 const autoSchemeInterval = 10 * time.Second
 
 // firstScheme chooses the erasure coding scheme of a new cluster that has none configured. It returns the result
-// of layout.AutoScheme, but nothing wider than layout.BaseScheme (4+2) in two cases:
-//   - More nodes have joined than Config.BootstrapExpect. Others may still be joining, and a wide scheme suits
-//     only the set of nodes that it was chosen for.
-//   - The cluster version is below 9. Such a cluster splits even a small part into as many chunks as the scheme
-//     has.
+// of layout.AutoScheme. A scheme is wider if it has more chunks per part. In two cases, firstScheme returns
+// nothing wider than layout.BaseScheme (4+2):
+//
+//   - More nodes have joined than the operator said to expect (Config.BootstrapExpect). The final number of nodes
+//     is then unknown, and a wide scheme suits only the set of nodes that it was chosen for.
+//   - The cluster version is below 9. Such a cluster cannot use fewer chunks for small parts, so a wide scheme
+//     would split them into many tiny chunks.
 func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) layout.Scheme {
 	scheme := layout.AutoScheme(drives)
 	if scheme.IsTop() && (len(t.Members) > max(k.cfg.BootstrapExpect, 1) || !k.cfg.Registry.Knows(metadata.Version9)) {
@@ -33,8 +35,8 @@ func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) lay
 
 // FollowDrives switches the cluster to a wider erasure coding scheme after drives have been added, unless an
 // operator has chosen the scheme. It never switches to a narrower scheme. It acts only while this node is the
-// leader, and only after the same drives have all been online for Config.OutGrace, the time after which an offline
-// drive is marked out.
+// leader. Before a switch, the result of stableDrives must have been stable and unchanged for Config.OutGrace, the
+// time after which an offline drive is marked out.
 func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()
@@ -62,9 +64,12 @@ func (k *Keeper) FollowDrives(ctx context.Context) error {
 }
 
 // stableDrives returns the drives that a new scheme may use, and reports whether the scheme may be changed
-// automatically now. That requires that the scheme was chosen automatically, that rebalancing is on and
-// re-encoding is not paused, that all these drives are online, and that no slot of a placement group is empty or
-// still being moved.
+// automatically now. It may be changed if all of these hold:
+//
+//   - The current scheme was chosen automatically.
+//   - Rebalancing is on, and re-encoding is not paused.
+//   - All of the returned drives are online.
+//   - No slot of a placement group is empty or still being moved.
 func (k *Keeper) stableDrives(t metadata.Topology) (drives []layout.Candidate, stable bool) {
 	if class := t.Class(layout.StandardClass); !class.Auto || class.Paused || !k.cfg.Rebalance {
 		return nil, false

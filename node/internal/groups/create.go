@@ -47,8 +47,8 @@ const groupsInterval = 250 * time.Millisecond
 // drives.
 //
 // It does nothing and returns nil until Config.BootstrapExpect members have registered and there are enough drives
-// for the scheme. If waitForUpgrade is true, it also does nothing while a retry could still raise the cluster
-// version.
+// for the scheme. It then tries to raise the cluster version. If that attempt fails but may succeed soon, and
+// waitForUpgrade is true, createGroups returns nil without creating groups, and the caller tries again.
 func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForUpgrade bool) error {
 	nodes, drives := map[layout.NodeID]bool{}, plan.Candidates(t)
 	for _, c := range drives {
@@ -66,8 +66,9 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	if again := k.cfg.Upgrade.RaiseNow(ctx); again && waitForUpgrade {
 		return nil
 	}
-	// Give the root user the admin policy. This code runs only in a new cluster, so upgrading an existing cluster
-	// never gives the root key more permissions.
+	// Give the root user the admin policy. This is done here, and not when the cluster version is raised, because
+	// this code runs only in a new cluster. An upgrade must not add permissions to the root user of an existing
+	// cluster.
 	if k.cfg.Registry.Knows(metadata.Version7) {
 		if err := k.cfg.IAM.MakeRootAdmin(ctx); err != nil {
 			return fmt.Errorf("attach the admin policy to the root user: %w", err)
@@ -77,7 +78,8 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 		class.Scheme = k.firstScheme(t, drives)
 		class.Auto = !class.Scheme.IsTop()
 	}
-	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9) // small parts get fewer data chunks, which CreateGroups cannot record
+	// true if small parts are to get fewer data chunks than the scheme has; only activateClass can set that up
+	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9)
 	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
 		return k.activateClass(ctx, t, class)
 	}
@@ -89,9 +91,12 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	return k.cfg.Registry.CreateGroups(ctx, class.Scheme, groups)
 }
 
-// activateClass adds the groups that the scheme of class still lacks, and then stores class, so that new parts use
-// those groups. It is safe to repeat, because an earlier attempt, possibly by another leader, may have stopped
-// between the two steps.
+// activateClass makes the scheme of class the cluster's scheme. A layout.Class is the registry's record of the
+// scheme for new parts, and of whether that scheme was chosen automatically. activateClass first adds the
+// placement groups that the scheme still lacks, and then stores class.
+//
+// It is safe to call again after an earlier attempt, possibly by another leader, has stopped between the two
+// steps.
 func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class layout.Class) error {
 	if err := k.cfg.Registry.Require(metadata.Version3); err != nil {
 		return err

@@ -7,8 +7,10 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// RetireOld periodically retires the placement groups of old erasure coding schemes once no part is stored in
-// them. It acts only while this node is the leader and its metadata has not diverged from that of other nodes.
+// RetireOld runs until ctx ends. After a change of the erasure coding scheme, the placement groups of the old
+// scheme remain until all their parts have been re-encoded or deleted. RetireOld periodically retires the groups
+// that have become empty in this way. It acts only while this node is the leader, and only if no node has reported
+// that the copies of the registry have diverged.
 //
 // While old groups exist, each check may scan all part records. After a scan that retires nothing, RetireOld
 // therefore pauses, so that it spends at most 5% of the time on scans, or about 1% if a scan takes many seconds.
