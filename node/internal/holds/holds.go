@@ -1,17 +1,19 @@
 // Package holds decides when a node must not delete any chunk, even one that is garbage. Such a period is called a
 // hold. There are three kinds:
 //
-//   - After the registry (the metadata store) was restored from a backup, because a newer backup may reference
-//     chunks that the restored registry does not. This hold lasts until an operator releases it.
-//   - While an operator has paused garbage collection, usually because an external backup is copying the drives.
-//   - While "partctl backup create" is backing up the node.
+//   - The restore hold begins when the registry (the metadata store) is restored from a backup, because a newer
+//     backup may reference chunks that the restored registry does not. It lasts until an operator releases it.
+//   - An operator can pause garbage collection, usually while an external backup is copying the drives.
+//   - "partctl backup create" has a hold while it backs up the node.
 //
 // The first two are recorded in node.json, the node's identity file, and not in the registry. Each node therefore
 // protects its own drives, whatever the cluster version is and whichever node is the leader.
 //
-// After a restore, the registry has a separate hold, the version hold, which prevents the deletion of object
-// versions in buckets with object lock. Lifecycle rules and the setting max_upload_age delete nothing while the
-// version hold or any node's restore hold is in effect.
+// A restore also starts the version hold, which is stored in the registry and concerns object versions instead of
+// chunks. It prevents the deletion of versions in buckets with S3 Object Lock.
+//
+// While the version hold or any node's restore hold is in effect, automatic deletions stop too: lifecycle rules
+// expire nothing, and uploads older than the setting max_upload_age are not aborted.
 package holds
 
 import (
@@ -73,7 +75,8 @@ type Change struct {
 // node.json.
 const Timeout = 4 * time.Second
 
-// Handle serves calls.Hold. It applies change and records the result in node.json.
+// Handle serves the calls.Hold request, which an operator's command sends to every node. It applies change and
+// records the result in node.json.
 func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struct{}, error) {
 	err := h.dir.Update(func(id *datadir.Identity) {
 		switch {
@@ -89,13 +92,14 @@ func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struc
 }
 
 // HoldVersions starts the version hold on a node that was recovered from its mirror, which is a copy of the data
-// directory on another drive. A restore from a backup sets that hold while the registry is offline, but a recovery
-// from the mirror cannot, so the node sets it at startup. HoldVersions also calls pauseFeeds, and retries while
-// the registry is unavailable.
+// directory on another drive. A restore from a backup writes that hold directly into the stopped registry. A
+// recovery from the mirror cannot do that, so the node calls HoldVersions at startup. HoldVersions also calls
+// pauseFeeds, and retries while the registry is unavailable.
 //
-// It does nothing unless this node has a restore hold and is the only Raft voter, because only such a node has a
-// mirror. Other nodes must not start the version hold: a node that was offline when the operator released the
-// holds would start it again.
+// It does nothing unless this node has a restore hold and is the only Raft voter. Only a sole voter has a mirror,
+// so no other node needs the call. On another node it would also be harmful. That node may still have its restore
+// hold because it was offline when the operator released the holds, and it would then start the released version
+// hold again.
 func (h *Holds) HoldVersions(ctx context.Context, registry *metadata.Raft) error {
 	self := h.dir.Identity().Node
 	otherVoter := func(s metadata.Server) bool { return s.Voter && s.Node != self }
@@ -127,9 +131,11 @@ func (h *Holds) pauseFeeds(ctx context.Context, registry *metadata.Raft) error {
 	return h.dir.Update(func(id *datadir.Identity) { id.PauseFeeds = false })
 }
 
-// VersionsHeld reports whether the registry's version hold is in effect, and returns false if the registry cannot
-// be read. The version hold can outlast the restore holds of all nodes, if a release succeeded only partly or if
-// those nodes were replaced.
+// VersionsHeld reports whether the registry's version hold is in effect. It returns false if the registry cannot
+// be read.
+//
+// The version hold can be in effect although no node has a restore hold. That happens if an operator's release
+// reached the nodes but not the registry, or if all nodes that had a restore hold have been replaced.
 func VersionsHeld(registry *metadata.Raft) bool {
 	held, err := registry.VersionsHeld()
 	return err == nil && held
