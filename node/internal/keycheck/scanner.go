@@ -1,6 +1,7 @@
 // Package keycheck finds key-encryption keys that this node needs but does not have, so that the cluster status
 // reports them before a client's read fails. These keys come from the node's configuration. They encrypt ("seal")
-// the secrets in the registry: access keys, credentials of targets, and the data keys of encrypted objects.
+// three kinds of secret in the registry: the secrets of access keys, the credentials for notification and
+// replication targets, and data keys. A data key is the key with which one object is encrypted.
 package keycheck
 
 import (
@@ -35,9 +36,11 @@ type Scanner struct {
 // NewScanner returns a Scanner. Call Run to start scanning.
 func NewScanner(cfg Config) *Scanner { return &Scanner{cfg: cfg} }
 
-// Between two scans, Run waits for keyScanInterval or for keyScanShare times the work of the last scan, whichever
-// is longer. That limits repeated scans to 1/keyScanShare of a CPU core. A scan reads pages of keyScanRows rows.
-// After each page it pauses for keyScanPauseFactor times as long as the page took.
+// These constants limit the CPU time that scans use. A scan reads the registry in pages of keyScanRows rows. After
+// each page it pauses for keyScanPauseFactor times as long as the page took.
+//
+// Between two scans, Run waits for keyScanShare times the time that the last scan spent reading, but at least for
+// keyScanInterval. Repeated scans therefore use at most 1/keyScanShare of a CPU core.
 const (
 	keyScanInterval    = 2 * time.Second
 	keyScanShare       = 1000
@@ -46,11 +49,13 @@ const (
 )
 
 // Run scans for missing keys until ctx ends. The node's own keys change only at a restart, so after the first
-// successful scan, the result can change only if the registry does. Even then, Run scans again only in two cases:
-// a key is missing, and its secrets may have been deleted; or the cluster has other nodes, which may have
-// encrypted a secret with a key that this node lacks.
+// successful scan, the result can change only if the registry changes. After a change of the registry, Run scans
+// again in two cases:
+//
+//   - A key is missing. The secrets that need the key may have been deleted, so that it is no longer missing.
+//   - The cluster has other nodes. One of them may have encrypted a new secret with a key that this node lacks.
 func (sc *Scanner) Run(ctx context.Context) error {
-	var scanned uint64 // value of Registry.Changes at the last successful scan; 0 before the first
+	var scanned uint64 // the registry's change counter at the last successful scan; 0 before the first scan
 	for {
 		pause, changes := keyScanInterval, sc.cfg.Registry.Changes()
 		if scanned == 0 || changes != scanned && (!sc.cfg.Alone() || len(sc.Missing()) > 0) {
