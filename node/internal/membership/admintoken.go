@@ -18,15 +18,17 @@ type adminToken struct {
 // token if necessary.
 //
 // Both results are empty if the file cannot be read or created, or if the node has no cluster yet. A node without
-// a cluster has no data to protect, and avoids writing to its data directory, whose drive may not be mounted.
+// a cluster has no data that a token would protect. It also avoids writing to its data directory, because the
+// directory may be empty only because its drive is not mounted.
 func (d *Dir) AdminToken() (token, file string) {
 	d.token.mu.Lock()
 	defer d.token.mu.Unlock()
 	path, err := filepath.Abs(filepath.Join(d.cfg.Path, datadir.TokenName))
 	if err == nil && d.token.token == "" && d.Identity().Formed {
 		d.token.token, err = datadir.Token(d.cfg.Path)
-		// Copy the token file to the mirror of the data directory, which is on another drive. Result waits only
-		// briefly, so if that drive hangs or is spun down, the copy finishes in the background.
+		// Copy the token file to the mirror of the data directory, which is on another drive. A probe.Probe runs
+		// the copy in a goroutine, and Result waits for it only briefly. If the mirror's drive hangs or is spun
+		// down, the copy finishes in the background.
 		_, _ = new(probe.Probe[struct{}]).Start(func() (struct{}, error) {
 			d.cfg.Mirror()
 			return struct{}{}, nil

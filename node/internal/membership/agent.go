@@ -31,10 +31,12 @@ type Config struct {
 	DriveDirs       []string // the directories of the drives outside the data directory
 	BackupDir       string   // the directory for registry backups; empty if none is configured
 
-	// Secrets are the cluster's secrets, which are sent to a node that presents a join token.
+	// Secrets are the cluster's secrets, such as the cluster secret with which nodes authenticate each other. They
+	// are sent to a new node that presents a join token, a temporary secret that an operator has created for it.
 	Secrets datadir.Secrets
-	// PrivateSecret is true if the node has neither seeds nor a configured cluster secret. It then generates the
-	// secret itself, so no other node has it before the cluster is bootstrapped.
+	// PrivateSecret is true if the node has neither seeds (addresses of other nodes) nor a configured cluster
+	// secret. The node then generates the cluster secret itself, so no other node has that secret before the
+	// cluster is bootstrapped.
 	PrivateSecret bool
 
 	Advertise      string
@@ -47,14 +49,16 @@ type Config struct {
 type Agent struct {
 	cfg       Config
 	formation *formation
-	run       layout.RequestID // a random ID that distinguishes this process from a duplicate of the node
+	// a random ID that distinguishes this process from one that was started from a copy of its data directory
+	run layout.RequestID
 
-	// member is nil until Member.Activate is called. Requests from other nodes can arrive before then.
+	// member handles the requests that need an open registry. It is nil until Member.Activate is called, and
+	// requests from other nodes can arrive before then.
 	member atomic.Pointer[Member]
 
-	outdated    atomic.Pointer[string] // why the registry needs a newer release, or nil
-	quarantined atomic.Pointer[string] // how the registry has diverged, or nil
-	unusable    atomic.Pointer[string] // why the registry needs recovery, or nil
+	outdated    atomic.Pointer[string] // why this release is too old for the node's registry; nil if it is not
+	quarantined atomic.Pointer[string] // how this copy of the registry has diverged from the other nodes' copies; nil if it has not
+	unusable    atomic.Pointer[string] // the damage for which an operator must recover this copy of the registry; nil if there is none
 	diverged    divergedNodes
 }
 
@@ -89,8 +93,9 @@ func (a *Agent) FindCluster(ctx context.Context) error {
 	return nil
 }
 
-// CheckForeignCluster watches gossip for a short time after a restart. It returns an error if the node's cluster
-// has been replaced by a restored cluster, or if the node sees only members of another cluster.
+// CheckForeignCluster watches gossip for a short time after a restart. It returns an error if the node sees only
+// members of another cluster. It also returns an error if it sees a cluster that was restored from a backup of the
+// node's cluster, and so has replaced that cluster.
 func (a *Agent) CheckForeignCluster(ctx context.Context) error {
 	return a.formation.checkForeignCluster(ctx)
 }
@@ -100,7 +105,7 @@ func (a *Agent) LogForeignClusters(ctx context.Context) error {
 	return a.formation.logForeignClusters(ctx)
 }
 
-// callFormation sends req to the node at addr, whose HandleForm serves it.
+// callFormation sends a membership request to the node at addr. That node serves it in HandleForm.
 func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest) (formReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, formationTimeout)
 	defer cancel()
@@ -138,7 +143,8 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 	case req.Name != "":
 		return member.checkName(ctx, req.Name, req.Node)
 	case req.New:
-		// Accept the new node only if this cluster has a quorum, which the linearizable read proves.
+		// The sender has no cluster yet, and asks only for the cluster ID. Accept it only if this cluster has a
+		// quorum, which a successful linearizable read proves.
 		_, err := member.registry.Members(ctx)
 		return formReply{Accepted: err == nil, Cluster: a.cfg.Dir.Cluster()}, err
 	}

@@ -14,40 +14,44 @@ import (
 )
 
 // formation is the state machine that brings a node into exactly one cluster, regardless of the order of starts,
-// restarts and messages.
+// restarts and messages. Its durable state is the node's identity, which is stored in node.json.
 //
-// If gossip shows an existing cluster, a node without a cluster joins it (see join.go). Otherwise the node
-// bootstraps a new cluster, but only if bootstrap_expect is set, no seeds are configured, or an operator requests
-// it. In all other cases it waits. Unless an operator intervenes, it also waits if its empty data directory shows
-// signs of previous use, because the directory's drive may not be mounted.
+// If gossip shows an existing cluster, a node without a cluster joins it (see join.go). If gossip shows none, the
+// node bootstraps a new cluster in any of three cases: the setting bootstrap_expect gives the number of nodes to
+// expect, no seeds (addresses of other nodes) are configured, or an operator requests a bootstrap. In all other
+// cases it waits. If the node's data directory is empty but shows signs of previous use, the directory's drive may
+// not be mounted, so only an operator's request starts a bootstrap.
 //
 // Once the expected number of nodes is online, one node, normally the one with the lowest ID, proposes a new
-// cluster ID. It asks the other nodes to promise to join that cluster. A node saves its promise before it
-// responds, and is bound to only one proposal at a time. Only the proposer decides that the cluster exists
-// (Identity.Formed), when the expected number of nodes, including itself, have promised. It then bootstraps Raft,
-// and chooses the first voters from those nodes. Two clusters could therefore form only from two disjoint sets
-// that each have the expected number of nodes.
+// cluster ID. This proposer asks the other nodes to promise to join that cluster. A node saves its promise before
+// it responds, and is bound to only one proposal at a time. When the expected number of nodes, including the
+// proposer, have promised, the proposer declares the cluster formed (Identity.Formed). No other node can make that
+// decision. The proposer then bootstraps Raft, and chooses the first voters from the nodes that promised. Two
+// clusters could therefore form only from two disjoint sets that each have the expected number of nodes.
 //
 // Nodes with different views of gossip can make competing proposals. The proposer with the higher ID then durably
-// withdraws its proposal, and promises to join the other. This releases the nodes that had promised to join the
-// withdrawn proposal. Nothing else releases a node from its promise, because a proposer that does not respond may
-// already have formed its cluster.
+// withdraws its proposal, and promises to join the competing one. A proposer also withdraws if it sees an existing
+// cluster. A withdrawal releases the nodes that had promised to join the withdrawn proposal. Nothing else, not
+// even a timeout, releases a node from its promise, because a proposer that does not respond may already have
+// formed its cluster.
 type formation struct {
 	*identityStore // its mutex also guards manual and waiting
 
 	self          layout.NodeID
 	name          string
-	expect        int           // how many nodes bootstrap together; 0 if this node only joins
-	seeds         []string      // the configured addresses of other nodes
-	privateSecret bool          // this node generated the cluster secret, so no other node has it
-	hostNamed     bool          // name is the default, and may have to change; see nodename.go
-	previousUse   string        // a message that describes previous use of the data directory, or ""
-	grace         time.Duration // how long to wait for an offline node of the same name; see join.go
-	gossip        gossip
-	call          func(ctx context.Context, addr string, req formRequest) (formReply, error)
-	log           *slog.Logger
+	expect        int      // how many nodes bootstrap together; 0 if this node only joins
+	seeds         []string // the configured addresses of other nodes
+	privateSecret bool     // this node generated the secret with which nodes authenticate each other, so no other node has it
+	hostNamed     bool     // name was derived from the host name, and is changed if another node has it; see nodename.go
+	// a message that describes signs that a node has used the empty data directory before; "" if there are none
+	previousUse string
+	grace       time.Duration // how long to delay joining while an offline member has this node's name; see join.go
+	gossip      gossip
+	call        func(ctx context.Context, addr string, req formRequest) (formReply, error)
+	log         *slog.Logger
 
-	// These fields let a node that has lost its data directory recover its identity from its drives. See
+	// These fields let a node that has lost its data directory recover its identity from its drives. drives lists
+	// the drives with existing data that were found at startup although the node has no cluster. See
 	// lostdatadir.go.
 	dataDir   string
 	drives    []datadir.UsedDrive
@@ -120,8 +124,9 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 		}
 	}
 	switch namesake := f.sameName(members); {
-	// A node with used drives ignores a running node of the same name here. That gossip entry is probably left
-	// over from this node's previous run.
+	// A node that has drives with existing data has probably lost its data directory, and tries to recover its
+	// identity. It does so even if gossip shows a running node of the same name, because that gossip entry is
+	// probably left over from this node's previous run.
 	case len(f.drives) > 0 && len(formed) > 0:
 		return f.joinOne(ctx, formed)
 	case namesake != nil && f.hostNamed:
@@ -141,11 +146,12 @@ func (f *formation) findCluster(ctx context.Context, members []cluster.Member) e
 // These delays apply before a node proposes a cluster. They make competing proposals less likely, but are not
 // needed for safety.
 const (
-	// seedlessDelay is how long a node without seeds waits to be contacted by nodes that have it as their seed.
-	// Those nodes try every two seconds.
+	// seedlessDelay is how long a node without seeds waits to be contacted by other nodes, which may list it as
+	// their seed. Those nodes try to contact it every two seconds.
 	seedlessDelay = 2500 * time.Millisecond
-	// turnRounds is how many rounds a node waits for each online node with a lower ID. The wait is limited because
-	// those nodes may never propose a cluster.
+	// turnRounds gives the nodes with lower IDs the first chance to propose. A node waits this many rounds for
+	// each online node with a lower ID. It does not wait indefinitely, because those nodes may never propose a
+	// cluster.
 	turnRounds = 10
 )
 
@@ -183,8 +189,9 @@ func (f *formation) whyNotBootstrap() string {
 	return ""
 }
 
-// sameName returns another running node that has this node's name and takes precedence, because it already belongs
-// to a cluster or has a lower ID. It returns nil if there is none.
+// sameName returns another running node that has this node's name and has the right to keep that name. The other
+// node has that right if it already belongs to a cluster or has a lower ID. sameName returns nil if there is no
+// such node.
 func (f *formation) sameName(members []cluster.Member) *cluster.Member {
 	for _, m := range members {
 		if f.name != "" && m.Name == f.name && m.ID != f.self && (m.Formed || CompareNodes(m.ID, f.self) < 0) {
@@ -226,7 +233,7 @@ func (f *formation) collectPromises(ctx context.Context, proposal layout.Cluster
 	}
 	enough := f.expect
 	if manual {
-		enough = len(members) // a node that has not promised might form another cluster
+		enough = len(members) // require every online node, because a node that has not promised might form another cluster
 	}
 	if enough == 0 || len(promised) < enough {
 		f.wait("bootstrapping a cluster: %d of %d nodes have agreed", len(promised), max(enough, len(members)))
@@ -238,8 +245,8 @@ func (f *formation) collectPromises(ctx context.Context, proposal layout.Cluster
 }
 
 // ask asks m for a promise, and reports whether m gave it. If m is bound to a competing proposal, ask sends the
-// request to that proposal's proposer, which may withdraw it. ask then tries m once more, with the withdrawn
-// proposal listed in req.
+// same request to the node that made the competing proposal. If that node withdraws its proposal, ask adds the
+// proposal to req.Released, the list of withdrawn proposals, and asks m once more.
 func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest, members []cluster.Member) bool {
 	for range 2 {
 		reply, err := f.call(ctx, m.PeerAddr(), *req)
@@ -269,9 +276,10 @@ func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest,
 	return false
 }
 
-// awaitFormed is the step for a node that has promised to join another node's proposal. It checks whether that
-// cluster has formed. If gossip shows that the proposer no longer has that cluster ID, awaitFormed asks the
-// proposer whether it withdrew the proposal, and if so clears the promise.
+// awaitFormed is the step for a node that has promised to join another node's proposal. promised is the node's
+// identity, which records that proposal. awaitFormed checks whether the proposed cluster has formed. If gossip
+// shows that the proposer no longer has the proposed cluster ID, awaitFormed asks the proposer whether it withdrew
+// the proposal, and if so clears the promise.
 func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, members []cluster.Member) error {
 	f.wait("waiting for node %s to finish bootstrapping the cluster", promised.Proposer)
 	for _, m := range members {
@@ -291,8 +299,9 @@ func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, 
 	return nil
 }
 
-// change applies change to the identity and saves it. It does nothing if the node's cluster ID is no longer from,
-// or if the cluster has formed. The ID can differ because promise runs concurrently.
+// change applies the function change to the node's identity and saves the result. from is the cluster ID that the
+// caller last saw in the identity. Nothing is changed if the cluster has formed, or if the ID is no longer from.
+// The ID can differ because the method promise handles requests from other nodes concurrently.
 func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -302,16 +311,22 @@ func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)
 	return f.set(change)
 }
 
-// released handles a formRelease request. The reply lists the proposals that this node has withdrawn.
+// released handles a formRelease request, in which another node asks which proposals this node has withdrawn.
 func (f *formation) released() formReply {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return formReply{Released: f.id.Released}
 }
 
-// promise handles a formPromise request. The node accepts if it has already made this promise, if it has made no
-// promise and may bootstrap, or if the proposal that it is bound to was withdrawn. A proposer withdraws its own
-// proposal and accepts if the requester has a lower ID.
+// promise handles a formPromise request, in which a proposer asks this node to promise to join its cluster. The
+// node accepts in these cases:
+//
+//   - It has already promised to join that cluster.
+//   - It has made no promise, and either it may bootstrap automatically or an operator requested the bootstrap.
+//   - It is bound to a proposal that the request lists as withdrawn.
+//   - It is itself a proposer, and the requester has a lower ID. It then withdraws its own proposal.
+//
+// A node whose cluster has formed refuses every other cluster.
 func (f *formation) promise(req formRequest) (formReply, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -366,7 +381,7 @@ func CompareNodes(a, b layout.NodeID) int { return strings.Compare(string(a[:]),
 type wait struct {
 	text  string
 	since time.Time
-	space bool // the node has a cluster, and is waiting for free space
+	space bool // true if the node already has a cluster, and is waiting for free disk space
 }
 
 // waitLogDelay is how long a node must wait for the same reason before it logs a warning.

@@ -21,13 +21,15 @@ type DirConfig struct {
 
 	// Standalone is true if the node's configuration refers to no other nodes.
 	Standalone bool
-	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. The caller computes it in
-	// the same way as Standalone, but ignores the seeds that the node saved when it joined.
+	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. It is true if the
+	// operator's settings refer to no other nodes. Unlike Standalone, it does not consider the addresses of other
+	// nodes that the node saved in its data directory when it joined a cluster.
 	ForgetDeleted bool
-	// Temporary is true if Path is deleted when the process ends. The node then writes no trace file (see
-	// unmounted.go) outside Path.
+	// Temporary is true if Path is deleted when the process ends. The node then writes no trace file. A trace file
+	// is a marker outside Path that shows that a node has used the directory; see unmounted.go.
 	Temporary bool
-	// NewSecrets, if not nil, are saved just before the identity is first saved.
+	// NewSecrets, if not nil, are cluster secrets that are not in the data directory yet. They are saved just
+	// before node.json, the node's identity file, is next written.
 	NewSecrets *datadir.Secrets
 
 	// Mirror copies the directory's files to its mirror on another drive. It is called after a file has changed,
@@ -47,7 +49,7 @@ type Dir struct {
 	self      layout.NodeID // the node's ID when the directory was opened
 	hostNamed bool          // the node has the default name, which is derived from the host name
 
-	fresh      atomic.Bool                    // node.json has not been written yet
+	fresh      atomic.Bool                    // true while the directory has no node.json
 	secrets    *datadir.Secrets               // DirConfig.NewSecrets until they are saved, then nil; guarded by identityStore.mu
 	knownPeers atomic.Pointer[[]datadir.Peer] // the other members, including offline ones
 	traceMu    sync.Mutex                     // serializes writes of the trace file
@@ -93,7 +95,9 @@ func (d *Dir) saveIdentity(id datadir.Identity) error {
 	}
 	d.cfg.Mirror()
 	if id.Node != d.self {
-		// The node has recovered its former ID (see lostdatadir.go), and announces it after it is reopened.
+		// The node had lost its data directory, and id is the former identity that it has just recovered (see
+		// lostdatadir.go). This process still runs under the temporary ID d.self, so the node announces id only
+		// after it has restarted.
 		return nil
 	}
 	return d.cfg.Announce(id)
@@ -119,8 +123,8 @@ func (d *Dir) ChangeSecrets(change func(*datadir.Secrets)) error {
 const dirInterval = 500 * time.Millisecond
 
 // Watch runs until ctx ends. It returns an error if the path of the data directory now leads to a different
-// directory, usually because a drive was mounted over it. The node then shuts down, and uses the new directory
-// when it is reopened.
+// directory, usually because a drive was mounted over it. The error makes the node restart within its process, and
+// use the new directory.
 func (d *Dir) Watch(ctx context.Context) error {
 	return tick.Every(ctx, dirInterval, func() error {
 		return datadir.Covered(d.cfg.Path, d.cfg.Lock, d.fresh.Load())

@@ -15,16 +15,19 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// Two copies of the registry have diverged if each has changes that the other lacks. A node that finds its copy
-// diverged is quarantined (see quarantine.go), and keeps reporting this to the other nodes. They can then no
-// longer be sure that a record does not exist, because the quarantined copy may have it. They therefore respond
-// with 503 instead of "not found", and do not delete chunks that seem to have no record.
+// Two copies of the registry have diverged if each has changes that the other lacks. A node that finds that its
+// copy has diverged is quarantined: it stops using that copy until an operator intervenes (see quarantine.go). It
+// also keeps reporting the divergence to the other nodes.
+//
+// The other nodes can then no longer be sure that a record does not exist, because the quarantined copy may have
+// that record. They therefore respond with 503 instead of "not found", and do not delete chunks that seem to have
+// no record.
 //
 // The reports are kept only in memory. A node that starts while the quarantined node is down does not learn about
 // the divergence.
 
-// divergedNodes records the other nodes that have reported a diverged registry. For each node, it holds the
-// generation, the number that identifies that node's copy of the registry.
+// divergedNodes records the other nodes that have reported a diverged registry, each with the generation of its
+// diverged copy. A generation is a number that rises each time a node discards its copy of the registry.
 type divergedNodes struct {
 	mu          sync.Mutex
 	generations map[layout.NodeID]metadata.Generation
@@ -73,8 +76,11 @@ func (a *Agent) HandleDiverged(_ context.Context, from layout.NodeID, notice div
 }
 
 // Diverged returns an error that wraps metadata.ErrOtherHistory if this node is quarantined, or if another member
-// has reported a diverged registry. A report expires when the reported generation of that node leaves the Raft
-// configuration, which happens after an operator discards the diverged copy or removes the node.
+// has reported a diverged registry.
+//
+// The Raft configuration lists each member with its generation. A report expires when the configuration no longer
+// lists the reporting node with the reported generation. That happens after an operator discards the diverged copy
+// or removes the node.
 func (mb *Member) Diverged() error {
 	if why := mb.Quarantined(); why != "" {
 		return fmt.Errorf("%w: %s", metadata.ErrOtherHistory, why)

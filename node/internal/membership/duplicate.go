@@ -10,14 +10,17 @@ import (
 )
 
 // If a data directory is copied and both copies are started, two processes have the same node ID, and gossip sees
-// that ID at two addresses.
+// that ID at two addresses. This file decides which of the two processes shuts down.
 //
-// Each process registers when it starts, and gets a higher incarnation number than any earlier process of the
-// node. The process that registered later shuts down. So does a process that has not registered yet, if the other
-// process has. If both had registered, the surviving process registers again. Otherwise the registry would reject
-// its uploads, because their incarnation is no longer the node's latest.
+// At startup, a process registers itself in the registry, and gets a higher incarnation number than any earlier
+// process of the node. If only one of the two processes has registered, the other one shuts down.
+//
+// If both have registered, the process that registered later shuts down. The registry accepts uploads only from a
+// node's latest incarnation, which belongs to the process that is shutting down. The surviving process therefore
+// registers again, to get a newer incarnation.
 
-// processReply is the response to a formDuplicate request. It identifies the responding process.
+// processReply identifies a process. It is the response to a formDuplicate request, which a node sends to a
+// suspected duplicate of itself.
 type processReply struct {
 	Run         layout.RequestID   `json:"run"` // a random ID that is unique to the process
 	Node        layout.NodeID      `json:"node"`
@@ -62,7 +65,7 @@ func (a *Agent) checkDuplicate(ctx context.Context, m cluster.Member) error {
 	case own.Incarnation != 0:
 		a.cfg.Logger.Error("another process was started from a copy of this node's data directory; stop it and empty that copy", "addr", m.PeerAddr())
 		if other.Incarnation != 0 {
-			return a.member.Load().takeIncarnation(ctx) // member is set, because this process has registered
+			return a.member.Load().takeIncarnation(ctx) // a.member is not nil, because this process has registered
 		}
 	}
 	return nil // gossip reports the duplicate again if it keeps running

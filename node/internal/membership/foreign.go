@@ -16,13 +16,13 @@ const foreignGrace = 5 * time.Second
 
 // checkForeignCluster watches gossip just after a node has restarted, and returns an error in two cases:
 //
-//   - It sees a member of a cluster that was restored from this node's cluster. The data directory is then out of
-//     date.
+//   - It sees a member of a cluster that was restored from a backup of this node's cluster. A restored cluster has
+//     a new ID and replaces the original, so this node's data directory is out of date.
 //   - For longer than foreignGrace, it sees members of another cluster and no members of its own. The data
 //     directory is then probably on the wrong machine.
 //
-// It returns nil if neither happens within the first seconds. A foreign node that appears later is assumed to be
-// the misconfigured node, and does not stop this one.
+// It returns nil if neither happens within the first seconds. If a foreign node appears after that, the foreign
+// node is assumed to be misconfigured, and this node keeps running.
 func (f *formation) checkForeignCluster(ctx context.Context) error {
 	tick := time.NewTicker(formationRound)
 	defer tick.Stop()
@@ -65,8 +65,9 @@ func (f *formation) logForeignClusters(ctx context.Context) error {
 	})
 }
 
-// countMembers returns the number of other nodes of this cluster that gossip shows, and one node of another
-// cluster, or nil if there is none. It prefers a node whose cluster was restored from this cluster.
+// countMembers returns the number of other nodes of this cluster that gossip shows. It also returns one node of
+// another cluster, or nil if gossip shows no such node. Among several foreign nodes, it prefers a node whose
+// cluster was restored from this cluster.
 func (f *formation) countMembers() (own int, foreign *cluster.Member) {
 	mine := f.Cluster()
 	for _, m := range f.gossip.Members() {

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// Opening a drive or the registry writes a few files, so a node cannot start on a full volume. It waits until
-// there is free space, and node.Serve then reopens it.
+// Opening a drive or the registry writes a few files, so a node cannot start on a full volume. The node waits
+// until there is free space, and node.Serve then restarts it within the same process.
 
 const (
 	// startSpace is the free space, in bytes, that a starting node waits for.
@@ -21,8 +21,9 @@ const (
 	spaceInterval = 500 * time.Millisecond
 )
 
-// awaitFreeSpace waits until the volume of the data directory is no longer full. It then returns full, the error
-// that made the start fail, so that the node is reopened. During the wait, the admin API reports the full volume.
+// awaitFreeSpace is called when the node has failed to start with the error full. It waits until the volume of the
+// data directory has free space, and then returns that same error, which makes node.Serve restart the node. During
+// the wait, the admin API reports the full volume.
 func (a *Agent) awaitFreeSpace(ctx context.Context, full error) error {
 	for {
 		err := TrySpace(a.cfg.Dir.cfg.Path)

@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// identityStore holds the node's identity, which is the contents of node.json. A change is durable before any
-// caller can see it.
+// identityStore holds the node's identity: its ID, name, cluster and other durable state, which are stored in the
+// file node.json in the data directory. A change is durable before any caller can see it.
 type identityStore struct {
 	save func(datadir.Identity) error
 

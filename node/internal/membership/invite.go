@@ -17,9 +17,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// A join token (an invitation) lets a machine join the cluster with one command. The machine presents the token to
-// any member, and receives the cluster's secrets and the addresses of the other nodes. It then starts like a node
-// that has those values in its configuration.
+// A join token, called an invitation in the code, is a temporary secret that lets a machine join the cluster with
+// one command. The machine presents the token to any member, and receives the cluster's secrets and the addresses
+// of the other nodes. The machine then starts like a node that has those values in its configuration.
 //
 // This file creates tokens and serves the requests that present them. The joining machine's side is in
 // jointoken.go.
@@ -27,8 +27,9 @@ import (
 // InvitationLifetime is the lifetime of the join token that a node prints when it starts a new cluster.
 const InvitationLifetime = 24 * time.Hour
 
-// Invite creates a join token for the admin API. The result also says whether this node's key-encryption keys come
-// from its settings rather than from its data directory.
+// Invite creates a join token for an operator who has requested one through the admin API. The result also says
+// whether this node's key-encryption keys, which encrypt the secrets in the registry, come from its settings
+// rather than from its data directory.
 func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invitation, error) {
 	if err := mb.registry.Require(metadata.Version3); err != nil {
 		return admin.Invitation{}, err
@@ -37,12 +38,13 @@ func (mb *Member) Invite(_ context.Context, lifetime time.Duration) (admin.Invit
 	if err != nil {
 		return i, err
 	}
-	kept, _ := datadir.LoadSecrets(mb.cfg.Dir.cfg.Path) // a damaged file must not prevent a join
+	kept, _ := datadir.LoadSecrets(mb.cfg.Dir.cfg.Path) // ignore the error, because a damaged secrets file must not prevent a join
 	i.SealingKeysInSettings = mb.cfg.Secrets.SealingKeys != kept.SealingKeys
 	return i, nil
 }
 
-// NewInvitation creates a join token that expires after lifetime. It fails unless peer_tls is on.
+// NewInvitation creates a join token that expires after lifetime. It fails unless the setting peer_tls, which
+// encrypts the connections between nodes, is on.
 func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) {
 	if !a.cfg.PeerTLS && a.cfg.PeerOnLoopback {
 		return admin.Invitation{}, fmt.Errorf(`%w: joining with a token needs peer_tls and a peer_listen address that the new node can reach. `+
@@ -58,13 +60,14 @@ func (a *Agent) NewInvitation(lifetime time.Duration) (admin.Invitation, error) 
 
 // tokenRequest is the request that a joining machine sends with its token.
 type tokenRequest struct {
-	// Elsewhere is true if the joining machine could not reach this node at the address that this node advertises.
+	// Elsewhere is true if the joining machine has reached this node, but has found that the address which this
+	// node advertises to other nodes does not work. See adoptContactedAddress.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 }
 
 // joinDetails is the response to a tokenRequest.
 type joinDetails struct {
-	datadir.Secrets // Seeds holds the gossip addresses of the other members
+	datadir.Secrets // its field Seeds holds the gossip addresses of the other members
 
 	Cluster layout.ClusterID `json:"cluster,omitzero"` // zero if the responding node runs an older release
 	Node    layout.NodeID    `json:"node"`
@@ -117,7 +120,8 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 // several networks.
 //
 // It does nothing unless the node is the only member and the advertise setting is empty. If it changes the
-// address, it reopens the node and returns an error that wraps ErrMoved. The joining machine then tries again.
+// address, it restarts the node within its process, and returns an error that wraps ErrMoved. The joining machine
+// then tries again.
 func (mb *Member) adoptContactedAddress(ctx context.Context) error {
 	addr, _ := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	self, _ := mb.cfg.Calls.Gossip.Member(mb.cfg.Dir.self)
@@ -132,5 +136,5 @@ func (mb *Member) adoptContactedAddress(ctx context.Context) error {
 	return err
 }
 
-// ErrMoved reports that the node has saved a new address, and must be reopened to advertise it.
+// ErrMoved reports that the node has saved a new address, and must restart to advertise that address.
 var ErrMoved = errors.New("the node's address has changed")

@@ -16,15 +16,16 @@ import (
 
 // A new node joins a cluster in two steps.
 //
-// First, it asks a member whether its name is free. If an offline node has that name and holds data that is still
-// needed, the "new" node is probably that same node, started without its drive mounted. It then writes nothing,
-// and waits until the out_grace period has passed or an operator marks the old drives dead.
+// First, the node asks a member whether its name is free. If an offline node has that name and holds data that is
+// still needed, the "new" node is probably that same node, started while the drive with its data directory is not
+// mounted. In that case the new node writes nothing and waits. It continues when the time in the out_grace setting
+// has passed, or when an operator marks the offline node's drives dead.
 //
-// Second, it saves its identity and asks to join. This gives it the cluster ID. Member.Join adds it to the Raft
-// configuration later, when its registry is open.
+// Second, the node saves its identity and asks to join. The reply contains the cluster ID. The node enters the
+// Raft configuration only later, in Member.Join, when its registry is open.
 
-// joinOne makes one attempt to join the cluster of the nodes in formed, which must not be empty. If the node has
-// to wait, joinOne records the reason and returns nil.
+// joinOne makes one attempt to join an existing cluster. formed lists the online nodes that already belong to a
+// cluster, and must not be empty. If this node has to wait, joinOne records the reason and returns nil.
 func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error {
 	for _, m := range formed[1:] {
 		if m.Cluster != formed[0].Cluster {
@@ -59,8 +60,9 @@ func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error 
 	return nil
 }
 
-// requestJoin performs both steps with the member m. If the name check fails, it returns the reply to that check.
-// It skips the check once the node has waited f.grace for an offline node of the same name.
+// requestJoin performs the two steps that are described above with the member m. If the name check fails, it
+// returns the reply to that check. It skips the check once this node has waited for longer than f.grace (the
+// out_grace setting) because an offline node has the same name.
 func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formReply, error) {
 	if f.nameConflictSince.IsZero() || time.Since(f.nameConflictSince) < f.grace {
 		reply, err := f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, Name: f.name, Generation: 1})
@@ -71,17 +73,20 @@ func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formRepl
 			return reply, err
 		}
 	}
-	// The other nodes may remember this node's ID from now on, so the ID must survive a restart. An empty change
-	// saves the identity.
+	// After the next request, the other nodes may remember this node's ID, so the ID must survive a restart.
+	// Calling f.change with an empty function saves the identity as it is.
 	if err := f.change(layout.ClusterID{}, func(*datadir.Identity) {}); err != nil {
 		return formReply{}, err
 	}
 	return f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, New: true, Generation: f.Identity().CurrentGeneration()})
 }
 
-// checkName handles the name check of a joining node. It sets Known in the reply if another node with that name
-// still has a needed drive, and Free otherwise. It also sets Taken with Free if the registry lists any other node
-// with that name.
+// checkName handles the name check of the joining node requester. The reply has one of three forms:
+//
+//   - Known is the ID of another member that has the name and still has a needed drive (see hasNeededDrive).
+//   - Free and Taken are both set if another node has or had the name, but that node was removed or has no needed
+//     drive.
+//   - Only Free is set if the registry lists no other node with the name.
 func (mb *Member) checkName(ctx context.Context, name string, requester layout.NodeID) (formReply, error) {
 	t, err := mb.registry.Topology(ctx)
 	if err != nil {

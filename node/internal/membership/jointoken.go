@@ -18,12 +18,14 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Accept is the joining machine's side of a join token; invite.go has the cluster's side. It presents token to the
-// node at address, which may be a URL. It returns the cluster's secrets and seeds, for use as
+// Accept runs on a machine that joins a cluster with a join token, a temporary secret that an operator has created
+// for that purpose. invite.go has the cluster's side. Accept presents token to the member at address, which may be
+// a URL. It returns the cluster's secrets and seeds (the addresses of its nodes), for use as
 // node.Config.Invitation.
 //
-// Accept retries for up to acceptTimeout if the node asks it to wait. If the node is not reachable at the address
-// that it advertises, Accept tells the node so, and the node may restart with a corrected address.
+// Accept retries for up to acceptTimeout if the member asks it to wait. Accept also checks that the member is
+// reachable at the address that the member advertises to other nodes. If that check fails, Accept tells the
+// member, which may then restart with a corrected address.
 func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error) {
 	addr, err := parsePeer(address)
 	if err != nil {
@@ -35,7 +37,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	var lastRefusal error // the last refusalWait error, or nil if there was none
+	var lastRefusal error // the member's last request to wait, or nil if there was none
 	for elsewhere := false; ; {
 		details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 		remote := (*peer.RemoteError)(nil)
@@ -96,8 +98,9 @@ func explainRefusal(err error) error {
 	return err
 }
 
-// checkAdvertisedAddress checks that the node that responded at addr is also reachable at h.Peer, the address that
-// it advertises to other nodes. It sends a formDuplicate request, because the reply contains the responder's node
+// checkAdvertisedAddress checks that the node that responded at addr is also reachable at details.Peer, the
+// address that the node advertises to other nodes. It sends a formDuplicate request to details.Peer. That kind of
+// request is meant for detecting duplicate nodes, and is used here because its reply contains the responder's node
 // ID.
 func (details joinDetails) checkAdvertisedAddress(ctx context.Context, addr string) error {
 	if details.Peer == addr {

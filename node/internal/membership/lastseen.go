@@ -28,9 +28,10 @@ const (
 // yet.
 type DriveLister func(context.Context, layout.NodeID) *[]datadir.PeerDrive
 
-// learnDrives sets the Drives field of the running nodes in peers. It asks a peer once after this node or the peer
-// has started, and again whenever gossip shows a different number of drives for the peer. asked is kept between
-// calls, and holds the number of drives that each peer had when it last responded.
+// learnDrives sets the Drives field of the running nodes in peers, by calling drivesOf. It asks a peer once after
+// this node or the peer has started, and again whenever gossip shows a different number of drives for the peer.
+// The caller passes the same map asked to every call. For each peer, it holds the number of drives that gossip
+// showed when the peer last responded.
 func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked map[layout.NodeID]int, drivesOf DriveLister) {
 	var due []*datadir.Peer
 	var announced []int
@@ -61,9 +62,9 @@ func (mb *Member) storedPeers(peers []datadir.Peer) []datadir.Peer {
 	return peers
 }
 
-// samePeers reports whether now equals saved, so that peers.json need not be written. If recently is true, the
-// file was written less than seenInterval ago, and samePeers ignores changes to the last-seen times of running
-// nodes.
+// samePeers reports whether the current list of peers, now, equals the list that was last saved, so that
+// peers.json need not be written. If recently is true, the file was written less than seenInterval ago, and
+// samePeers ignores changes to the last-seen times of running nodes.
 func (mb *Member) samePeers(now, saved []datadir.Peer, recently bool) bool {
 	return slices.EqualFunc(now, saved, func(a, b datadir.Peer) bool {
 		if _, alive := mb.cfg.Calls.Gossip.Member(a.Node); alive && recently && !b.Seen.IsZero() {

@@ -15,38 +15,44 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// If a node's data directory is empty but its other drives have been used, the node has lost its data directory.
-// Such a node never joins as a new node. Instead it reclaims its identity: it asks the cluster which node owns the
-// drives, saves that node's identity, and is reopened.
+// If a node's data directory is empty but its other drives contain data of a cluster, the node has lost its data
+// directory. Such a node never joins as a new node. Instead it reclaims its identity: it asks the cluster which
+// node owns the drives, saves the owner's identity in its identity file node.json, and restarts within its
+// process.
 //
-// The saved identity has the next generation, the number that identifies a node's copy of the registry. The node
-// therefore continues as if it had discarded a damaged registry (see rejoin.go): it joins as a non-voter and
-// resyncs.
+// A generation is a number that identifies a node's copy of the registry. The saved identity has a generation that
+// is one higher than the owner's last generation. The node therefore continues as if it had discarded a damaged
+// registry (see rejoin.go): it joins as a non-voter and resyncs.
 //
-// The only write is that of node.json, so a crash leaves either no identity or a complete one.
+// The identity is saved with a single atomic write of node.json, so a crash leaves either no identity or a
+// complete one.
 
-// ErrReclaimed reports that the node has recovered its identity from its drives, and must be reopened to use it.
+// ErrReclaimed reports that the node has recovered its identity from its drives, and must restart to use that
+// identity.
 var ErrReclaimed = errors.New("the node recovered its identity from its drives")
 
-// ownersReply is the response to a formOwners request. Besides the owners of the drives, it has the cluster
-// version, and the IDs of the clusters from which this cluster was restored (Predecessors).
+// ownersReply is the response to a formOwners request, which asks which nodes own certain drives. It also has the
+// cluster version and Predecessors. A cluster gets a new ID when it is restored from a backup, and Predecessors
+// lists the IDs that this cluster had before.
 type ownersReply struct {
 	Owners       []driveOwner       `json:"owners,omitempty"`
 	Version      metadata.Version   `json:"version"`
 	Predecessors []layout.ClusterID `json:"predecessors,omitempty"`
 
-	// RestoreHold and GCPausedUntil stop a node from deleting chunks. They are stored in node.json, which the
-	// requesting node has lost, so it copies them from the responding member.
+	// RestoreHold stops a node from deleting chunks after a restore, and GCPausedUntil does so while an operator
+	// has paused garbage collection. Each node stores both in its node.json. The requesting node has lost that
+	// file, so it takes the values from the members' replies, which askOwners merges.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
 }
 
 // driveOwner is a node that has registered one of the drives in a request.
 type driveOwner struct {
-	Node       layout.NodeID        `json:"node"`
-	Name       string               `json:"name"`
-	Generation metadata.Generation  `json:"generation"` // the owner's generation in the Raft configuration, or 1
-	Drives     []datadir.KnownStore `json:"drives"`     // all of the owner's drives; their Dir fields are empty
+	Node layout.NodeID `json:"node"`
+	Name string        `json:"name"`
+	// the owner's generation according to the Raft configuration; 1 if the configuration does not list the owner
+	Generation metadata.Generation  `json:"generation"`
+	Drives     []datadir.KnownStore `json:"drives"` // all of the owner's drives; their Dir fields are empty
 	Removed    bool                 `json:"removed,omitempty"`
 	Online     bool                 `json:"online,omitempty"`
 }
@@ -88,8 +94,9 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 	return reply, nil
 }
 
-// reclaim saves the identity of the node that owns f.drives, and returns ErrReclaimed. If that is not possible
-// yet, it records the reason and returns nil.
+// reclaim saves the identity of the node that owns f.drives, the drives with existing data that this node found at
+// startup. It then returns ErrReclaimed. formed lists the online members of the cluster. If the identity cannot be
+// determined yet, reclaim records why the node is waiting, and returns nil.
 func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error {
 	id, err := f.identityOfDrives(ctx, formed)
 	if err != nil {
@@ -104,8 +111,8 @@ func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error 
 	return ErrReclaimed
 }
 
-// identityOfDrives asks the nodes in formed which node owns f.drives, and returns the identity that this process
-// must save to become that node.
+// identityOfDrives asks the online members, which formed lists, which node owns f.drives. It returns the identity
+// that this process must save to become that node.
 func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Member) (id datadir.Identity, err error) {
 	if err := datadir.CheckMounted(f.dataDir); err != nil {
 		return id, err
@@ -114,8 +121,9 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	if err != nil {
 		return id, err
 	}
-	// A restored cluster and its original have the same drive IDs in their registries. Use only the drives that
-	// are labeled with the ID of this cluster, or of a cluster from which it was restored.
+	// A drive ID alone does not identify the cluster, because a restored cluster and its original have the same
+	// drive IDs in their registries. Each drive also stores a cluster ID. Use only the drives that store the ID of
+	// this cluster, or of a cluster from which this cluster was restored.
 	drives := slices.DeleteFunc(slices.Clone(f.drives), func(d datadir.UsedDrive) bool {
 		return d.Cluster != formed[0].Cluster && !slices.Contains(reply.Predecessors, d.Cluster)
 	})
@@ -136,9 +144,10 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	return id, id.CheckVersion()
 }
 
-// askOwners sends a formOwners request to every node in formed, and merges the replies. One reply is not enough,
-// because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry. A member
-// that joined after a restore does not have them.
+// askOwners sends a formOwners request to every online member in formed, and merges the replies. One reply is not
+// enough, because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry. A
+// member that joined after a restore, for example, has no restore hold. The result has a hold if any reply has
+// one, the latest pause, and the longest list of predecessors.
 func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}
 	for _, d := range f.drives {
@@ -167,8 +176,9 @@ func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all
 	return all, nil
 }
 
-// chooseOwner returns the candidate that owns drives. It returns an error unless there is exactly one such node
-// and this process may take over its identity.
+// chooseOwner returns the candidate that owns drives. It returns an error if no candidate or several candidates
+// own them. It also returns an error if the owner was removed from the cluster, is still running, or has a
+// different name than this node's "name" setting.
 func (f *formation) chooseOwner(candidates []driveOwner, drives []datadir.UsedDrive) (owner driveOwner, err error) {
 	var found []string
 	for _, o := range candidates {

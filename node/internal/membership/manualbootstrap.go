@@ -38,12 +38,13 @@ func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, 
 // bootstrapTimeout is how long FoundCluster waits for the cluster to form.
 const bootstrapTimeout = 20 * time.Second
 
-// requestBootstrap sets f.manual, which makes formation.run propose a cluster to all online nodes. It refuses if
-// any of members already belongs to a cluster, or is bound to another node's proposal.
+// requestBootstrap sets f.manual, unless dryRun is true. That makes the bootstrap loop, formation.run, propose a
+// new cluster to all online nodes, which members lists. requestBootstrap refuses if any of those nodes already
+// belongs to a cluster, or has promised to join a cluster that another node has proposed.
 func (f *formation) requestBootstrap(members []cluster.Member, dryRun bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	proposed := layout.ClusterID{} // this node's own proposal, if it has one
+	proposed := layout.ClusterID{} // the ID of the cluster that this node has proposed, or zero
 	if f.id.Proposer == f.self {
 		proposed = f.id.Cluster
 	}

@@ -23,11 +23,12 @@ type Member struct {
 	attempts *object.Attempts
 	drives   func(context.Context) ([]metadata.Store, error)
 
-	registered atomic.Uint32 // the first incarnation of this process, or 0; see takeIncarnation
+	registered atomic.Uint32 // the first incarnation number that the registry gave this process; 0 until the node has registered
 }
 
-// NewMember returns the Member for a registry that OpenRegistry has opened. When the node registers itself, the
-// Member calls drives to list the drives to register, and passes the node's new incarnation number to attempts.
+// NewMember returns the Member for a registry that OpenRegistry has opened. The other two arguments are used when
+// the node registers itself (see Member.Register). The Member then calls drives to list the drives to register,
+// and passes the node's new incarnation number to attempts, which generates attempt IDs.
 func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, drives func(context.Context) ([]metadata.Store, error)) *Member {
 	return &Member{Agent: a, registry: registry, attempts: attempts, drives: drives}
 }
@@ -35,9 +36,12 @@ func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, dr
 // Activate lets the Agent serve the requests that need the registry, such as join requests.
 func (mb *Member) Activate() { mb.member.Store(mb) }
 
-// Join makes sure that this node is in the Raft configuration. A node that is new, was not among the first voters,
-// or has discarded its registry asks to be added. If an operator has removed the node, the requests are refused
-// until ctx ends, and the node continues to serve its chunks.
+// Join makes sure that this node is in the Raft configuration. The node has to ask to be added if it is new, was
+// not among the first voters, or has discarded its copy of the registry. After a discard, Join also waits until
+// the new copy has caught up.
+//
+// If an operator has removed the node, the cluster refuses to add it. Join then keeps asking until ctx ends, and
+// the node continues to serve its chunks meanwhile.
 func (mb *Member) Join(ctx context.Context) error {
 	// An accepted request is not enough, because the leader may fail before the change is replicated. Wait until
 	// the change appears in the local Raft configuration.
@@ -49,8 +53,9 @@ func (mb *Member) Join(ctx context.Context) error {
 }
 
 // joinAs repeatedly asks the cluster to add this node with the given generation, the number that identifies the
-// node's copy of the registry. After each successful call to askToJoin, it calls added with the result, and
-// returns true if added does. It returns false if ctx ends first.
+// node's copy of the registry. The callback added decides when to stop. joinAs calls it after each askToJoin that
+// returns no error, and passes whether a member accepted the request. joinAs returns true as soon as added returns
+// true, and false if ctx ends first.
 func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, added func(accepted bool) bool) bool {
 	for removed := false; ; {
 		accepted, err := a.askToJoin(ctx, generation)
@@ -104,7 +109,7 @@ func (mb *Member) IsAlone() bool {
 	return len(servers) == 1 && servers[0].Node == mb.cfg.Dir.self
 }
 
-// addMember handles a formJoin request by adding the node to the Raft configuration.
+// addMember handles another node's join request by adding that node to the Raft configuration.
 func (mb *Member) addMember(ctx context.Context, node layout.NodeID, generation metadata.Generation) (formReply, error) {
 	err := mb.registry.AddMember(ctx, node, generation)
 	if errors.Is(err, metadata.ErrRemoved) {

@@ -13,12 +13,14 @@ import (
 )
 
 // minVersions implements metadata.Pledges, through which the registry reads and raises the minimum versions of
-// nodes.
+// nodes. "Pledge" is the API's name for a minimum version.
 //
 // The cluster version determines which data formats may be written. A node's minimum version is its durable
-// promise never to run a release that does not support that cluster version. It is stored in node.json, and a
-// release that is too old refuses to use the directory. An operator can set an upgrade hold on a node, which keeps
-// the cluster version from rising, so that a downgrade stays possible.
+// promise to run only releases that support at least that cluster version. The minimum version is stored in
+// node.json, the node's identity file, and a release that is too old refuses to use the data directory.
+//
+// An operator can set an upgrade hold on a node. The node then refuses to raise its minimum version above the
+// cluster version. That keeps the cluster version from rising, so that a downgrade stays possible.
 type minVersions struct {
 	agent    *Agent
 	registry *metadata.Raft // set when metadata.Open returns; Ask is not called before then
@@ -27,8 +29,8 @@ type minVersions struct {
 func (v *minVersions) Own() metadata.Version { return v.agent.MinVersion() }
 
 func (v *minVersions) Ask(ctx context.Context, node layout.NodeID, version metadata.Version) error {
-	// Raises is false for a version that the cluster already has, so that an upgrade hold does not block the
-	// request.
+	// An upgrade hold blocks only requests with Raises set. Raises is false if the cluster already has this
+	// version, as when a new member is asked to accept the current version.
 	return v.agent.sendMinVersion(ctx, node, formRequest{Kind: formMinVersion, Version: version, Raises: version > v.registry.Version()})
 }
 
@@ -43,8 +45,8 @@ func (a *Agent) SetUpgradeHold(ctx context.Context, node layout.NodeID, hold boo
 	return a.sendMinVersion(ctx, node, formRequest{Kind: formHold, Hold: hold})
 }
 
-// sendMinVersion sends a formMinVersion or formHold request to node. If node is the local node, it handles the
-// request directly.
+// sendMinVersion sends node a request to raise its minimum version (formMinVersion) or to change its upgrade hold
+// (formHold). If node is the local node, sendMinVersion handles the request directly.
 func (a *Agent) sendMinVersion(ctx context.Context, node layout.NodeID, req formRequest) error {
 	req.Node, req.Cluster = a.cfg.Dir.self, a.cfg.Dir.Cluster()
 	if node == a.cfg.Dir.self {
@@ -54,7 +56,8 @@ func (a *Agent) sendMinVersion(ctx context.Context, node layout.NodeID, req form
 	switch {
 	case !known:
 		return fmt.Errorf("%w: the address of node %s is unknown", admin.ErrUnavailable, node)
-	// Only an older release asks to become a member before it has saved its cluster ID. See formRequest.New.
+	// Gossip shows that the node has not saved a cluster ID yet. A current release saves that ID before it asks to
+	// become a Raft member, so this node runs an older release. See formRequest.New.
 	case !m.Formed:
 		return fmt.Errorf("node %s runs a release that is too old; upgrade it", m.Name)
 	}
@@ -65,15 +68,18 @@ func (a *Agent) sendMinVersion(ctx context.Context, node layout.NodeID, req form
 // setMinVersion handles a formMinVersion or formHold request.
 func (a *Agent) setMinVersion(ctx context.Context, req formRequest) error {
 	if a.unusable.Load() != nil && req.Kind == formMinVersion && !req.Raises {
-		// This node's registry is unusable, and the node is asking to rejoin and resync (see awaitRecovery). The
-		// leader adds it only if it accepts the current cluster version. registry.Pledge is not needed here,
-		// because a node without a registry cannot lead or add members.
+		// This node's registry is damaged, and the node is asking to rejoin with an empty copy (see
+		// awaitRecovery). The leader adds the node only after the node has raised its minimum version to the
+		// current cluster version. The call to registry.Pledge below is not needed in this case, because a node
+		// without a registry cannot lead or add members.
 		return a.formation.setMinVersion(req, req.Version)
 	}
 	member := a.member.Load()
 	if member == nil {
-		// Once the registry is open, this node may become the leader and add members at any moment. The minimum
-		// version must not change while it does so, which only registry.Pledge can ensure.
+		// The node is starting, and may already have opened its registry, so it may become the leader at any
+		// moment. A leader that adds a member asks that member to accept the leader's own minimum version, which
+		// must therefore not change during the addition. Only registry.Pledge can ensure that, and it is not
+		// available until a.member is set.
 		return calls.ErrStarting
 	}
 	return member.registry.Pledge(ctx, func() error { return a.formation.setMinVersion(req, member.registry.Version()) })

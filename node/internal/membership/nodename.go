@@ -14,14 +14,14 @@ import (
 )
 
 // A new node without a "name" setting is named after its host. That name is provisional until the node has
-// registered in the registry. If another node has the same name, the new node appends the first digits of its ID,
-// saves the new name and is reopened.
+// registered in the registry. If another node has the same name, the new node appends the first digits of its own
+// ID to the name, saves the result and restarts within its process.
 //
-// The node checks for a conflict in gossip, in the reply to its join request, and in the registry both before and
-// after it registers. If two nodes register the same name concurrently, the last check ensures that at least the
-// later node sees the conflict.
+// The node looks for a conflict four times: in gossip, in the reply to its join request, in the registry before it
+// registers, and in the registry after it registers. If two nodes register the same name concurrently, the last
+// check ensures that at least the later node sees the conflict.
 
-// ErrRenamed reports that the node has saved a new name, and must be reopened to use it.
+// ErrRenamed reports that the node has saved a new name, and must restart to use that name.
 var ErrRenamed = errors.New("the node was renamed")
 
 // nameSuffix is how many digits of the node ID are appended to make a name unique.
@@ -29,8 +29,8 @@ const nameSuffix = 8
 
 var (
 	usableHost = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]*$`)
-	// uselessHost matches names that do not identify a machine: localhost, the first number of an IP address, and
-	// container IDs.
+	// uselessHost matches names that do not identify a machine: localhost, container IDs, and plain numbers. A
+	// plain number is what nameOfHost gets from a host name that is an IP address.
 	uselessHost = regexp.MustCompile(`^((ip6-)?localhost[46]?|[0-9]+|[0-9a-f]{12})$`)
 )
 
@@ -45,8 +45,10 @@ func nameOfHost(host string) string {
 }
 
 // nameAfterHost sets id.Name from the host name if the node is new and has no configured name. It reports whether
-// the node has this default name. It leaves id.Name unchanged if a trace file (see unmounted.go) shows that
-// another node used the directory before, because the new node inherits that node's name.
+// the node, new or not, has this default name.
+//
+// It leaves id.Name unchanged if another node used the data directory before, because the new node then inherits
+// that node's name. The evidence for such use is a trace file, a marker outside the directory (see unmounted.go).
 func (d *Dir) nameAfterHost(id *datadir.Identity) bool {
 	host, _ := os.Hostname() // host is empty after an error
 	name := nameOfHost(host)

@@ -34,7 +34,7 @@ func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming 
 		return nil, err
 	}
 	versions.registry = registry
-	if v := registry.Version(); v > id.Version { // the registry was restored from a backup
+	if v := registry.Version(); v > id.Version { // v is above the node's minimum version, which happens after a restore from a backup
 		if err := a.cfg.Dir.Update(func(id *datadir.Identity) { id.Version = v }); err != nil {
 			return registry, err
 		}
@@ -48,9 +48,9 @@ func (a *Agent) OpenRegistry(ctx context.Context, cfg metadata.Config, incoming 
 	return registry, a.cfg.Dir.Update(func(id *datadir.Identity) { id.Bootstrapped = true })
 }
 
-// RecordFailure is called when the node stops with err. If err means that the registry is damaged or stale,
-// RecordFailure records in node.json that the next start must rebuild or discard it. registry is nil if it was
-// never opened.
+// RecordFailure is called when the node stops with err. If err means that this copy of the registry is damaged or
+// stale (see RunRegistry), RecordFailure records in node.json, the node's identity file, that the next start must
+// rebuild or discard the copy. The argument registry is nil if the registry was never opened.
 func (a *Agent) RecordFailure(registry *metadata.Raft, err error) error {
 	switch {
 	case a.keepsDamaged(registry, err):
@@ -61,13 +61,14 @@ func (a *Agent) RecordFailure(registry *metadata.Raft, err error) error {
 	return nil
 }
 
-// RunRegistry runs the registry until ctx ends or the registry fails. After the following failures, it does not
-// return at once, so that the node keeps serving its chunks without a registry:
+// RunRegistry runs the registry until ctx ends or the registry fails. After the following failures, RunRegistry
+// does not return at once, so that the node keeps serving its chunks without a registry:
 //
 //   - If this release cannot read a log entry, the node waits to be upgraded.
-//   - If this copy and the other nodes' copies have diverged, the node waits for an operator.
+//   - If this copy and the other nodes' copies have diverged (each has changes that the other lacks), the node
+//     waits for an operator.
 //   - If this copy is stale (it lacks changes that the node had acknowledged), the node waits until the cluster
-//     allows it to resync.
+//     allows it to discard the copy and resync.
 //   - If the registry's disk fails, the node waits until the disk works again.
 func (mb *Member) RunRegistry(ctx context.Context) error {
 	err := mb.registry.Run(ctx)
@@ -105,9 +106,10 @@ func (s raftStreams) Dial(node layout.NodeID, timeout time.Duration) (net.Conn, 
 // registryPeers returns the client that the registry uses to call other nodes.
 func (a *Agent) registryPeers() *peer.Client { return a.cfg.Calls.Peers.WithResolve(a.resolveMember) }
 
-// resolveMember returns the address of a node, for calls made by the registry. It falls back to the addresses
-// saved in peers.json, because the registry must not wait for gossip to discover the node. This matters after a
-// network partition, and at startup, when the registry asks the other nodes whether its copy is stale.
+// resolveMember returns the address of a node, for calls made by the registry. If gossip has no address for the
+// node, resolveMember uses the address saved in peers.json, because the registry must not wait for gossip to
+// discover the node. Gossip may lack the address after a network partition. It also lacks it at startup, when the
+// registry asks the other nodes whether the local copy is stale.
 func (a *Agent) resolveMember(id layout.NodeID) (string, bool) {
 	if addr, ok := PeerAddr(a.cfg.Calls.Gossip, id); ok {
 		return addr, true

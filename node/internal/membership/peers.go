@@ -15,9 +15,10 @@ import (
 // peersInterval is how often KeepPeers updates the list of peers.
 const peersInterval = time.Second
 
-// KeepPeers keeps the addresses and drives of the other members up to date in peers.json, until ctx ends.
-// Operators need the file while this node is stopped, and the node uses it to find the other members after a
-// restart. If a write fails, KeepPeers logs the error and writes the file again after the next change.
+// KeepPeers keeps the addresses and drives of the other members up to date in the file peers.json in the data
+// directory, until ctx ends. Operators need the file while this node is stopped, and the node uses it to find the
+// other members after a restart. If a write fails, KeepPeers logs the error and writes the file again after the
+// next change.
 func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 	known, err := datadir.LoadPeers(mb.cfg.Dir.cfg.Path)
 	if err != nil {
@@ -39,7 +40,9 @@ func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 			}
 			mb.cfg.Dir.cfg.Mirror()
 			if len(now) == 0 || len(saved) == 0 {
-				mb.cfg.Dir.LeaveTrace() // the trace file records whether the node has peers
+				// the trace file, a marker outside the data directory (see unmounted.go), records whether the node
+				// has peers
+				mb.cfg.Dir.LeaveTrace()
 			}
 			saved, savedAt = now, time.Now()
 		}
@@ -80,7 +83,8 @@ func (d *Dir) KnownPeers() []datadir.Peer {
 	return nil
 }
 
-// rememberAddress saves this node's gossip address in node.json. The next start uses it if DNS is down.
+// rememberAddress saves this node's gossip address in node.json, the node's identity file. The next start uses
+// that address if DNS is down.
 func (mb *Member) rememberAddress() {
 	own := mb.cfg.Calls.Gossip.Addr(mb.cfg.Dir.self)
 	if own == "" || own == mb.cfg.Dir.Identity().Gossip {
@@ -91,8 +95,9 @@ func (mb *Member) rememberAddress() {
 	}
 }
 
-// updatePeers returns the new list of peers, sorted by ID. It contains the members that gossip shows as alive,
-// with their current addresses, and the offline peers in known that are still in the registry.
+// updatePeers returns the new list of peers, sorted by ID; known is the previous list. The new list contains the
+// members that gossip shows as alive, with their current addresses. It also keeps the offline peers from known,
+// unless the registry no longer lists them.
 func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
 	topology, _ := mb.registry.LocalTopology()
 	now, drives := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]*[]datadir.PeerDrive{}

@@ -8,7 +8,10 @@ import (
 )
 
 // formRequest is a request from one node to another about bootstrap, joining or other membership matters. Kind
-// determines which fields are used. Agent.HandleForm handles it.
+// determines which fields are used. Agent.HandleForm handles the request.
+//
+// To bootstrap a cluster, one node proposes a new cluster ID, and asks the other nodes to promise to join that
+// cluster. A node that has promised is bound to that proposal until the proposer withdraws it. See bootstrap.go.
 type formRequest struct {
 	Kind     formKind           `json:"kind"`
 	Node     layout.NodeID      `json:"node"`               // the sender
@@ -20,13 +23,15 @@ type formRequest struct {
 	Generation metadata.Generation `json:"generation,omitempty"`
 	// ByHand, in a formPromise request, is true if an operator requested the bootstrap.
 	ByHand bool `json:"by_hand,omitempty"`
-	// Name, if set in a formJoin request, only asks whether a new node with this name may join. Older releases
-	// ignore the field and add the node immediately.
+	// Name, if set in a formJoin request, turns the request into a question: may a new node with this name join?
+	// The answer is in the fields Free, Known and Taken of formReply. A receiver that runs an older release
+	// ignores Name and adds the node immediately.
 	Name string `json:"name,omitempty"`
 
 	// New, in a formJoin request, is true if the sender has no cluster yet and only asks for the cluster ID. The
-	// sender asks to become a Raft member in a later request, when it is able to store the minimum version that
-	// the cluster requires. Older releases do not set New, and ask for both in one request.
+	// sender asks to become a Raft member in a later request. The two requests are separate because a new member
+	// must first store a minimum version (see Version), which the sender can do only after it has saved the
+	// cluster ID. Older releases do not set New, and ask for both in one request.
 	New bool `json:"new,omitempty"`
 
 	// Drives, in a formOwners request, are the drives whose owners the sender wants to know.
@@ -51,7 +56,7 @@ const (
 	formJoin       formKind = "join"    // asks to join the receiver's cluster
 	formMinVersion formKind = "pledge"  // asks the receiver to raise its minimum version
 	formHold       formKind = "hold"    // sets or clears the receiver's upgrade hold
-	formDuplicate  formKind = "twin"    // asks the receiver to identify its process, to detect a duplicate node
+	formDuplicate  formKind = "twin"    // asks the receiver to identify its process, to detect two processes with one node ID
 	formOwners     formKind = "owners"  // asks which nodes own the given drives
 )
 
@@ -64,12 +69,12 @@ type formReply struct {
 	Formed   bool               `json:"formed"`
 	Released []layout.ClusterID `json:"released,omitempty"` // proposals that the responder has permanently withdrawn
 	Removed  bool               `json:"removed,omitempty"`  // the requester may not join, because an operator removed it
-	Free     bool               `json:"free,omitempty"`     // no other node with the requested name holds needed data
-	Known    layout.NodeID      `json:"known,omitzero"`     // the node with the requested name whose data is still needed
-	Taken    bool               `json:"taken,omitempty"`    // another node has or had the requested name
+	Free     bool               `json:"free,omitempty"`     // no other member with the name in formRequest.Name holds data that is still needed
+	Known    layout.NodeID      `json:"known,omitzero"`     // the member that has that name and holds data that is still needed; zero if there is none
+	Taken    bool               `json:"taken,omitempty"`    // another node has or had that name, but its data is not needed
 	Process  *processReply      `json:"twin,omitempty"`
 	Owners   *ownersReply       `json:"owners,omitempty"`
-	Because  string             `json:"because,omitempty"` // why the responder refuses to promise, although it is not bound to a proposal
+	Because  string             `json:"because,omitempty"` // why the responder refuses to promise; empty if the reason is that it is bound to another proposal
 }
 
 // release adds withdrawn proposals to r.Released, without duplicates.

@@ -3,16 +3,16 @@ package membership
 import "context"
 
 // A node is quarantined if its copy of the registry has diverged from the other nodes' copies, so that each side
-// has changes that the other lacks. The node still serves its chunks, but neither changes its copy nor serves
-// requests from it.
+// has changes that the other lacks. The node still serves its chunks, but it neither changes its copy of the
+// registry nor serves requests from that copy.
 //
-// That copy may be the only one that has some acknowledged writes. Only an operator can therefore end the
-// quarantine, while the node is stopped. There are two ways:
+// The diverged copy may be the only one that has some acknowledged writes. Only an operator can therefore end the
+// quarantine, and must stop the node to do so. There are two ways:
 //
 //   - To keep this copy, run "partctl registry recover" on this node and "partctl registry adopt" on the others.
 //   - To discard this copy, run "partctl registry discard" on this node.
 //
-// If the node is restarted without either, it detects the divergence again.
+// If the node is restarted without either step, it detects the divergence again.
 
 // quarantine marks the node as quarantined for the given reason, and reports this to the other nodes until ctx
 // ends.

@@ -16,16 +16,26 @@ import (
 	"github.com/partstore/partstore/node/datadir"
 )
 
-// This file handles a damaged copy of the registry. A node discards such a copy only if it can resync from other
-// voters (see rejoin.go). If the node is the only voter, it rebuilds the registry from intact files, mirrors and
-// backups, provided that this provably loses nothing. Otherwise it leaves the files untouched, and waits for an
-// operator to run "partctl registry recover".
+// This file handles a damaged copy of the registry. There are three outcomes:
+//
+//   - If there are other voters, the node discards its copy and resyncs from them (see rejoin.go).
+//   - If the node is the only voter, it rebuilds the registry from intact files, mirrors and backups, provided
+//     that the rebuild provably loses nothing.
+//   - If the node is the only voter and a rebuild might lose data, the node leaves the files untouched, and waits
+//     for an operator to run "partctl registry recover".
+//
+// Two fields of the node's identity (node.json) record the state across restarts. Unusable describes the damage of
+// a copy that the node still has, and must rebuild before opening it. Damage describes why the node discarded its
+// previous copy, and stays set until the new copy has resynced.
 
 // errUnusable reports a damaged registry that the node can neither rebuild nor discard.
 var errUnusable = errors.New("the registry is damaged and cannot be rebuilt automatically")
 
 // openOrRebuild opens the node's registry. If markUnusable has marked the registry, openOrRebuild first rebuilds
-// it. An error that wraps metadata.ErrDamaged but not errRebuild means that the node should discard its copy.
+// it.
+//
+// If the returned error wraps errRebuild, the node should restart and try a rebuild. If the error wraps only
+// metadata.ErrDamaged, the node should discard its copy.
 func (a *Agent) openOrRebuild(ctx context.Context, cfg metadata.Config, incoming net.Listener) (*metadata.Raft, error) {
 	if why := a.cfg.Dir.Identity().Unusable; why != "" {
 		if err := a.rebuildRegistry(ctx, cfg, why); err != nil {
@@ -42,8 +52,8 @@ func (a *Agent) openOrRebuild(ctx context.Context, cfg metadata.Config, incoming
 	case lost:
 		err = fmt.Errorf("%w: if its drive is mounted, recover it from a backup: %s", err, a.recoverCommandLine())
 	case errors.Is(err, metadata.ErrDamaged):
-		// metadata.Open has closed the Raft listener, so it cannot be called again. The rebuild happens after the
-		// node is reopened.
+		// The failed metadata.Open has closed the Raft listener, so Open cannot be called a second time. The node
+		// therefore restarts within its process, and rebuilds the registry then.
 		err = errors.Join(err, errRebuild)
 	}
 	return registry, err
@@ -52,8 +62,9 @@ func (a *Agent) openOrRebuild(ctx context.Context, cfg metadata.Config, incoming
 // errRebuild marks an error after which the node tries to rebuild its registry before it considers discarding it.
 var errRebuild = errors.New("the node will rebuild it or resync it from other nodes")
 
-// keepsDamaged reports whether the node should keep a registry that failed with err, and try to rebuild it. That
-// is the case if the damage was found while opening the registry, or if there is no other voter.
+// keepsDamaged reports whether the node should keep a registry that failed with err, and try to rebuild it. It
+// returns true if the damage was found while opening the registry, or if the registry was open and had no other
+// voter.
 func (a *Agent) keepsDamaged(registry *metadata.Raft, err error) bool {
 	if errors.Is(err, errRebuild) {
 		return true
@@ -73,14 +84,16 @@ func (a *Agent) markUnusable(reason error) error {
 // data.
 func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why string) (err error) {
 	dir, id := a.cfg.Dir.cfg.Path, a.cfg.Dir.Identity()
-	if id.Damage != "" { // this copy was still resyncing, so it is not the only copy
+	// The damaged copy is the replacement for a discarded copy, and was still resyncing. Other nodes have the
+	// registry, so discard this copy too.
+	if id.Damage != "" {
 		return fmt.Errorf("%w: %s", metadata.ErrDamaged, why)
 	}
 	if err := datadir.FinishRebuild(dir); err != nil {
 		return err
 	}
 	sources := datadir.SalvageSources(dir, id, a.cfg.BackupDir)
-	sources.Mirrors = cfg.Mirrors.Dirs() // the drives may be mounted at other paths than node.json records
+	sources.Mirrors = cfg.Mirrors.Dirs() // use the current paths, because the drives may be mounted at other paths than node.json records
 	s, err := metadata.Salvage(ctx, cfg, sources)
 	if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrInvalid) {
 		return fmt.Errorf("%w: %s; nothing intact was found", errUnusable, why)
@@ -110,9 +123,9 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 // awaitRecovery keeps a node with an unusable registry running, so that "partctl health" can tell the operator
 // what to do.
 //
-// The node may only appear to be the only voter, because the intact part of its registry can be too old to list
-// the other voters. It therefore keeps asking to rejoin with a new, empty copy. If a leader agrees, awaitRecovery
-// returns metadata.ErrDamaged, which makes the node discard the damaged copy.
+// The node may be wrong about being the only voter, because the intact part of its registry can be too old to list
+// the other voters. It therefore keeps asking any other nodes to add it with a new, empty copy. If a leader
+// agrees, awaitRecovery returns metadata.ErrDamaged, which makes the node discard the damaged copy.
 func (a *Agent) awaitRecovery(ctx context.Context, why error) error {
 	text := why.Error()
 	a.unusable.Store(&text)
@@ -164,13 +177,17 @@ func (a *Agent) UnusableStatus() *admin.Status {
 }
 
 // Recovery returns recovery instructions if the registry has no leader because its only voter has no usable copy.
-// Otherwise it returns nil. s and nodes are the status of the cluster and of its nodes.
+// In all other cases it returns nil. s and nodes are the status of the cluster and of its nodes.
+//
+// The command in the result always recovers the registry from this node's copy. If the damaged voter is another
+// node, this node's copy can replace the voter's, so the result has the command. If the damaged voter is this node
+// and the cluster has other nodes, their copies may be better, so the result has no command.
 func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	if s.Leader != nil {
 		return nil
 	}
 	if damage := a.cfg.Dir.Identity().Damage; damage != "" && len(s.Voters) == 0 && !a.hasPeers() {
-		// The node discarded the only copy of the registry, which older releases could do.
+		// This node has no peers, and has discarded the only copy of the registry. Older releases could do that.
 		return &admin.Recovery{Node: s.Node, Reason: damage, Command: a.recoverCommand()}
 	}
 	for _, node := range nodes {

@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// Register records this start of the node in the registry, after which the node can accept uploads. If a new node
-// has a default name that another node already uses (see nodename.go), Register saves a unique name and returns
-// ErrRenamed.
+// Register records this start of the node in the registry, after which the node can accept uploads. A new node
+// without a configured name is named after its host (see nodename.go). If another node already uses that name,
+// Register saves a unique name and returns ErrRenamed, which makes the node restart.
 func (mb *Member) Register(ctx context.Context) error {
 	known := func(t metadata.Topology) bool {
 		return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == mb.cfg.Dir.self })
@@ -49,7 +49,7 @@ func (mb *Member) takeIncarnation(ctx context.Context) error {
 		// This linearizable read waits until the local registry has caught up. A node therefore has a current copy
 		// of the registry before its drives are registered.
 		_, err := mb.registry.Members(ctx)
-		if err == nil && start.Stores == nil { // a retry must send the same request
+		if err == nil && start.Stores == nil { // list the drives only once, because a retry must send the same request
 			start.Stores, err = mb.drives(ctx)
 		}
 		var inc layout.Incarnation

@@ -13,26 +13,28 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// A node automatically discards a damaged or stale copy of the registry, unless it is the only voter (see
-// rebuild.go). It then rejoins the cluster with an empty copy, and resyncs from the other nodes. Each copy is
-// identified by a number, its generation. The steps are:
+// A node automatically discards its copy of the registry if the copy is damaged, or is stale (it lacks changes
+// that the node had acknowledged). The only voter of a cluster does not do so; see rebuild.go. After the discard,
+// the node rejoins the cluster with an empty copy, and resyncs from the other nodes. Each copy is identified by a
+// number, its generation. The steps are:
 //
-//   1. Record the next generation and the reason in node.json.
+//   1. Record the next generation and the reason for the discard in node.json, the node's identity file.
 //   2. Rename registry/ to registry-quarantined-<generation>, so that an operator can inspect it.
 //   3. Create an empty registry/.
 //   4. Record in node.json that the new registry exists.
 //   5. Open the new registry and ask to join, like a new node.
-//   6. After catching up, clear the reason in node.json, and delete all quarantined directories except the newest.
+//   6. After catching up, clear the reason in node.json, and delete all but the newest registry-quarantined
+//      directory.
 //
 // The node can crash at any point. After a crash before step 1, it detects the damage again. After a later crash,
 // the files show which steps are complete. Step 1 is the commit point, so a discarded generation is never opened
 // again.
 //
-// An I/O error from the disk does not count as damage, and does not discard the copy (see awaitDisk). The same
-// fault could hit all nodes at once, and the registry would be lost if a majority discarded their copies.
+// An I/O error from the disk does not count as damage, and the node keeps its copy (see awaitDisk). The same fault
+// could hit all nodes at once, and the registry would be lost if a majority discarded their copies.
 
 // discardRegistry performs step 1, after which the current copy is never opened again. It is called while the node
-// shuts down. registry is nil if it was never opened.
+// shuts down. The argument registry is nil if the registry was never opened.
 func (a *Agent) discardRegistry(registry *metadata.Raft, reason error) error {
 	f := a.formation
 	f.mu.Lock()
@@ -61,8 +63,8 @@ func EndsGeneration(err error) bool {
 
 // makeRegistry durably creates an empty registry for a new node or a new generation (steps 2 to 4). It does
 // nothing if node.json says that the registry was already created, so a registry that has gone missing is never
-// silently replaced. firstDrive is the ID of the drive in the data directory, which is recorded in node.json if
-// the node is new.
+// silently replaced. firstDrive is the ID of the drive inside the data directory. If the node is new, makeRegistry
+// records that ID in node.json.
 func (a *Agent) makeRegistry(cfg metadata.Config, firstDrive layout.StoreID) error {
 	f := a.formation
 	f.mu.Lock()
@@ -104,13 +106,13 @@ func (mb *Member) finishRejoin(ctx context.Context) error {
 	return datadir.SweepQuarantined(mb.cfg.Dir.cfg.Path)
 }
 
-// These constants limit the pause before a node is reopened after a failure, such as a discarded registry. The
-// pause starts at RejoinPause, which is short because such failures are rare. It doubles with each consecutive
-// failure, up to MaxRejoinPause.
+// These constants limit the pause before a node restarts within its process after a failure, such as a discarded
+// registry. The pause starts at RejoinPause, which is short because such failures are rare. It doubles with each
+// consecutive failure, up to MaxRejoinPause.
 const (
 	RejoinPause    = 100 * time.Millisecond
 	MaxRejoinPause = time.Minute
-	// MaxFaultPause is the limit instead of MaxRejoinPause after a fault that an operator may fix at any moment,
+	// MaxFaultPause replaces MaxRejoinPause as the limit after a fault that an operator may fix at any moment,
 	// such as a disk error.
 	MaxFaultPause = 2 * time.Second
 )

@@ -16,8 +16,8 @@ import (
 // node/datadir/DESIGN.md.
 
 // previousUse describes any evidence that the empty data directory belonged to a node before, or returns "" if
-// there is none. whyNotBootstrap appends ": is its drive mounted?" to the text, which is why one message ends in
-// "If not".
+// there is no evidence. formation.whyNotBootstrap shows the text to the operator, followed by ": is its drive
+// mounted?". The first message below ends in "If not" so that it leads into that question.
 func (a *Agent) previousUse() string {
 	t, found, err := datadir.FindTrace(a.cfg.Dir.cfg.Path)
 	m, errMirror := datadir.FindMirror(a.cfg.DriveDirs)
@@ -35,8 +35,8 @@ func (a *Agent) previousUse() string {
 		return fmt.Sprintf("a node of cluster %s has stored data in %s", drives[0].Cluster, drives[0].Dir)
 	}
 	if !a.cfg.PrivateSecret {
-		// The node has a configured cluster secret or seeds. Assume that an operator set it up deliberately,
-		// and skip the remaining checks.
+		// The node is configured with a cluster secret or with addresses of other nodes. Assume that an operator
+		// set it up deliberately, and skip the remaining checks.
 		return ""
 	}
 	if at := datadir.Unmounted(a.cfg.Dir.cfg.Path); at != "" {
@@ -49,8 +49,8 @@ func (a *Agent) previousUse() string {
 	return ""
 }
 
-// forgetDeleted removes the trace file of a standalone node whose data directory was deleted, so that the node can
-// bootstrap a new cluster.
+// forgetDeleted removes the trace file if the node was the only node of its cluster and its data directory was
+// deleted. Without the trace file, the node can bootstrap a new cluster.
 func (d *Dir) forgetDeleted() error {
 	if !d.cfg.ForgetDeleted {
 		return nil

@@ -60,8 +60,9 @@ func (a *Agent) tooOld() error {
 	return nil
 }
 
-// OutOfService returns an error if the node is quarantined because its registry has diverged, or is waiting to be
-// upgraded.
+// OutOfService returns an error if the node is waiting to be upgraded, or is quarantined. A quarantined node does
+// not use its copy of the registry, because that copy and the other nodes' copies each have changes that the other
+// lacks.
 func (a *Agent) OutOfService() error {
 	if why := a.Quarantined(); why != "" {
 		return fmt.Errorf("node is quarantined: %s", why)
@@ -77,8 +78,9 @@ func (a *Agent) Outdated() string {
 	return ""
 }
 
-// Damage returns the reason why the node's copy of the registry is unusable, or was discarded and is still
-// resyncing. It returns "" if neither is the case.
+// Damage describes what is wrong with the node's copy of the registry. If the copy is damaged and waits for an
+// operator, Damage describes that damage. If the node has discarded a copy and is still resyncing, Damage returns
+// the reason for the discard. In all other cases it returns "".
 func (a *Agent) Damage() string {
 	if why := a.unusable.Load(); why != nil {
 		return *why
@@ -96,9 +98,10 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 	return context.Cause(ctx)
 }
 
-// awaitDisk waits until the registry's disk accepts writes again. It then returns fault, the original disk error,
-// so that the node is reopened. If the disk accepts writes but a file of the registry stays unreadable, awaitDisk
-// returns an error that wraps metadata.ErrDamaged.
+// awaitDisk is called after the registry has failed with the disk error fault. It waits until the registry's disk
+// accepts writes again, and then returns fault, which makes the node restart within its process. If the disk
+// accepts writes but a file of the registry stays unreadable, awaitDisk returns an error that wraps
+// metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
 	for pause := RejoinPause; ; pause = min(2*pause, MaxFaultPause) {
