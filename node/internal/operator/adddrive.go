@@ -34,9 +34,9 @@ func (o *Operator) ReplaceDriveEndpoint() admin.Binding {
 // registry's limit, because the stored reason also contains the new drive's ID.
 const maxReplaceReason = 160
 
-// replaceDrive adds a new drive to the node of an old drive, and then retires the old drive. It validates the
-// whole replacement with a dry run before it changes anything. Because the new drive is added first, an
-// interruption does not reduce redundancy.
+// replaceDrive adds a new drive to the node of an old drive, and then retires the old drive, so that the old
+// drive's data moves to other drives. It validates the whole replacement with a dry run before it changes
+// anything. Because the new drive is added first, an interruption does not reduce redundancy.
 func (o *Operator) replaceDrive(ctx context.Context, q admin.DriveReplacement) (r admin.ReplacedDrive, err error) {
 	if len(q.Reason) > maxReplaceReason {
 		return r, fmt.Errorf("%w: the reason is longer than %d bytes", admin.ErrInvalid, maxReplaceReason)
@@ -57,7 +57,7 @@ func (o *Operator) replaceDrive(ctx context.Context, q admin.DriveReplacement) (
 	if r, err = o.Planner.PlanReplacement(ctx, q.Store, reply.Replaced, reply.Drive); err != nil || q.DryRun {
 		return r, err
 	}
-	if r.Problem != "" && !q.NoRoom { // NoRoom skips the checks of redundancy and free space
+	if r.Problem != "" && !q.NoRoom { // with NoRoom, the operator overrides the checks of redundancy and free space
 		return r, fmt.Errorf("%w: %s", admin.ErrMargin, r.Problem)
 	}
 	req.DryRun = false

@@ -19,18 +19,21 @@ const (
 	// of a call between nodes, so that the results arrive even if a check hangs.
 	ExamineTime = 3 * time.Second
 	// maxCheckedPeers is the maximum number of other nodes whose ports a node checks. Each node checks the nodes
-	// that follow it in node ID order, wrapping around, so every node is checked by the same number of others.
+	// that follow it in node ID order, wrapping around, so every node is checked by the same number of other
+	// nodes.
 	maxCheckedPeers = 16
 )
 
-// examination is a node's response to calls.Doctor. It contains the results of the node's own checks (see
-// selfcheck.go), and the values that compareNodes compares between nodes.
+// examination is one node's contribution to "partctl doctor", the command that diagnoses problems in a cluster's
+// setup. It contains the results of the node's own checks (see selfcheck.go), and the values that compareNodes
+// compares between nodes.
 type examination struct {
 	Node    string        `json:"node"`
 	Checks  []admin.Check `json:"checks"`
 	Program string        `json:"program"`
-	Seals   string        `json:"seals"` // the ID of the key-encryption key that the node encrypts with, or ""
-	// Settings lists the settings that must be the same on all nodes. It is empty for releases before 0.5.
+	Seals   string        `json:"seals"` // the ID of the key-encryption key with which the node encrypts secrets; "" if it has none
+	// Settings is the text form of the settings that must be the same on all nodes. It is empty for releases
+	// before 0.5.
 	Settings string `json:"settings,omitempty"`
 }
 
@@ -101,8 +104,8 @@ func withNode(node string, checks ...admin.Check) []admin.Check {
 	return checks
 }
 
-// examineSharing warns about drives that share a physical disk and nodes that share a host. It omits a disk that a
-// node has already reported in own, the results of the nodes' own checks.
+// examineSharing warns about drives that share a physical disk and nodes that share a host. own holds the results
+// of the nodes' own checks. examineSharing omits a shared disk if those results already report it.
 func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (checks []admin.Check) {
 	sharing := admin.SharingOf(o.open.Status.Nodes(ctx))
 	if sharing == nil {

@@ -34,7 +34,8 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 	return s, nil
 }
 
-// SweepGarbage implements admin.Service. It asks the leader to free the chunks whose grace period has passed.
+// SweepGarbage implements admin.Service. The chunks of a deleted part are kept for a grace period. SweepGarbage
+// asks the leader to free, now, the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader
 	switch {

@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// ReleaseRegistry implements admin.HoldService. After a restore or recovery of the registry, two holds prevent
-// deletions: the nodes free no chunks, and the registry keeps all versions in buckets with object lock.
-// ReleaseRegistry ends both holds (see package holds).
+// ReleaseRegistry implements admin.HoldService. A hold is a period in which data must not be deleted (see package
+// holds). After a restore or recovery of the registry, two holds are in effect: the nodes free no chunks, and the
+// registry keeps all object versions in buckets with S3 Object Lock. ReleaseRegistry ends both holds.
 func (o *Operator) ReleaseRegistry(ctx context.Context) error {
 	err := o.changeHold(ctx, holds.Change{Release: true})
 	if failed := o.open.Registry.ReleaseVersions(ctx); failed != nil {

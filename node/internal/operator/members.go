@@ -9,8 +9,8 @@ import (
 )
 
 // ChangeMembers implements admin.Service. It applies a change to the registry's Raft membership, and records the
-// change as an event. If the change removes or replaces this node, the node reports that it is not ready from then
-// on (see Leaving).
+// change in the cluster's event list. If the change removes or replaces this node, the node's readiness check
+// fails from then on (see Operator.Leaving).
 func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) error {
 	if err := o.open.Registry.ChangeMembers(ctx, c); err != nil {
 		return err
@@ -26,7 +26,7 @@ func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) 
 func (o *Operator) memberReason(c metadata.MembersChange) string {
 	verb := c.Verb.String()
 	if c.Verb == metadata.MembersUnwish {
-		verb = "reset" // the name of this command in partctl
+		verb = "reset" // partctl calls this change "reset"; it clears the role that an operator requested for the node
 	}
 	reason := verb + " " + o.open.View.Ref(c.Node).Name
 	if !c.By.IsZero() {

@@ -23,7 +23,7 @@ import (
 
 // BeginBackupEndpoint returns the route that begins the backup of a single-node cluster. The response contains the
 // node's identity, secrets and settings, and the ID of a hold. A hold is a lease that stops the node from freeing
-// chunks, so that the client can copy them with backupChunks.
+// chunks. While the client has the hold, it copies the chunks with requests that backupChunks serves.
 func (o *Operator) BeginBackupEndpoint() admin.Binding {
 	return admin.BeginBackup.Handle(o.beginBackup)
 }
@@ -45,7 +45,7 @@ func (o *Operator) EndBackupEndpoint() admin.Binding {
 }
 
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if admin.ActorOf(ctx).Token == "" { // a token is required even if local accounts may make other changes without one
+	if admin.ActorOf(ctx).Token == "" { // require a token even on a node that lets local users make other changes without a token
 		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {
@@ -60,8 +60,8 @@ func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeB
 	return b, err
 }
 
-// describeForBackup collects everything except the registry and the chunks that is needed to restore this node:
-// its identity, drives, settings and secrets.
+// describeForBackup collects the node's identity, drives, settings and secrets. Together with the registry and the
+// chunks, they are everything that is needed to restore this node.
 func (o *Operator) describeForBackup() (b admin.BackupNode, err error) {
 	b = admin.BackupNode{Release: version.String(), UID: os.Geteuid(), GID: os.Getegid(), SettingsFile: o.cfg.Settings.SettingsFile, Environment: o.cfg.Settings.OtherSettings}
 	b.AdminAddr, b.TokenSetting, b.Addresses = o.cfg.Servers.Addrs().Admin, o.cfg.Settings.AdminToken, maps.Clone(o.cfg.Settings.ShownSettings)
@@ -111,7 +111,7 @@ func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest
 	if err := o.cfg.Holds.Backups.Renew(q.Hold); err != nil {
 		return err
 	}
-	if !o.cfg.Servers.Hold() { // keeps the drives open until Release
+	if !o.cfg.Servers.Hold() { // delays shutdown, and so keeps the drives open, until Release; unrelated to the backup's hold
 		return fmt.Errorf("%w: the node is stopping", admin.ErrUnavailable)
 	}
 	defer o.cfg.Servers.Release()

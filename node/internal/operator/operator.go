@@ -41,8 +41,9 @@ import (
 	"github.com/partstore/partstore/node/support"
 )
 
-// Settings are the node's settings that "partctl doctor" checks, that control access to the admin API, or that go
-// into support bundles and backups. Fields without a comment are copied from node.Config, which documents them.
+// Settings holds the node's settings that this package needs: those that "partctl doctor" checks, those that
+// control access to the admin API, and those that go into backups and support bundles (archives of diagnostics).
+// Fields without a comment are copied from node.Config, which documents them.
 type Settings struct {
 	Seeds         []string
 	Advertise     string
@@ -53,8 +54,8 @@ type Settings struct {
 	Shared string
 
 	AdminToken, AdminTokensFile string
-	// Restricted reports whether only root and the account that runs the node may make changes without an admin
-	// token.
+	// Restricted reports whether changes without an admin token are limited to two local accounts: root, and the
+	// account that runs the node.
 	Restricted func() bool
 
 	RecentLog     *support.Log
@@ -66,8 +67,9 @@ type Settings struct {
 
 	// Secrets are the secrets that the node uses, whether they come from the settings or from the data directory.
 	Secrets datadir.Secrets
-	// ConfiguredKeys returns the key-encryption keys that come from the settings. Its argument is the secrets that
-	// are saved in the data directory.
+	// ConfiguredKeys returns the key-encryption keys, which encrypt the secrets in the registry, that come from
+	// the settings and not from the data directory. Its argument is the secrets that are saved in the data
+	// directory.
 	ConfiguredKeys func(saved datadir.Secrets) string
 }
 
@@ -141,8 +143,9 @@ type Operator struct {
 	leaving atomic.Bool // see Leaving
 }
 
-// New returns the Operator of a node whose registry is open. It works on a copy of starting, in which the metrics
-// are replaced with those of the running node.
+// New returns the Operator of a node whose registry is open. starting is the Local that the node has used so far.
+// The Operator embeds a copy of that Local, with the full set of metrics in place of the smaller set of a starting
+// node.
 func New(starting *Local, cfg OpenConfig) *Operator {
 	local := *starting
 	local.cfg.Metrics = cfg.Status.Metrics()
@@ -152,7 +155,8 @@ func New(starting *Local, cfg OpenConfig) *Operator {
 // Leaving reports whether a ChangeMembers call on this node has removed or replaced this node.
 func (o *Operator) Leaving() bool { return o.leaving.Load() }
 
-// Invite implements admin.Service. It creates a join token that expires after lifetime.
+// Invite implements admin.Service. It creates a join token, a secret with which a new node can join the cluster.
+// The token expires after lifetime.
 func (o *Operator) Invite(ctx context.Context, lifetime time.Duration) (admin.Invitation, error) {
 	return o.open.Member.Invite(ctx, lifetime)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // Provision implements admin.Provisioner. It applies a provisioning document, which declares buckets, users and
-// similar items, or previews the changes if p.DryRun is set. Files and environment variables that the document
-// refers to must be part of the request. They are never read from this node.
+// similar items, or previews the changes if p.DryRun is set. If the document refers to files or environment
+// variables, the request must include their contents. Provision never reads this node's files or environment.
 func (o *Operator) Provision(ctx context.Context, p admin.Provisioning) (admin.Provisioned, error) {
 	var plan *provision.Plan
 	document, err := manifest.Parse(p.Document, manifest.Attachments{Files: p.Files, Variables: p.Env})

@@ -12,7 +12,8 @@ import (
 // Handler returns the admin API of a node that is starting. It has the same routes as the API of a running node.
 // The routes that need the registry return an error that says what the node is waiting for.
 func (l *Local) Handler() http.Handler {
-	unused := &Operator{Local: l} // has no registry; admin.Config.Starting rejects the requests that would need one
+	// This Operator has no registry. cfg.Starting, set below, rejects the requests that would need the registry.
+	unused := &Operator{Local: l}
 	cfg := unused.adminConfig()
 	cfg.Service, cfg.Starting = startingService{unused, l}, l.cfg.Agent.WhyStarting
 	return admin.NewHandler(cfg)
@@ -45,7 +46,8 @@ func (o *Operator) adminConfig() admin.Config {
 	}
 }
 
-// endpoints lists the routes for which admin.Config has no dedicated field. Add each new Endpoint method here.
+// endpoints lists the routes for which admin.Config has no dedicated field. Each such route is defined by a method
+// whose name ends in Endpoint, and a new method of that kind must be added to this list.
 func (o *Operator) endpoints() []admin.Binding {
 	return []admin.Binding{
 		o.LostEndpoint(), o.AddDriveEndpoint(), o.ReplaceDriveEndpoint(),

@@ -27,12 +27,13 @@ type selfCheck struct {
 	missingKeys []string
 }
 
-// HandleDoctor serves calls.Doctor on a node that is starting. The node does not know the cluster's members yet,
-// so it checks the connections to its seeds and to the peer addresses saved in its data directory.
+// HandleDoctor serves calls.Doctor, the request to run this node's own checks, on a node that is starting. The
+// node does not know the cluster's members yet. It therefore checks the connections to its seeds (the configured
+// addresses of other nodes) and to the node addresses saved in its data directory.
 func (l *Local) HandleDoctor(ctx context.Context, _ layout.NodeID, _ struct{}) (examination, error) {
 	return l.examine(ctx, selfCheck{
 		neighbors: slices.Concat(l.cfg.Settings.Seeds, l.cfg.Dir.KnownAddrs()),
-		clock:     func(context.Context) []admin.Check { return nil }, // skipped, because the registry determines which nodes to compare with
+		clock:     func(context.Context) []admin.Check { return nil }, // no clock check, because without the registry the node does not know which nodes to compare with
 		drives:    l.examineDirs,
 	}), nil
 }
@@ -103,7 +104,7 @@ func (o *Operator) examineDrives(ctx context.Context) []admin.Check {
 }
 
 // neighbors returns the peer and gossip addresses of up to maxCheckedPeers nodes that follow this node in node ID
-// order.
+// order, wrapping around.
 func (o *Operator) neighbors() (addrs []string) {
 	gossip := o.cfg.Calls.Gossip
 	members := gossip.Members()

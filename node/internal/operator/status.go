@@ -22,8 +22,8 @@ func (o *Operator) Members(ctx context.Context) (admin.MemberList, error) {
 	return list, err
 }
 
-// Look implements admin.Service. It collects the statistics of all nodes, from which an admin.Overview is
-// computed.
+// Look implements admin.Service. It collects the data for the status page: the cluster's status, and the traffic
+// and background work of all nodes.
 func (o *Operator) Look(ctx context.Context) (admin.Look, error) {
 	return o.open.Status.Overview(ctx), nil
 }

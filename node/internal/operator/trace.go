@@ -16,8 +16,8 @@ import (
 const watchTimeout = 3 * time.Second
 
 // Watch implements admin.Service for "partctl trace" and "partctl top". It collects the recent client requests of
-// all nodes, or of the node that the filter names, and sorts them by the time at which they ended. It also returns
-// the nodes that did not respond.
+// all nodes, or of the node that w.Filter names. It sorts the requests by the time at which they ended. It also
+// returns the nodes that did not respond.
 func (o *Operator) Watch(ctx context.Context, w traffic.Watch) (traffic.Seen, []admin.Silent, error) {
 	nodes := slices.DeleteFunc(o.open.View.Nodes(), func(n admin.NodeRef) bool { return w.Filter.Node != "" && n.Name != w.Filter.Node })
 	if w.Nodes = len(nodes); w.Nodes == 0 {
