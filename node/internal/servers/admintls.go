@@ -38,8 +38,8 @@ func requireTLS(next http.Handler) http.Handler {
 	})
 }
 
-// fromThisMachine reports whether r comes from a loopback address, or from the same IP address that it was sent
-// to.
+// fromThisMachine reports whether r comes from a loopback address, or has the same source and destination IP
+// address.
 func fromThisMachine(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	to, known := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)

@@ -65,8 +65,8 @@ func (l *apiListener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // listenerKey is the context key for the *apiListener that accepted a request's connection.
 type listenerKey struct{}
 
-// serveAPI serves the client port api on ln until the server is closed. The pool conns limits the total number of
-// connections on all client ports.
+// serveAPI serves the client port api on ln until the server is closed. All client ports share conns, which limits
+// their total number of connections.
 func (s *Servers) serveAPI(api *apiListener, ln net.Listener, conns *shares.Pool) error {
 	api.Listener = front.NewListener(s.cfg.Proxies.Listener(ln), s.cfg.StallTimeout, conns, s.cfg.Certificate)
 	return serveHTTP(s.client, api)
@@ -90,14 +90,17 @@ func (s *Servers) prepareClientServer() {
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			listener := r.Context().Value(listenerKey{}).(*apiListener)
 			if listener == &s.s3 && !front.Unencrypted(r) && s.cfg.MinIOPaths.Serve(w, r) {
-				return // this was a MinIO-compatible health check, which does not count as client load
+				// This was a request to one of MinIO's health check paths. It does not count as client load (see
+				// ServeAsLoad).
+				return
 			}
 			if listener != &s.console {
 				s.ServeAsLoad(listener, w, r)
 				return
 			}
-			// Console requests do not count as client load, so that an open browser tab does not slow down
-			// healing. The S3 requests that the console makes are counted separately.
+			// Requests of the web console do not count as client load, so that an open browser tab does not slow
+			// down healing. The S3 requests that the console makes on a user's behalf do count. requests.hold
+			// still makes Close wait for this request.
 			if !s.requests.hold() {
 				panic(http.ErrAbortHandler)
 			}

@@ -102,7 +102,7 @@ const DefaultS3Listen = ":9000"
 
 // bindOptional binds the address listen and stores the listener in *to. If listen is "off", it binds nothing. If
 // listen is "auto", it tries defaultAddr; a failure is then only logged, and the node runs without that listener.
-// The arguments what and setting name the listener and its setting in messages.
+// Messages use the argument what as the name of the listener, and setting as the name of its setting.
 func bindOptional(to *net.Listener, what, setting, listen, defaultAddr string, log *slog.Logger) (err error) {
 	switch listen {
 	case "off":
@@ -151,7 +151,7 @@ func (s *Servers) AdvertisedHost() string {
 // IsLoopback reports whether the listen address, given as host:port, is reachable only from this machine.
 func IsLoopback(listen string) bool {
 	if listen == "" {
-		return true // the default addresses are on the loopback interface
+		return true // an empty address selects the default, which is on the loopback interface
 	}
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 )
 
 // requests tracks the client requests in flight. Servers.Close waits for them, so that no request uses the drives
-// or the registry after those are closed. Healing also uses this information, to slow down while clients are being
-// served.
+// or the registry after those are closed. The requests in flight are also the "client load": healing slows down
+// while there are any.
 type requests struct {
 	ctx    context.Context // the parent context of every request; canceled by close
 	cancel context.CancelFunc
@@ -65,8 +65,8 @@ func (q *requests) count() int {
 }
 
 // quiet reports whether the node is doing no work for clients, and no request has ended within quietAfter. It
-// ignores requests that have been waiting for their client for at least quietAfter. Otherwise a single slow client
-// would throttle healing indefinitely.
+// ignores requests that have been waiting for at least quietAfter for their client to send or receive data. If
+// those requests counted, a single slow client would throttle healing indefinitely.
 func (q *requests) quiet() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -103,8 +103,8 @@ func (s *Servers) Lifetime() context.Context { return s.requests.ctx }
 // InFlight returns the number of client requests in progress.
 func (s *Servers) InFlight() int { return s.requests.count() }
 
-// HandleServes serves calls.Serves. It reports whether this node is busy with client requests, which is the
-// opposite of requests.quiet.
+// HandleServes serves calls.Serves, with which another node asks whether this node is busy with client requests.
+// The result is the opposite of requests.quiet.
 func (s *Servers) HandleServes(context.Context, layout.NodeID, struct{}) (bool, error) {
 	return !s.requests.quiet(), nil
 }

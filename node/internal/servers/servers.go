@@ -18,9 +18,9 @@ import (
 )
 
 // These are the limits of an HTTP connection. There is no limit on the total time for a request or response body,
-// because a slow client holds little more than its connection. Instead, the listener of a client port
-// (front.NewListener) disconnects a client that has stalled, or that is slow while other requests wait for its
-// resources.
+// because a slow client uses few resources other than its connection. Instead, the listener of a client port
+// (front.NewListener) disconnects a client that has stalled. It also disconnects a slow client if other requests
+// are waiting for the resources that the client holds.
 const (
 	readHeaderTimeout = 10 * time.Second
 	idleTimeout       = 2 * time.Minute
@@ -82,9 +82,9 @@ func Listen(cfg Config) (*Servers, error) {
 	return s, nil
 }
 
-// ListenConsole binds the console's port. If listen is "auto", it tries defaultAddr. Call it after all other ports
-// of the node are bound, so that the console's default does not take a port that is configured for another
-// listener.
+// ListenConsole binds the port of the web console. If listen is "auto", it tries defaultAddr. Call it after all
+// other ports of the node are bound, so that the console's default does not take a port that is configured for
+// another listener.
 func (s *Servers) ListenConsole(listen, defaultAddr string) error {
 	return bindOptional(&s.listeners.console, "console", "console_listen", listen, defaultAddr, s.cfg.Logger)
 }
@@ -114,8 +114,8 @@ func (s *Servers) Start(spawn func(name string, run func(context.Context) error)
 // Drain stops accepting client connections, and waits until the requests in flight have finished or ctx is done.
 func (s *Servers) Drain(ctx context.Context) error { return s.client.Shutdown(ctx) }
 
-// Close closes all HTTP connections, and waits until all client requests have returned and every Hold has been
-// released.
+// Close closes all HTTP connections, and waits until all client requests have returned. It also waits for other
+// work that has registered itself with Servers.Hold.
 func (s *Servers) Close() error {
 	err := errors.Join(ignoreClosed(s.admin.Close()), ignoreClosed(s.client.Close()))
 	s.requests.close()
