@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Of returns the Report of the node with the given ID. It calls that node over the network, unless the ID is this
-// node's own.
+// Of returns the Report of the node with the given ID, which is that node's description of its own state. It calls
+// the node over the network, unless the ID is this node's own.
 func (cl *Cluster) Of(ctx context.Context, id layout.NodeID) (Report, error) {
 	if id == cl.cfg.Self {
 		return cl.Own(), nil
@@ -58,8 +58,8 @@ func (cl *Cluster) DrivesOf(ctx context.Context, node layout.NodeID) *[]datadir.
 	return &drives
 }
 
-// OtherKeyUsers returns the members that encrypt new secrets with a different key-encryption key than this node
-// does. Members that do not respond are included, because their key is unknown.
+// OtherKeyUsers returns the members that use a different key-encryption key than this node does to encrypt new
+// secrets in the registry. Members that do not respond are included, because their key is unknown.
 func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 	servers := cl.open.Registry.Status().Servers
 	same := fanout.Map(servers, func(server metadata.Server) bool {
@@ -76,10 +76,10 @@ func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 
 // RestoreHeld reports whether a restore hold is in effect in the registry or on any node that responds. A restore
 // hold stops the deletion of data after the registry was restored from a backup, until an operator releases the
-// hold.
+// hold. Each node stores its own hold.
 //
-// Checking only this node would not be enough: a node that joined after the restore has no hold of its own, and
-// can become the leader.
+// Checking only this node would not be enough. A node that joined after the restore has no hold of its own, but it
+// can become the leader, and would then start deletions for the whole cluster.
 func (cl *Cluster) RestoreHeld(ctx context.Context) bool {
 	if cl.cfg.Dir.Identity().RestoreHold || holds.VersionsHeld(cl.open.Registry) {
 		return true

@@ -38,9 +38,10 @@ type usageReport struct {
 // WatchUsage runs until ctx ends. While this node is the leader, it periodically reads the usage of all buckets
 // and quotas for the metrics, and records a warning event for each quota that has become nearly full.
 func (cl *Cluster) WatchUsage(ctx context.Context) error {
-	var warned quotaWarnings // nil until this node, as the leader, has read the earlier warnings
-	// The registry keeps a limited number of events. The budget stops clients from evicting other events by
-	// causing many warnings.
+	// the quotas that already have a warning; nil until this node, as the leader, has read the recorded events
+	var warned quotaWarnings
+	// The registry keeps a limited number of events, and evicts the oldest. budget limits the warnings per hour,
+	// so that clients cannot evict other events by causing many warnings.
 	var budget events.HourlyQuota
 	reset := func() {
 		warned = nil
@@ -104,8 +105,9 @@ func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quota
 	return warned
 }
 
-// update calls warn for each quota that is nearly full and not in w, and returns the new set. If warn returns
-// false, the quota is not added, so the next update calls warn for it again.
+// update calls warn for each quota that is nearly full and not in w. It returns the new set: those quotas, and the
+// quotas in w whose usage is still at least quotaRearmAt. If warn returns false, the quota is not added, so the
+// next update calls warn for it again.
 func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
 	next := quotaWarnings{}
 	for _, q := range quotas {
@@ -116,8 +118,8 @@ func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaS
 	return next
 }
 
-// quotaVerb follows the quota's label in the text of a warning. recordedWarnings splits the text at it to recover
-// the label.
+// quotaVerb follows the quota's label (see quotaLabel) in the text of a warning. recordedWarnings splits the text
+// at quotaVerb to recover the label.
 const quotaVerb = " uses "
 
 func quotaLabel(q admin.QuotaStatus) string { return fmt.Sprintf("%s %q", q.Kind(), q.Name()) }

@@ -16,15 +16,16 @@ import (
 )
 
 // Status returns the status of the whole cluster as this node sees it, for the admin API. It asks every online
-// node for its Report.
+// node for its Report, the node's description of its own state.
 func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	topology, _ := cl.open.Registry.LocalTopology()
 	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
 }
 
 // status combines the descriptions of the nodes with this node's own state. The caller must have built nodes from
-// the same topology that it passes. Otherwise the result could be inconsistent: it could show all placement groups
-// as healthy, and also a lost drive that a group still needs.
+// the same topology (the registry's list of nodes, drives and placement groups) that it passes. With two different
+// topologies, the result could contradict itself. For example, it could show all placement groups as healthy, and
+// also a lost drive that a group still needs.
 func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
@@ -51,8 +52,10 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
-	// The Raft majority also limits what the cluster survives. The exception is a single voter whose registry is
-	// copied to other nodes: admin.Status.FaultTolerance then explains how to recover from a copy.
+	// survives is the largest unit, such as a drive, node or zone, whose failure the stored data tolerates. The
+	// cluster also needs a Raft majority, so lower survives to the failure that the majority tolerates. Do not
+	// lower it for a single voter whose registry is copied to other nodes, because an operator can recover the
+	// registry from a copy. admin.Status.FaultTolerance explains that to the operator.
 	if len(s.Voters) > 1 || len(s.Copies) == 0 {
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
@@ -125,10 +128,13 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	if cl.cfg.Dir.Identity().Damage != "" && !slices.Contains(s.Damaged, s.Node) {
-		// A node whose registry is being rebuilt may not be in its own topology yet, so the loop above missed it.
+		// A node whose copy of the registry is still resyncing may not be listed in that copy yet, so the loop
+		// above missed it.
 		s.Damaged = append(s.Damaged, s.Node)
 	}
-	// The leader itself reports Alone only after its next write, so also infer it from the nodes that are down.
+	// Alone means that a sole voter refuses writes because no other node stores a second copy of them. The voter
+	// reports that only after its next write. Also infer it if the nodes that store the second copy are down and
+	// the voter has no mirror.
 	s.Alone = s.Alone || s.OthersDown() && s.Mirror == ""
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
@@ -143,11 +149,12 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 	return s
 }
 
-// forTolerance returns the view from which fault tolerance is computed.
+// forTolerance returns the view of the cluster from which fault tolerance is computed.
 //
-// While a slot moves to a new drive, some of its chunks may exist only on the drive that first held it. From
-// cluster version 9 on, the registry remembers that drive, and the view is returned unchanged. Before version 9,
-// the registry forgets the drive once it is marked dead, so the result treats every moving slot as lost.
+// While a slot moves to a new drive, some of its chunks may exist only on the drive that first held the slot. From
+// cluster version 9 on, the registry remembers that drive, so its loss can be taken into account, and the view is
+// returned unchanged. Before version 9, the registry forgets the drive once it is marked dead. A moving slot may
+// then have lost chunks without any sign of that, so the result treats every moving slot as lost.
 func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	if cl.open.Registry.Knows(metadata.Version9) {
 		return view
@@ -165,9 +172,9 @@ func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	return &strict
 }
 
-// withoutIncomplete returns a copy of view without the drives that lack chunks which the cluster needs. For a part
-// whose chunk is missing, such a drive is no better than a failed drive, and fault tolerance is reported for the
-// part that is worst off.
+// withoutIncomplete returns a copy of view without the drives that lack some chunks which the cluster needs. Fault
+// tolerance is reported for the part that is worst off. For a part whose chunk is missing from a drive, that drive
+// is as useless as a failed drive.
 func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
@@ -182,7 +189,8 @@ func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 }
 
 // holdsSecondCopy reports whether a sole voter would rely on this node to store a second copy of acknowledged
-// registry writes. It is computed from the topology because metadata.Server.Backs is set only for other nodes.
+// registry writes. For other nodes, metadata.Server.Backs gives this answer. That field is never set for the local
+// node, so the answer is computed from the topology.
 func (cl *Cluster) holdsSecondCopy(t metadata.Topology) bool {
 	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(plan.Candidates(t), func(c layout.Candidate) bool { return c.Node == cl.cfg.Self })
 }
@@ -214,7 +222,8 @@ func (cl *Cluster) digest(d metadata.Digest) *admin.Digest {
 
 func (cl *Cluster) uptime() time.Duration { return cl.cfg.Now().Sub(cl.cfg.Started) }
 
-// forecast predicts the slot moves that the leader has yet to make among the drives in f.
+// forecast predicts the slot moves that the leader has yet to make. f describes the drives and how much data they
+// hold.
 func (cl *Cluster) forecast(f *layout.Fleet, t metadata.Topology) layout.Forecast {
 	return f.Forecast(t.Groups, cl.open.Rebalance)
 }

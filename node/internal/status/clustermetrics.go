@@ -12,7 +12,7 @@ import (
 // toleranceGauges is a prometheus.Collector for the cluster's fault tolerance. A scrape computes all three gauges
 // from the same view of the cluster, so that they are consistent with each other.
 type toleranceGauges struct {
-	cluster                  *Cluster // nil until the registry is open
+	cluster                  *Cluster // nil if the node has not opened its registry
 	groups, parts, unreached *prometheus.Desc
 }
 

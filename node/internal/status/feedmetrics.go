@@ -64,9 +64,11 @@ func (g feedGauges) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// exportedConsumers returns up to maxConsumerMetrics consumers, those with the most lag first. If a bucket was
-// deleted and created again with the same name, the consumers of both buckets have the same labels. Prometheus
-// rejects duplicate series, so such consumers are merged.
+// exportedConsumers returns up to maxConsumerMetrics consumers, those with the most lag first. A consumer's lag is
+// the age of its oldest undelivered change.
+//
+// If a bucket was deleted and created again with the same name, the consumers of both buckets have the same
+// labels. Prometheus rejects duplicate series, so such consumers are merged.
 func exportedConsumers(all []admin.FeedConsumer) (merged []admin.FeedConsumer) {
 	index := map[[3]string]int{}
 	for _, c := range all {

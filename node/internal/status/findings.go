@@ -22,7 +22,8 @@ const findingsInterval = 10 * time.Second
 // findings, which are the problems that `partctl health` reports. It stores them for the metrics, and records an
 // event when a finding begins and when it ends.
 func (cl *Cluster) WatchFindings(ctx context.Context) error {
-	var lasting *admin.Lasting // the findings in progress; nil until this node, as the leader, has read them from the events
+	// the findings that have begun and not ended; nil until this node, as the leader, has read the recorded events
+	var lasting *admin.Lasting
 	reset := func() {
 		lasting = nil
 		cl.leaderFindings.Store(nil)
@@ -30,8 +31,8 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	}
 	interval := findingsInterval
 	if cl.open.Standalone {
-		// A standalone node makes no network calls for a check. Checking sooner lets it record its first findings
-		// before it becomes idle.
+		// A standalone node has no other nodes to call, so its checks are cheap. Checking sooner lets it record
+		// its first findings before it stops writing for lack of activity, which allows its drives to spin down.
 		interval /= 2
 	}
 	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, interval), reset, func(ctx context.Context) {
@@ -89,8 +90,8 @@ func (cl *Cluster) plannedStop() bool {
 }
 
 // findingGauge is a prometheus.Collector with one series for each current finding. Normally only the leader
-// exports findings. Any other node exports them only if it has no leader, cannot connect to the leader, or cannot
-// use its own registry.
+// exports findings. Any other node exports only a problem of its own: that it has no leader, cannot connect to the
+// leader, or cannot use its copy of the registry.
 type findingGauge struct {
 	agent   *membership.Agent
 	cluster *Cluster // nil until the registry is open
@@ -117,7 +118,7 @@ func (g findingGauge) Collect(ch chan<- prometheus.Metric) {
 // findings returns the findings that findingGauge exports on a node with an open registry.
 func (cl *Cluster) findings() []admin.Reason {
 	switch s, found := cl.open.Registry.Status(), cl.leaderFindings.Load(); {
-	case s.CutOff: // this node cannot connect to the leader; as a follower, it has no other findings
+	case s.CutOff: // this node is a follower that cannot connect to the leader
 		return []admin.Reason{{Code: admin.ReasonCutOff, Severity: admin.SeverityCritical}}
 	case s.Leader.IsZero():
 		return []admin.Reason{{Code: admin.ReasonNoLeader, Severity: admin.SeverityCritical}}

@@ -81,14 +81,14 @@ func (u usageHistory) span() time.Duration {
 	return u[len(u)-1].Time.Sub(u[0].Time)
 }
 
-// due reports whether it is time for another sample. Samples are an hour apart, or a quarter of the history's span
-// if that is shorter, so that a new cluster gets an estimate quickly.
+// due reports whether it is time for another sample. Samples are normally an hour apart. While the history covers
+// less than four hours, they are a quarter of its span apart, so that a new cluster gets an estimate quickly.
 func (u usageHistory) due(now time.Time) bool {
 	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
 }
 
-// with returns a copy of u with last appended. It drops samples that are older than usageRetention. It also drops
-// samples that are not older than last, which exist if the clock was set back.
+// with returns a copy of u with the sample last appended. It drops samples that are older than usageRetention. It
+// also drops samples whose time is at or after last.Time, which exist if the clock was set back.
 func (u usageHistory) with(last usageSample) usageHistory {
 	return append(slices.DeleteFunc(slices.Clone(u), func(e usageSample) bool {
 		age := last.Time.Sub(e.Time)

@@ -86,8 +86,8 @@ func (m *Instruments) Request(a *dialect.Access) {
 	m.Tap.Add((*traffic.Request)(a))
 }
 
-// PeerObserver returns a function that records the latency of a request to another node. Its argument do names the
-// kind of operation, and becomes the value of the metric's "do" label.
+// PeerObserver returns a function that records the latency of a request to another node. That function's argument
+// do is the kind of operation, such as "read", and becomes the value of the metric's "do" label.
 func (m *Instruments) PeerObserver() func(do string, took time.Duration) {
 	return observer(m.latencies.peers)
 }

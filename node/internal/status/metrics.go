@@ -21,7 +21,8 @@ func (rp *Reporter) Metrics() prometheus.Gatherer { return newMetrics(rp, nil) }
 // Metrics returns all metrics of the node. docs/reference/metrics.md is generated from their help texts.
 func (cl *Cluster) Metrics() prometheus.Gatherer { return newMetrics(cl.Reporter, cl) }
 
-// newMetrics builds the metrics for both Metrics methods. cl is nil if the node has not opened its registry.
+// newMetrics builds the metrics for both Metrics methods. cl is nil if the node has not opened its registry. The
+// local variable registry is a Prometheus registry, which is unrelated to the metadata store.
 func newMetrics(rp *Reporter, cl *Cluster) prometheus.Gatherer {
 	registry := prometheus.NewRegistry()
 	own := &metrics{registry: registry}
@@ -86,8 +87,8 @@ func (m *metrics) addPayloadMemory(rp *Reporter) {
 	}
 }
 
-// addCluster adds the metrics that need an open registry. cl may be nil if m.zero is true, so only the value
-// functions may dereference it.
+// addCluster adds the metrics that need an open registry. If m.zero is true, cl is nil and the value functions are
+// never called. addCluster and the methods that it calls may therefore dereference cl only inside value functions.
 func (m *metrics) addCluster(cl *Cluster, hasBackupDir bool) {
 	m.addRegistry(cl, hasBackupDir)
 	m.addDrives(cl)
@@ -270,8 +271,8 @@ func (m *metrics) driveGauge(cl *Cluster, name, help string, value func(*drives.
 }
 
 // sumOverDrives returns a function that sums a counter over the drives of this node. A drive that has been closed
-// still contributes its last value, because a Prometheus counter must never decrease. The weak pointers allow
-// closed drives to be garbage-collected.
+// still contributes its last value, because a Prometheus counter must never decrease. The map of last values has
+// weak pointers as keys, so that Go's garbage collector can free closed drives.
 func (cl *Cluster) sumOverDrives(value func(*drives.Drive) int64) func() int64 {
 	var mu sync.Mutex
 	last := map[weak.Pointer[drives.Drive]]int64{}

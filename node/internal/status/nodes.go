@@ -20,7 +20,7 @@ import (
 )
 
 // Nodes describes every node in the registry, sorted by name, for the admin API. It asks each online node for its
-// Report.
+// Report, the node's description of its own state. In the names in this file, a store is a drive.
 func (cl *Cluster) Nodes(ctx context.Context) []admin.Node {
 	topology, _ := cl.open.Registry.LocalTopology()
 	return cl.nodesIn(ctx, topology)
@@ -61,7 +61,8 @@ func (cl *Cluster) nodesIn(ctx context.Context, topology metadata.Topology) []ad
 	return nodes
 }
 
-// storeState returns the state of a drive according to gossip. A state of 0 means that the node does not announce the drive.
+// storeState returns the state of the drive id according to gossip. m is the gossip entry of the drive's node.
+// m.StoreState returns 0 if the node does not announce the drive.
 func storeState(alive bool, m cluster.Member, id layout.StoreID) admin.StoreState {
 	switch state := m.StoreState(id); {
 	case !alive || state == 0:
@@ -87,8 +88,9 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 	}
 }
 
-// askStatus asks a node for its Report, and copies the contents into node. If the node does not respond, those
-// fields stay empty, and its drives are marked as unchecked, meaning that they may lack chunks.
+// askStatus asks a node for its Report, and copies the contents into node. If the node does not respond, the
+// fields that come from the Report stay empty, and the node's drives are marked as Unchecked. An unchecked drive
+// is not known to have all the chunks that it should have.
 func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	s := cl.Try(ctx, node.ID)
 	for i := range node.Stores { // gossip may still report the drives of a hung or restarting node as up
@@ -130,7 +132,9 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	for _, reported := range s.Stores {
 		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == reported.ID })
 		if i < 0 {
-			if reported.Fault != "" { // without a fault, it is a new drive that is not in this node's topology yet
+			// The registry does not list this drive. With a fault, it is a directory that the node cannot use.
+			// Without one, it is a new drive that is still being registered.
+			if reported.Fault != "" {
 				node.Refused = append(node.Refused, admin.RefusedDir{Dir: reported.Dir, Fault: reported.Fault})
 			}
 			continue
@@ -139,7 +143,9 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
 		x.UncompactedBytes = reported.UncompactedBytes
-		if reported.MissingSeconds > 0 { // the drive is not mounted, so FreeBytes describes the file system that contains the mount point
+		// the drive is not mounted, so the reported FreeBytes may describe the file system that contains its mount
+		// point
+		if reported.MissingSeconds > 0 {
 			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
 		} else {
 			x.CapacityBytes = max(cmp.Or(reported.CapacityBytes, x.CapacityBytes), x.FreeBytes)
@@ -158,8 +164,8 @@ func reachableAt(listener, peerAddr string) string {
 	return listener
 }
 
-// addHardware fills in the host and the volumes from the node's most recent Report. That information stays
-// available while the node is offline.
+// addHardware fills in which host the node runs on, and which file systems and disks hold its data directory and
+// drives. It uses the node's most recent Report, so that information stays available while the node is offline.
 func (cl *Cluster) addHardware(node *admin.Node) {
 	reported, _ := cl.hardware.Load(node.ID)
 	h, _ := reported.(drives.Hardware)
@@ -171,8 +177,8 @@ func (cl *Cluster) addHardware(node *admin.Node) {
 	}
 }
 
-// MembersAndNodes returns the members of the registry's Raft group. It also returns the result of Nodes, from
-// which it took each member's liveness and applied index.
+// MembersAndNodes returns the members of the registry's Raft group. It calls Nodes to get each member's liveness
+// and applied index, and returns the result of that call too.
 func (cl *Cluster) MembersAndNodes(ctx context.Context) (admin.MemberList, []admin.Node, error) {
 	m, err := cl.open.Member.List(ctx)
 	if err != nil {

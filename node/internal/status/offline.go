@@ -13,9 +13,10 @@ import (
 // lastSeenPeers is the maximum number of other nodes that LastSeen asks.
 const lastSeenPeers = 3
 
-// LastSeen returns, for each offline node, the most recent record of when and at which address it was seen. Every
-// node keeps such records. If any member is offline, LastSeen also asks a few other nodes for their records,
-// because this node may itself have been offline, or not yet a member, when that member was last online.
+// LastSeen returns, for each offline node, the most recent record of when and at which address that node was seen.
+// Every node keeps such records about the other nodes. This node's own records may be missing or old, because this
+// node may have been offline, or not yet a member, when the offline node last ran. If any member is offline,
+// LastSeen therefore also asks a few online nodes for their records.
 func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer {
 	ask, anyDown := []admin.NodeRef{{ID: cl.cfg.Self}}, false
 	for _, node := range cl.open.View.Nodes() {
@@ -41,8 +42,8 @@ func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer 
 	return latest
 }
 
-// Locate copies the last known address, time and drive directories of an offline node from last into node. It does
-// nothing if the node is online.
+// Locate copies the last known address, last-seen time and drive directories of an offline node into node. last is
+// that node's entry in the result of LastSeen. Locate does nothing if the node is online.
 func Locate(node *admin.Node, last datadir.Peer) {
 	if node.Alive {
 		return

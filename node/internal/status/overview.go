@@ -16,9 +16,9 @@ import (
 	"github.com/partstore/partstore/node/traffic"
 )
 
-// nodeFigures holds the statistics that one node contributes to Overview. They are not part of Report because
-// nodes request Reports constantly, whereas these statistics are needed only while an operator has the overview
-// open.
+// nodeFigures holds the statistics that one node contributes to Overview. They are not part of Report, a node's
+// regular description of its state, because nodes request Reports constantly. These statistics are needed only
+// while an operator has the overview open.
 type nodeFigures struct {
 	Node    layout.NodeID   `json:"node"` // earlier releases omit it
 	Minutes traffic.Minutes `json:"minutes"`
@@ -26,8 +26,9 @@ type nodeFigures struct {
 	Chunks  int64           `json:"chunk_bytes"` // total size of the chunks on the node's drives
 }
 
-// HandleFigures serves calls.Figures, which Overview sends to every node. It also makes this node count its parts
-// more often, so that the progress of healing stays current while an operator is watching.
+// HandleFigures serves calls.Figures, the request for nodeFigures that Overview sends to every node. The progress
+// of healing comes from the census, a periodic count of parts. HandleFigures also makes this node take its next
+// census sooner, so that the progress stays current while an operator is watching.
 func (cl *Cluster) HandleFigures(context.Context, layout.NodeID, struct{}) (nodeFigures, error) {
 	cl.open.Census.Watched()
 	heal, _ := cl.open.Census.Backlog()
@@ -109,8 +110,8 @@ func (cl *Cluster) totalUsage(ctx context.Context) *admin.Stored {
 // growth estimates how fast the drives fill up. chunkBytes is the size of all chunks in the cluster.
 //
 // It assumes that new objects have the same storage overhead (chunk bytes per object byte) as the existing
-// objects. The overhead is clamped between 1 and parity+1. The upper limit is the overhead of small objects, which
-// are stored as parity+1 full copies.
+// objects. The overhead is clamped between 1 and scheme.Parity+1. The upper limit is the overhead of small
+// objects, which are stored as that many full copies instead of being erasure-coded.
 func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
 	u := cl.usageHistory.Load()
 	if u == nil || len(*u) == 0 {
@@ -128,9 +129,10 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 	fleet, measured := plan.Fleet(t, nodes, cl.open.Census.Tallies()), map[layout.NodeID]float64{}
 	for _, f := range figures {
 		w.Done, measured[f.Node] = w.Done+f.Heal.Done, f.Heal.Rate
-		// The forecast below estimates the data of slots that are moving. If no slot is moving to a node, use the
-		// node's own count of the bytes that it lacks. That count covers the whole node, so it is attributed to
-		// the node's first drive.
+		// The remaining work has two sources. The forecast below, a prediction of the leader's slot moves, covers
+		// the data of moving slots. f.Heal.Left is the node's own count of the bytes that it lacks. Use that count
+		// only if no slot is moving to the node, so that no data is counted twice. The count is not broken down by
+		// drive, so attribute it to the node's first drive.
 		i := slices.IndexFunc(nodes, func(node admin.Node) bool { return node.ID == f.Node && len(node.Stores) > 0 })
 		if i < 0 {
 			w.Left += f.Heal.Left
@@ -146,7 +148,7 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 	if len(forecast.Steps)+len(forecast.Waiting) > 0 || slices.ContainsFunc(plan.NeededGroups(t), layout.Group.AnyUnsettled) {
 		w.Kind, w.What = "move", "moving slots to other drives"
 	}
-	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // no time can be estimated while a slot is waiting for a drive that can take it
+	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // no time can be estimated while a slot must move but no drive can take it
 		speed := cl.open.Load.Speed(ctx, policy, max(cl.open.View.Current().Holding(), 1))
 		speed.Measured = measured
 		w.SecondsLeft = new(forecast.Seconds(speed))

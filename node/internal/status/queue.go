@@ -7,9 +7,9 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// queues returns a statistics function for each queue in which client requests wait on this node. The key is what
-// the requests wait for: "memory" for buffers for their bodies, and "turn" for permission to write, because the
-// number of concurrent writes is limited.
+// queues returns a statistics function for each queue in which client requests wait on this node. The map key says
+// what the requests wait for. In the queue "memory", they wait for buffers for their bodies. In the queue "turn",
+// they wait for permission to write, because the number of concurrent writes is limited.
 func (rp *Reporter) queues() map[string]func() shares.QueueStats {
 	return map[string]func() shares.QueueStats{"memory": rp.cfg.Memory.Stats, "turn": rp.cfg.Engine.TurnStats}
 }

@@ -18,19 +18,19 @@ import (
 type Report struct {
 	AppliedIndex uint64           `json:"applied_index"`
 	Version      string           `json:"version"`
-	FreeBytes    int64            `json:"free_bytes"` // free space of the first drive, for old releases that do not know Stores
+	FreeBytes    int64            `json:"free_bytes"` // free space of the first drive, for old releases that do not read the field Stores
 	GossipPort   int              `json:"gossip_port"`
 	S3Listen     string           `json:"s3_listen,omitempty"`
-	Clock        time.Time        `json:"clock"`            // the node's wall clock; zero from old releases
+	Clock        time.Time        `json:"clock"`            // the node's wall clock; zero if the node runs an old release
 	Damage       string           `json:"damage,omitempty"` // why the node's copy of the registry is incomplete or unusable
 	Fault        string           `json:"fault,omitempty"`  // the error of the disk that stores the registry, if it has failed
 	Room         string           `json:"room,omitempty"`   // free space for the registry: "enough", "low" or "none"
 	Mirror       string           `json:"mirror,omitempty"` // path of the mirror, a copy of the data directory on another drive
 	MirrorFault  string           `json:"mirror_fault,omitempty"`
 	Alone        bool             `json:"alone,omitempty"`   // the node is the leader, and no other node has stored all its log entries
-	CutOff       bool             `json:"cut_off,omitempty"` // the node hears from the leader but cannot call it
+	CutOff       bool             `json:"cut_off,omitempty"` // the node receives messages from the leader, but its own calls to the leader fail
 	StallSeconds float64          `json:"stall_seconds,omitempty"`
-	OtherHistory string           `json:"other_history,omitempty"` // if the node is quarantined because its metadata has diverged, the reason
+	OtherHistory string           `json:"other_history,omitempty"` // how the node's copy of the registry has diverged from the other copies; "" if it has not
 	FreedChunks  int64            `json:"freed_chunks"`
 	Fenced       []layout.StoreID `json:"fenced,omitempty"`   // drives that refuse writes because an fsync failed
 	Missing      []layout.StoreID `json:"missing,omitempty"`  // drives of the node that are not open
@@ -47,8 +47,9 @@ type Report struct {
 	Backup      *admin.Backup      `json:"backup,omitempty"`
 
 	// Knows is the highest cluster version that the node's binary supports. Pledged is the node's minimum version:
-	// it has promised never to run a binary that supports less. Holds is true while an operator has blocked
-	// raising that minimum. Releases that support only the first cluster version omit all three.
+	// the node has promised to run only binaries that support at least that cluster version. Holds is true while
+	// an operator has blocked raising the minimum version. Releases that support only the first cluster version
+	// omit all three fields.
 	Knows   metadata.Version `json:"knows"`
 	Pledged metadata.Version `json:"pledged"`
 	Holds   bool             `json:"holds,omitempty"`
@@ -126,7 +127,8 @@ func (s Report) Spaces() map[layout.StoreID]string {
 	return spaces
 }
 
-// freed returns how much garbage collection has freed on this node's open drives since they were opened.
+// freed returns how many chunks and bytes garbage collection has freed on this node's open drives since they were
+// opened.
 func (cl *Cluster) freed() (all admin.Amount) {
 	for _, s := range cl.open.Drives.List() {
 		one := s.Freed.Amount()

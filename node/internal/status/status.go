@@ -69,7 +69,7 @@ type Reporter struct{ cfg Config }
 func NewReporter(cfg Config) *Reporter { return &Reporter{cfg} }
 
 // ClusterConfig holds the dependencies that a Cluster needs in addition to its Reporter. Scheme, Rebalance,
-// OutGrace and HealInterval are copies of the settings with the same names in node.Config.
+// OutGrace and HealInterval are copies of the settings with the same names in node.Config, which documents them.
 type ClusterConfig struct {
 	Registry   *metadata.Raft
 	Member     *membership.Member
@@ -100,8 +100,9 @@ type Cluster struct {
 	*Reporter
 	open ClusterConfig // the dependencies that need an open registry; the others are in Reporter.cfg
 
-	// hardware maps each layout.NodeID to the drives.Hardware that the node last reported. It shows which drives
-	// share a file system, so their space is not counted twice even while the node is offline.
+	// hardware maps each layout.NodeID to the drives.Hardware that the node last reported, which says which of the
+	// node's drives share a file system. The value is kept so that shared space is not counted twice even while
+	// the node is offline.
 	hardware     sync.Map
 	usableCache  usableCache
 	usageHistory atomic.Pointer[usageHistory]
