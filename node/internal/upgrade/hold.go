@@ -19,8 +19,9 @@ func (ra *Raiser) Upgrade(ctx context.Context) (admin.Upgrade, error) {
 // HoldUpgrade implements admin.Service. It sets or clears the upgrade hold, which stops the leader from raising
 // the cluster version, so that nodes can still be downgraded.
 //
-// Each member that supports holds stores the hold in its own data directory, and a hold on a single member is
-// enough to block the raise. The hold is not stored in the Raft log, because the leader may run an older release.
+// Each member stores the hold in its own data directory, and a hold on a single member is enough to block the
+// raise. The hold is not a command in the Raft log, because the leader may run an older release that does not know
+// such a command.
 func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	u := ra.survey(ctx)
 	if !hold {
@@ -42,8 +43,9 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	return err
 }
 
-// canDowngrade returns nil if every member can still run the previous release. A member cannot once it has
-// recorded a minimum version above the cluster version, which is the first step of a raise.
+// canDowngrade returns nil if every member can still run the previous release. The first step of a raise is that
+// each member records the new version as its minimum version. A member that has done so can no longer be
+// downgraded, even if the cluster version has not risen yet.
 func canDowngrade(u admin.Upgrade) error {
 	if bound := u.Bound(); len(bound) > 0 {
 		return fmt.Errorf("%w: the cluster version is already being raised, and these nodes can no longer be downgraded: %s", admin.ErrRefused, strings.Join(bound, ", "))

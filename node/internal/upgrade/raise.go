@@ -46,12 +46,15 @@ func (ra *Raiser) Run(ctx context.Context) error {
 	return tick.EveryWhileLeading(ctx, ra.cfg.Registry.Leads, raiseInterval, nil, func(ctx context.Context) { ra.RaiseNow(ctx) })
 }
 
-// RaiseNow raises the cluster version to the newest version that all members support, unless an operator holds it.
-// It does nothing if the cluster already has metadata.Known, the newest version of this binary.
+// RaiseNow raises the cluster version to the newest version that all members support, unless an operator holds the
+// upgrade. It does nothing if the cluster already has metadata.Known, the newest version that this binary
+// supports.
 //
-// It reports whether another attempt may succeed soon. That is the case if this node is not the leader, if the
-// membership changed during the attempt, or if all members are online but one of them did not respond or the raise
-// failed.
+// It reports whether another attempt may succeed soon. That is the case in these situations:
+//
+//   - This node is not the leader.
+//   - The membership changed during the attempt.
+//   - A member did not respond or the raise failed, although gossip shows all members as online.
 func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	if ra.cfg.Registry.Knows(metadata.Known) {
 		return false
@@ -76,7 +79,8 @@ func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 }
 
 // survey asks every member for its release, the newest version that it supports (Knows), its minimum version
-// (Pledged) and whether it holds the upgrade. Knows is 0 for a member that did not respond.
+// (Pledged) and whether an operator has set the upgrade hold on it (Holds). Knows is 0 for a member that did not
+// respond.
 func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u := admin.Upgrade{Version: ra.cfg.Registry.Version()}
 	u.Members = fanout.Map(ra.cfg.Registry.Status().Servers, func(server metadata.Server) admin.UpgradeMember {
@@ -92,13 +96,13 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	return u
 }
 
-// firstRaiseTimeout limits the wait in AwaitFirstRaise. It should expire only if another node stays offline. It is
-// long because another node can take minutes to initialize 64 drives.
+// firstRaiseTimeout limits the wait in AwaitFirstRaise. The timeout is meant to expire only if another node stays
+// offline. It is long because an online node with 64 drives can take minutes to initialize them.
 const firstRaiseTimeout = 10 * time.Minute
 
-// AwaitFirstRaise waits until a new cluster, which starts at version 1, has reached version 7. A node with more
-// than cluster.MaxStores drives calls it before it registers them, because earlier versions do not support that
-// many drives on a node. The cluster's first placement groups can then use all the drives.
+// AwaitFirstRaise waits until a new cluster, which starts at version 1, has reached version 7. Versions before 7
+// support only cluster.MaxStores drives on a node. A node with more drives calls AwaitFirstRaise before it
+// registers its drives, so that the cluster's first placement groups can use all of them.
 //
 // It returns without waiting if the cluster already has placement groups, or if a member holds the upgrade or does
 // not support version 7.
