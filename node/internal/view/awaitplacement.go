@@ -27,15 +27,15 @@ const (
 )
 
 // AwaitPlacement is called when an upload finds too few writable drives, before the upload is refused. It waits
-// for temporary causes to pass, so that the client sees a delay instead of an error. The caller then tries to
-// place the upload again.
+// for temporary causes to pass, so that the client sees a delay instead of an error. The caller then tries again
+// to place the upload, which means to choose drives for it.
 //
 // AwaitPlacement first waits for this node to finish starting, and rechecks the drives that seem to be
 // unavailable. It then keeps waiting, up to a timeout, in two cases:
 //
 //   - The upload could be placed if slow drives responded.
-//   - Enough drives are writable, but no placement group (a fixed list of drives that an upload is written to)
-//     contains enough of them. The leader fixes this by assigning other drives to a group.
+//   - The cluster has enough writable drives, but no single placement group (a list of drives that an upload is
+//     written to) has enough of them. The leader fixes this by assigning other drives to a group.
 func (tr *Tracker) AwaitPlacement(ctx context.Context) {
 	tr.awaitStart(ctx)
 	tr.recheckDrives(ctx)
@@ -65,17 +65,18 @@ func (tr *Tracker) awaitStart(ctx context.Context) {
 	}
 }
 
-// hasStarted reports whether the node has registered with the cluster and announced its drives through gossip, and
-// the cluster has an erasure coding scheme. A new cluster creates its placement groups before it sets the scheme,
-// but the groups accept no uploads until then.
+// hasStarted reports whether this node has finished starting. The node must have registered with the cluster and
+// announced its drives through gossip, and the cluster must have an erasure coding scheme. It is not enough that
+// placement groups exist: a new cluster creates its groups first, and they accept no uploads until the scheme is
+// set.
 func (tr *Tracker) hasStarted() bool {
 	self, _ := tr.cfg.Gossip.Member(tr.cfg.Self)
 	t, _ := tr.cfg.Registry.LocalTopology()
 	return tr.cfg.Attempts.Begun() && (len(self.Stores) > 0 || !tr.cfg.HasDrives()) && t.Scheme() != (layout.Scheme{})
 }
 
-// needsSlowDrives reports whether uploads are refused only because this node is avoiding drives that responded too
-// slowly, although their nodes are online.
+// needsSlowDrives reports whether uploads are refused only because this node is avoiding slow drives. Those are
+// drives that responded too slowly to an earlier write, although their nodes are online.
 func (tr *Tracker) needsSlowDrives(view *layout.View) bool {
 	if _, err := layout.Place(view, layout.AttemptID{}, -1); err == nil {
 		return false
@@ -111,9 +112,9 @@ func needsReassignment(t metadata.Topology, view *layout.View) bool {
 // refreshTimeout limits how long recheckDrives waits for nodes that seem to be offline.
 const refreshTimeout = 500 * time.Millisecond
 
-// recheckDrives brings the View up to date. It contacts the nodes whose drives seem to be offline, and tests the
-// drives that this node avoids after a failed write. Gossip alone is too slow: in a rolling restart, the next node
-// can stop before gossip reports that the previous node is back.
+// recheckDrives updates this node's view of which drives are online and writable. It contacts the nodes whose
+// drives seem to be offline, and tests the drives that this node avoids after a failed write. Gossip alone is too
+// slow: in a rolling restart, the next node can stop before gossip reports that the previous node is back.
 func (tr *Tracker) recheckDrives(ctx context.Context) {
 	var offline []layout.NodeID
 	for _, s := range tr.Current().Stores {

@@ -73,8 +73,8 @@ func (tr *Tracker) Last() *layout.View { return tr.view.Load() }
 // viewInterval is the longest time between two refreshes, in case Run misses a change notification.
 const viewInterval = time.Second
 
-// Run refreshes the View whenever gossip, the registry's topology or the set of avoided drives changes, until ctx
-// ends.
+// Run refreshes the View until ctx ends. It does so whenever there is a change in gossip, in the set of avoided
+// drives, or in the topology, which is the registry's list of nodes, drives and placement groups.
 func (tr *Tracker) Run(ctx context.Context) error {
 	for {
 		version := tr.Refresh()
@@ -109,8 +109,9 @@ func (tr *Tracker) Refresh() uint64 {
 		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
 	}
-	// Earlier cluster versions refuse a small part that is erasure-coded instead of stored as copies, so ignore
-	// the setting until then.
+	// CopyLimit is the size up to which a part is stored as full copies instead of being erasure-coded. Before
+	// cluster version 7, the registry refuses a small part that is erasure-coded, so the setting must not change
+	// the limit until then.
 	if tr.cfg.Registry.Knows(metadata.Version7) {
 		v.CopyLimit = int64(tr.cfg.SmallPartLimit)
 	}
@@ -135,8 +136,9 @@ func (tr *Tracker) Refresh() uint64 {
 	return version
 }
 
-// observedState combines the state that a drive's node has announced through gossip with err, the error of this
-// node's last write to the drive, if any. The zero state means that the drive is offline.
+// observedState returns the state of a drive as this node sees it. state is what the drive's node has announced
+// through gossip. err is the error for which this node avoids writing to the drive, or nil. The zero state means
+// that the drive is offline.
 //
 // A failed write overrides the announced state, because gossip may lag. A drive that is full or fenced (read-only
 // after a failed fsync) can still be read, so it stays online. Any other error makes the drive count as offline.
@@ -153,8 +155,11 @@ func observedState(state cluster.StoreState, err error) cluster.StoreState {
 }
 
 // Current returns the latest View, with the placement groups that the local copy of the registry has at this
-// moment. Uploads rely on this. An upload first takes an attempt ID (see object.Attempts) and then chooses drives
-// from the View, so it never writes to a drive that had already been replaced in its group when the ID was issued.
+// moment.
+//
+// Uploads rely on the groups being current. An upload first takes an attempt ID, and then calls Current to choose
+// its drives. If the local registry had replaced a drive in a group before the ID was issued, the upload therefore
+// does not write to the replaced drive.
 func (tr *Tracker) Current() *layout.View {
 	v := tr.view.Load()
 	topology, version := tr.cfg.Registry.LocalTopology()
@@ -204,8 +209,8 @@ func (tr *Tracker) Nodes() []admin.NodeRef {
 	return nodes
 }
 
-// probeFunc returns the function with which an object.Avoidance tests whether an avoided drive works again. The
-// function runs trial, a test read or write, on the drive with a new attempt ID.
+// probeFunc returns the function with which an object.Avoidance (a set of avoided drives) tests whether a drive
+// works again. The function runs trial, a test read or write, on the drive with a new attempt ID.
 func (tr *Tracker) probeFunc(trial func(context.Context, chunkstore.Store, layout.AttemptID) error) func(context.Context, layout.StoreID) error {
 	return func(ctx context.Context, id layout.StoreID) error {
 		store, err := tr.Store(id)
