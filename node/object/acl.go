@@ -15,11 +15,11 @@ type ACL []Grant
 type Grant struct {
 	User        string // a user ID, or Everybody for public access
 	Read, Write bool   // setting both means full control
-	List        bool   // listing only, as the S3 bucket ACL public-read grants
+	List        bool   // allows only listing the bucket, which is what the S3 bucket ACL public-read grants
 }
 
-// allows reports whether the ACL grants the required permission to the caller. Public grants are ignored if
-// who.Alone is set.
+// allows reports whether the ACL grants the permission needs to the caller who. If who.Alone is set, grants to the
+// public do not apply to the caller.
 func (l ACL) allows(who Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {
 		applies := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
@@ -27,8 +27,8 @@ func (l ACL) allows(who Subject, needs permission) bool {
 	})
 }
 
-// HonorsPublicRead reports whether the S3 ACL public-read takes effect in a bucket: ACLs must be enabled, and
-// Block Public Access must not be set to ignore them.
+// HonorsPublicRead reports whether the S3 ACL public-read takes effect in a bucket. It does if the bucket's Object
+// Ownership setting enables ACLs, and its Block Public Access setting does not ignore them.
 func HonorsPublicRead(b metadata.BucketRights) bool {
 	return b.Ownership.EnablesACLs() && !ReadPublicAccess(b.Public).IgnoreACLs
 }
@@ -39,8 +39,8 @@ var (
 	listings    = Of(HeadBucket, ListObjects, ListVersions, ListUploads)
 )
 
-// listsPublicly reports whether the bucket ACL public-read allows the requested action. An ACL that cannot be
-// parsed allows nothing.
+// listsPublicly reports whether the bucket b has the ACL public-read, and that ACL allows the listing request that
+// need describes. An ACL that cannot be parsed allows nothing.
 func (j *Judge) listsPublicly(who Subject, need policy.Need, b metadata.BucketRights) bool {
 	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false

@@ -9,12 +9,14 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Append adds a payload to an appendable object as one more part, as in the QingStor API. position must equal the
-// object's size. If the object does not exist, Append creates it from d; otherwise the attributes and tags in d
-// are ignored. Versions are immutable, so a versioned bucket refuses appends.
+// Append implements the append operation of the QingStor API, which works only on objects that were created as
+// appendable. It adds the payload p to such an object as one more part. position must equal the object's size. d
+// names the object. If the object does not exist, Append creates it with the attributes and tags in d; for an
+// existing object, those are ignored. Versions are immutable, so a versioned bucket refuses appends.
 //
-// The label that is stored with each chunk contains the upload ID and the part number, so Append looks up the
-// object before it stores the payload. The registry checks at commit that the object still matches.
+// Each chunk is stored with a label that contains the object's upload ID and the part number. Append therefore
+// looks up the object before it stores the payload. At commit, the registry checks that the object still has the
+// same ID and size.
 func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
 	return s.AppendAuthorized(ctx, d, position, p, func(metadata.Object) error { return nil })
 }

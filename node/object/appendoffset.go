@@ -23,18 +23,21 @@ var (
 
 var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was copied or changed during the append. Please try again.")
 
-// extendRegistry is the part of the registry that Extend needs. NextPart returns the number for a new part of o,
-// or metadata.ErrNotAppendable if o cannot be extended in place.
+// extendRegistry is the part of the registry that Extend needs. An object is extended "in place" by adding one
+// more part to it. NextPart returns the number for that part, or metadata.ErrNotAppendable if o cannot be extended
+// in place. Extend then rewrites the whole object.
 type extendRegistry interface {
 	NextPart(ctx context.Context, o metadata.Object) (layout.PartNumber, error)
 }
 
 var _ extendRegistry = (*metadata.Raft)(nil)
 
-// Extend implements the append of the S3 API: it adds a payload to an object whose size is offset. If the object
-// does not exist and offset is 0, Extend creates it from d. Unlike Append, which implements the QingStor API, it
-// works on ordinary objects and does not mark them as Appendable. It calls authorize to check that the client may
-// append to an existing object.
+// Extend implements the append operation of the S3 API: it adds the payload p to the object that d names, whose
+// size must equal offset. If the object does not exist and offset is 0, Extend creates it from d. If the object
+// exists, Extend calls authorize to check that the client may append to it.
+//
+// Service.Append, which implements the QingStor API, works only on objects that are marked as Appendable. Extend
+// works on ordinary objects, and does not mark them.
 func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, authorize func(metadata.Object) error) (metadata.Object, error) {
 	registry, ok := s.cfg.Registry.(extendRegistry)
 	if !ok {
@@ -66,8 +69,9 @@ func (s *Service) Extend(ctx context.Context, d Draft, offset int64, p Payload, 
 	}
 }
 
-// checkExtension checks that an append request is compatible with the object o: its condition, offset and
-// encryption must match, and it must not change the object's metadata.
+// checkExtension checks that an append request is compatible with the object o. The request's precondition (d.If)
+// must hold, its offset must equal the object's size, and its encryption must match the object's. The request must
+// not change the object's metadata.
 func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) error {
 	kept := Attributes(o.Headers)
 	switch err := d.If.Judge(&o); {
@@ -105,7 +109,9 @@ func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft,
 	sum := o.Checksum
 	continues := len(sum.Sum) > 0 && !sum.Composite && sum.Algorithm.HasFullObject()
 	if continues && (p.Checksum == nil || p.Checksum.Algorithm != sum.Algorithm) {
-		p.Checksum = nil // p.Body still verifies the checksum that the client sent
+		// compute the object's type of CRC instead; reading p.Body still verifies the checksum that the client
+		// sent
+		p.Checksum = nil
 		p.DefaultChecksum(sum.Algorithm)
 	}
 	part, err := s.storePayload(ctx, p, label{ref: metadata.UploadRef{Bucket: o.Bucket, Key: o.Key, ID: o.ID}, number: number})
@@ -146,7 +152,7 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 		if o.Size+size > metadata.MaxPartSize {
 			return tooLarge
 		}
-		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // the commit compares only the ETag, so check tags and headers here
+		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // The commit checks only that the ETag is unchanged, so check the tags and headers here.
 		return cmp.Or(err, checkUnchanged(o, now))
 	}}
 	whole := Payload{Body: io.MultiReader(old.Body, tail), Size: -1, Key: p.Key, source: erasure.Origin{Memory: old.source.Memory}}
@@ -178,8 +184,10 @@ func checkUnchanged(before, now metadata.Object) error {
 	return nil
 }
 
-// putGuarded calls Put with the condition guard, which ensures that the offset of the append is still correct. If
-// guard fails, the error is metadata.ErrPosition, unless the client has itself requested the same condition.
+// putGuarded calls Put with the precondition guard, which ensures that the object has not changed, so that the
+// offset of the append is still correct. If guard does not hold, putGuarded returns metadata.ErrPosition (wrong
+// offset). The exception is a client that has itself sent the same precondition in d.If: that client gets
+// metadata.ErrPrecondition.
 func (s *Service) putGuarded(ctx context.Context, d Draft, guard metadata.Condition, p Payload) (metadata.Object, error) {
 	requested := d.If
 	d.If = guard

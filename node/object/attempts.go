@@ -9,9 +9,12 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Attempts generates attempt IDs. An attempt is one try to write a part, and its ID names the chunks that it
-// writes, so no ID may be used twice. An ID consists of the node's incarnation (a number that the registry assigns
-// at each start of a node), the registry time and a sequence number.
+// Attempts generates attempt IDs. An attempt is one try to write a part. The attempt's chunks are named after its
+// ID, so no ID may be used twice. An ID consists of three values:
+//
+//   - The node's incarnation, a number that the registry assigns at each start of a node.
+//   - The registry time, a monotonic clock that the registry maintains.
+//   - A sequence number.
 type Attempts struct {
 	Now         func() layout.RegistryTime // returns the registry time
 	incarnation atomic.Uint32              // 0 until Begin is called
@@ -19,8 +22,9 @@ type Attempts struct {
 }
 
 // Begin sets the incarnation, which enables Next. The sequence starts at a random number, because incarnation and
-// time alone are not always unique. Two registries that were restored from the same backup assign the same
-// incarnations at the same registry times, and the drives may hold chunks from both.
+// time alone are not always unique. If the registry is restored twice from the same backup, it assigns the same
+// incarnations at the same registry times after each restore. The drives may still hold chunks that were written
+// after the first restore.
 func (a *Attempts) Begin(inc layout.Incarnation) {
 	a.sequence.Store(rand.Uint64())
 	a.incarnation.Store(uint32(inc))

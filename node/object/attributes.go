@@ -21,7 +21,7 @@ const (
 	userAttribute      = "x-qs-meta-" // prefix for user-defined metadata
 	algorithmAttribute = "x-qs-encryption-customer-algorithm"
 	keyMD5Attribute    = "x-qs-encryption-customer-key-md5"
-	renameAttribute    = "partstore-rename" // identifies a retry of Service.Rename; never sent to clients
+	renameAttribute    = "partstore-rename" // lets Service.Rename recognize a retry of the rename that created the object; never sent to clients
 )
 
 // HTTPAttributes lists the standard HTTP headers that are stored with an object.
@@ -76,7 +76,8 @@ func (a Attributes) UserValue(name string) string { return a[userAttribute+name]
 // SetUser sets one value of the user-defined metadata. name must be in lower case.
 func (a Attributes) SetUser(name, value string) { a[userAttribute+name] = value }
 
-// Encrypted reports whether the object is encrypted with a customer-provided key (SSE-C). It is false for SSE-S3.
+// Encrypted reports whether the object is encrypted with a customer-provided key (SSE-C). It is false for an
+// object that is encrypted with a key that the server manages (SSE-S3).
 func (a Attributes) Encrypted() bool { return a[algorithmAttribute] != "" }
 
 // KeyMD5 returns the base64 MD5 digest of the object's SSE-C key, or "" if it has none.
@@ -93,12 +94,12 @@ func (a Attributes) setKey(k *CustomerKey) {
 	}
 }
 
-// Admits returns nil if k is the object's SSE-C key, or if k is nil and the object does not use SSE-C. A missing
-// or wrong key is ErrDenied.
+// Admits returns nil if k is the object's SSE-C key, or if k is nil and the object does not use SSE-C. It returns
+// ErrDenied if the key is missing or wrong, and ErrInvalid if a key is given for an object without SSE-C.
 func (a Attributes) Admits(k *CustomerKey) error { return a.checkKey(k, ErrDenied) }
 
-// checkKey is like Admits, but reports a missing or wrong key as an error of the given kind. A key for an object
-// without SSE-C is always ErrInvalid.
+// checkKey is like Admits, but for a missing or wrong key it returns an error that wraps kind instead of
+// ErrDenied.
 func (a Attributes) checkKey(k *CustomerKey, kind error) error {
 	switch {
 	case k == nil && !a.Encrypted():

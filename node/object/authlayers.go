@@ -5,8 +5,11 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Layer is one source of permissions, such as the bucket policy or ownership. This file combines the results of
-// the layers into one decision. The values appear in the access log and the admin API.
+// Layer is one source of permissions, such as the bucket policy or ownership of the bucket. This file combines the
+// results of the layers into one decision. The values appear in the access log and the admin API.
+//
+// Three layers are policies of the caller. An identity policy is attached to the caller's user, group or role. A
+// key scope is a policy that limits one access key. A session policy limits temporary credentials.
 type Layer string
 
 // The layers.
@@ -18,19 +21,21 @@ const (
 	LayerOwnership    Layer = "ownership"
 	LayerACL          Layer = "acl"
 	LayerObjectACL    Layer = "object_acl"
-	LayerDefault      Layer = "default" // applies if no other layer does: users may list and create buckets, and the rest is denied
+	// applies if no other layer does: authenticated users may list and create buckets, and everything else is
+	// denied
+	LayerDefault Layer = "default"
 )
 
-// isLimit reports whether the layer only restricts access. Such a layer must allow a request, but another layer
-// has to grant it.
+// isLimit reports whether the layer only restricts access. If the caller has a policy in such a layer, that policy
+// must allow the request. Its Allow is not enough, though: another layer must allow the request too.
 func (l Layer) isLimit() bool { return l == LayerScope || l == LayerSession }
 
-// callerRuling is one policy of the caller's Identity, reduced to the statements that can apply to the current
-// request.
+// callerRuling is one policy of the caller, reduced to the statements that can apply to the current request. A
+// policy.Ruling holds those statements.
 type callerRuling struct {
 	policy.Ruling
 	layer Layer
-	name  string // set only for an identity policy
+	name  string // the name of an identity policy; empty for the other layers
 }
 
 // callerRulings evaluates the caller's identity policies, key scope and session policy as far as that is possible
@@ -66,13 +71,16 @@ type layerDecision struct {
 type verdicts struct {
 	denied  layerDecision // the first Deny
 	limited layerDecision // the first limiting layer (see isLimit) that does not allow the request
-	allowed layerDecision // an Allow, preferably from an identity policy
+	// an Allow from a layer that is not limiting; an identity policy takes precedence over the bucket policy
+	allowed layerDecision
 	granted policy.Grants
 }
 
 func (t *verdicts) add(g layerDecision, need policy.Need) {
 	if !g.layer.isLimit() && t.granted.Add(g.Decision, need) && g.Verdict == policy.NoMatch {
-		g.Verdict = policy.Allow // this policy and earlier ones together allow all required actions
+		// The request needs several actions. This policy alone does not allow all of them, but it does together
+		// with the earlier policies.
+		g.Verdict = policy.Allow
 	}
 	switch {
 	case g.Verdict == policy.Deny && t.denied.layer == "":
@@ -86,8 +94,9 @@ func (t *verdicts) add(g layerDecision, need policy.Need) {
 	}
 }
 
-// result returns the final decision. The argument is the layer that allows the request regardless of policies,
-// such as ownership, or "" if there is none. An explicit Deny and a limiting layer override every grant.
+// result returns the final decision. The parameter otherwise is the layer that allows the request if no policy
+// matches, such as ownership, or "" if there is no such layer. An explicit Deny overrides every grant, and so does
+// a limiting layer that does not allow the request.
 func (t *verdicts) result(otherwise Layer) layerDecision {
 	switch {
 	case t.denied.layer != "":
@@ -105,7 +114,8 @@ func (t *verdicts) result(otherwise Layer) layerDecision {
 // outcomes records which layers decided the permission checks of one request.
 type outcomes struct{ firstAllow, lastAllow, lastDenial Layer }
 
-// conclude records the result of a permission check. It returns nil if the check passed, and otherwise ErrDenied.
+// conclude records the result of a permission check in j, the Judge that authorizes the request. It returns nil if
+// the check passed, and ErrDenied if it failed.
 func (j *Judge) conclude(g layerDecision) error {
 	if j.explanation != nil {
 		j.explanation.Allowed, j.explanation.Decided = g.Verdict == policy.Allow, g.step()
@@ -120,9 +130,12 @@ func (j *Judge) conclude(g layerDecision) error {
 	return nil
 }
 
-// DecidedBy returns the layer to report for a request. If refused is set, that is the layer of the last denial, if
-// there was one. Otherwise it is the layer of the first successful check, or of the last denial if no check
-// succeeded. The result is empty if nothing was checked.
+// DecidedBy returns the layer to report as having decided a request, which may have made several permission
+// checks. refused says whether the request was refused in the end.
+//
+// If the request was refused and a check was denied, the result is the layer of the last denial. The same applies
+// if no check succeeded. In all other cases, the result is the layer of the first successful check. It is empty if
+// nothing was checked.
 func (j *Judge) DecidedBy(refused bool) Layer {
 	if o := j.outcomes; o.firstAllow == "" || refused && o.lastDenial != "" {
 		return o.lastDenial

@@ -9,6 +9,13 @@ import (
 )
 
 // This file decides whether a request is allowed. The entry point is Judge.Check.
+//
+// Permissions come from several sources, which are called layers (see authlayers.go): the bucket policy, the
+// caller's own policies, ownership of the bucket, and ACLs. A bucket policy is written in either the S3 or the
+// QingStor policy language. An Action is an operation of this package. A policy.Need describes what a request must
+// be allowed to do: its Action, and the S3 actions, such as s3:GetObject, that S3 policies are matched against.
+//
+// An object's row is its entry in the registry. A decision can depend on the tags and the ACL in that row.
 
 // permission is what a caller needs for an action if no policy matches the request. The value none means that the
 // action is always allowed.
@@ -22,12 +29,12 @@ const (
 	owner                    // ownership of the bucket
 )
 
-// anonymity says what can allow an action for anonymous callers.
+// anonymity says which sources of permissions can allow an action for an anonymous caller.
 type anonymity uint8
 
 const (
-	never      anonymity = iota // nothing
-	byS3Policy                  // only an S3 policy in the current format (metadata.PolicyForm)
+	never      anonymity = iota // no source can
+	byS3Policy                  // only an S3 bucket policy, and not if it is stored in an older format (see metadata.PolicyForm)
 	byPolicy                    // any bucket policy
 	byEither                    // a bucket policy or an ACL
 )
@@ -36,7 +43,8 @@ const (
 var rules = [policy.NumActions]struct {
 	needs     permission // what a caller needs if no policy matches
 	anonymous anonymity
-	policies  bool // QingStor policies apply; S3 policies apply whenever the request has an S3 action
+	// true if QingStor policies apply to the action; S3 policies apply to every request that has an S3 action
+	policies bool
 }{
 	Public: {}, ListBuckets: {needs: authenticated}, CreateBucket: {needs: authenticated}, DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
 
@@ -74,7 +82,8 @@ type Settings interface {
 }
 
 // Judge authorizes one request: it evaluates bucket policies, identity policies, ACLs and ownership. The embedded
-// Effort limits the work that the request may spend on matching patterns. A Judge is not safe for concurrent use.
+// Effort is a budget that limits the work that the request may spend on matching wildcard patterns. A Judge is not
+// safe for concurrent use.
 type Judge struct {
 	Effort
 	Settings Settings
@@ -85,13 +94,17 @@ type Judge struct {
 	service  *Service
 
 	// The next two fields are pointers so that Judge stays comparable, which is part of its released API.
-	grants *[]rowGrant // permissions that depended on an object's row, or nil; see lookup.go
-	served *rowFacts   // the result of the last lookup; nil before the first
+	// passed checks that depended on an object's row, to be repeated for the row that a lookup returns; see
+	// lookup.go
+	grants *[]rowGrant
+	served *rowFacts // the tags and ACL of the object that the request last looked up; nil before the first lookup
 
-	log *checkLog // nil unless RecordChecks was called
+	// the checks that passed, kept so that they can be repeated before a commit; nil unless RecordChecks was
+	// called
+	log *checkLog
 
 	outcomes    outcomes
-	explanation *Explanation // nil except during Explain
+	explanation *Explanation // collects the steps of a decision for an operator; nil except during Explain
 }
 
 // NewJudge returns a Judge for the request with the context ctx.
@@ -99,12 +112,13 @@ func (s *Service) NewJudge(ctx context.Context) *Judge {
 	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
-// May is like Check, but for a request that needs only the default permissions of an action.
+// May is like Check, but takes an Action. It checks the Need of the simplest request for that action, without
+// optional features such as tags.
 func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
 
-// Check returns nil if the caller has the permissions that need lists, on a key of the bucket b.
+// Check returns nil if the caller, who, has the permissions that need lists for the object key in the bucket b.
 func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err == nil {
@@ -131,13 +145,14 @@ type Rights struct {
 	authorizer *Judge // nil if the action needs no permission
 }
 
-// Rights is like RightsFor, but for a request that needs only the default permissions of an action.
+// Rights is like RightsFor, but takes an Action, as May does.
 func (j *Judge) Rights(who Subject, do Action, b metadata.BucketRights) (Rights, error) {
 	return j.RightsFor(who, do.Need(), b)
 }
 
 // RightsFor evaluates everything that does not depend on the object key, so that checking many keys costs little
-// more than checking one. For CreateBucket, only the name in b is set.
+// more than checking one. If the action is CreateBucket, the bucket does not exist yet, and only the name in b is
+// set.
 func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights) (r Rights, err error) {
 	rule, anonymous := rules[need.Action], who.User == ""
 	switch {
@@ -149,7 +164,9 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 		return Rights{}, j.mayDeleteSomething(who, b)
 	}
 	var p Policy
-	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy() // the owner can always manage the bucket policy, to undo a lockout
+	// The bucket policy does not apply when the owner manages that policy, so an owner who has locked themselves
+	// out can undo that.
+	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy()
 	if len(b.Policy) > 0 && rule.needs != authenticated && !ownerEditsPolicy && (rule.policies || need.Named()) {
 		if p, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
 			return r, err
@@ -185,13 +202,13 @@ func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 	return err
 }
 
-// ErrDeniedAbsent is a kind of ErrDenied. It reports a read of a missing object, which the object's ACL could have
-// allowed if it existed. The API may reveal that the object is missing only to callers that may list the bucket.
+// ErrDeniedAbsent wraps ErrDenied. It is returned for a read that only the object's ACL could have allowed, if the
+// object does not exist. The S3 and QingStor APIs may report such an object as missing only to callers that may
+// list the bucket. Other callers must see a plain denial.
 var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 
-// decide makes the final decision for an object key. It is the only function that combines the layers, which are
-// the sources of permissions listed in authlayers.go. It calls row to get the object's tags and ACL only if the
-// decision depends on them, and may call it once for each layer.
+// decide makes the final decision for an object key, by combining the results of all layers. It calls row to get
+// the object's tags and ACL only if the decision depends on them, and may call row once for each layer.
 func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	j := r.authorizer
 	if j == nil {

@@ -29,7 +29,7 @@ type Avoidance struct {
 
 	mu     sync.Mutex
 	stores map[layout.StoreID]error // the avoided drives, each with its latest error
-	round  chan struct{}            // closed when the current or next round ends
+	round  chan struct{}            // closed when the running round of trials ends, or the next round if none is running
 }
 
 // NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
@@ -48,11 +48,12 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 
 const (
 	trialInterval = 500 * time.Millisecond
-	// trialTimeout limits a periodic trial. It is no longer than a request waits for its slowest drive. A drive
-	// that needs more time would impose that wait on the next request.
+	// trialTimeout limits a periodic trial. It does not exceed the time for which a request waits for its slowest
+	// drive. If a slower drive could pass the trial, the next request would use that drive and have to wait for
+	// that whole time.
 	trialTimeout = 500 * time.Millisecond
-	// lastTrialTimeout limits a trial that Recheck requests. It is longer, because a request is refused if the
-	// trial fails.
+	// lastTrialTimeout limits a trial that Recheck requests. It is longer than trialTimeout, because Recheck is
+	// the last step before a client's request is refused for lack of drives.
 	lastTrialTimeout = 2 * time.Second
 	// slowTrialTimeout limits the first trial after a call of AllowSlow.
 	slowTrialTimeout = 10 * time.Second
@@ -154,9 +155,9 @@ func (a *Avoidance) retry(ctx context.Context, timeout time.Duration) {
 	wg.Wait()
 }
 
-// TrialWrite tests a drive by writing a chunk and deleting it. It commits the chunk, so that a drive whose syncs
-// are slow does not pass. id must be an attempt ID that is used for nothing else. No part record then references
-// the chunk, and garbage collection frees it if the delete fails.
+// TrialWrite tests a drive by writing a chunk and deleting it. It commits the chunk, which syncs it, so that a
+// drive whose syncs are slow does not pass. id must be an attempt ID that is used for nothing else. No part record
+// then references the chunk, and garbage collection frees the chunk if the delete fails.
 func TrialWrite(ctx context.Context, s chunkstore.Store, id layout.AttemptID) error {
 	chunk := layout.ChunkID{Attempt: id}
 	w, err := s.Create(ctx, chunk, nil)

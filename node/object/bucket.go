@@ -27,8 +27,8 @@ func IsBucketName(name string) bool {
 }
 
 // BucketRights looks up a bucket together with the settings that are needed to authorize its requests. The result
-// may be slightly stale. A bucket that has been deleted meanwhile is detected when the operation itself accesses
-// the registry.
+// may be slightly stale, so the bucket may already have been deleted. The request then fails later, when its
+// operation accesses the registry.
 func (s *Service) BucketRights(ctx context.Context, name string) (metadata.BucketRights, error) {
 	if !IsBucketName(name) {
 		return metadata.BucketRights{}, metadata.ErrBucketNotFound
@@ -36,10 +36,13 @@ func (s *Service) BucketRights(ctx context.Context, name string) (metadata.Bucke
 	return s.editor().BucketRights(ctx, name)
 }
 
-// CORSRules returns the CORS document that applies to r, or nil. found is the bucket if the request has already
-// looked it up. If it has not, as in a preflight request, CORSRules looks up the bucket by name. It skips that
-// lookup if r has no Origin header, or if unavailable is set because the request has just failed to reach the
-// registry.
+// CORSRules returns the CORS document of the bucket that the request r addresses, or nil if there is none. name is
+// the bucket's name. If the request has already looked up the bucket, found is the result of that lookup; if not,
+// as in a preflight request, found is the zero value.
+//
+// If found is the zero value, CORSRules looks up the bucket itself, with two exceptions in which it returns nil.
+// The first is that r has no Origin header. The second is that unavailable is true, which means that the request
+// has just failed to reach the registry.
 func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, found metadata.BucketRights, unavailable bool) ([]byte, error) {
 	if found.Name != "" || r.Header.Get("Origin") == "" || unavailable {
 		return found.CORS, nil
@@ -51,8 +54,8 @@ func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, f
 	return b.CORS, err
 }
 
-// CreateBucket creates a bucket, unless its owner has reached Limits.Buckets. If the name is taken, it returns
-// metadata.ErrBucketExists.
+// CreateBucket creates a bucket, unless its owner already has the maximum number of buckets (Limits.Buckets). If
+// the name is taken, it returns metadata.ErrBucketExists.
 func (s *Service) CreateBucket(ctx context.Context, name, owner string) error {
 	return s.createBucket(ctx, metadata.Bucket{Name: name, Owner: owner})
 }
@@ -73,7 +76,9 @@ func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
 	if err := s.cfg.Registry.CreateBucket(ctx, b); err != nil {
 		return err
 	}
-	_, _ = s.cfg.Registry.Bucket(ctx, b.Name) // a linearizable read, so that this node does not use a stale bucket of the same name
+	// This linearizable read brings the local registry up to date, so that later requests do not find a deleted
+	// bucket of the same name.
+	_, _ = s.cfg.Registry.Bucket(ctx, b.Name)
 	return nil
 }
 
@@ -114,7 +119,8 @@ type Setting struct {
 	Document []byte // nil deletes the setting
 }
 
-// PutSetting validates a setting with AdmitSetting and stores it. If p.Document is nil, it deletes the setting.
+// PutSetting checks a setting with Service.AdmitSetting and stores it. If p.Document is nil, it deletes the
+// setting.
 func (s *Service) PutSetting(ctx context.Context, p Setting) error {
 	if p.Document != nil {
 		if err := s.AdmitSetting(ctx, p.Bucket, p.Name, p.Document); err != nil {

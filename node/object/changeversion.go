@@ -7,25 +7,31 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SetTags replaces the tags of the current version of an object. It checks no permissions.
+// SetTags replaces the tags of the current version of an object. It checks no permissions. A Target requires a
+// Judge, the object that authorizes a request, so SetTags passes a new Judge that has no permission checks to
+// enforce.
 func (s *Service) SetTags(ctx context.Context, bucket, key string, tags metadata.Tags) error {
 	_, err := s.PutTags(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)}, tags)
 	return err
 }
 
-// PutTags replaces the tags of an object version, and returns the version as it was before.
+// PutTags replaces the tags of the object version t, and returns the version as it was before the change.
 func (s *Service) PutTags(ctx context.Context, t Target, tags metadata.Tags) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{Tags: &tags})
 }
 
-// PutACL sets or clears the ACL public-read of an object version, and returns the version as it was before.
+// PutACL sets or clears the ACL public-read of the object version t, and returns the version as it was before the
+// change.
 func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{PublicRead: &publicRead})
 }
 
-// changeVersion modifies an object version in place, keeping its ID and modification time. The registry applies
-// the change only if the version is still as Stat returned it when it checked the request's permissions. Otherwise
-// copyFrom repeats the lookup and the change.
+// changeVersion modifies an object version in place, keeping its ID and modification time.
+//
+// Permissions can depend on a version's tags and ACL, so the change must apply to the same state that was
+// authorized. Service.Stat looks up the version and checks the request's permissions against it. The registry then
+// applies the change only if the version still equals the result of Stat. If the version has changed in between,
+// both steps are repeated. Service.copyFrom provides that retry loop; despite its name, it copies nothing.
 func (s *Service) changeVersion(ctx context.Context, t Target, c metadata.VersionChange) (metadata.Object, error) {
 	find := func(ctx context.Context) (metadata.Object, error) { return s.Stat(ctx, t) }
 	return s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {

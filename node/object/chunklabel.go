@@ -19,7 +19,7 @@ type label struct {
 	scheme layout.Scheme
 	group  layout.GroupID
 	slots  []uint8
-	salt   metadata.Salt // zero unless the part is encrypted
+	salt   metadata.Salt // the random value from which the part's encryption key is derived; zero unless the part is encrypted
 }
 
 // Label format versions. Version 2 adds the salt, and is used only for encrypted parts.

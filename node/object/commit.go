@@ -26,11 +26,15 @@ type stored struct {
 // A part record locates each chunk by its slot in a placement group. The registry refuses the part with
 // metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. record then writes
 // the part again from its existing chunks, so the client does not have to resend it, and calls propose again.
-// Before each rewrite it calls renew, which may put a new upload ID in the label.
+//
+// Before each rewrite, record calls renew with the label, the metadata that is stored with each chunk. A caller
+// that needs a new upload ID for the next command sets that ID in the label.
 func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
 	for try := 1; ; try++ {
 		if err := checkCommit(ctx); err != nil {
-			s.drop(ctx, p) // safe, because this attempt was never proposed
+			// The request failed its last checks, such as the repeated authorization. Deleting the chunks is safe,
+			// because this attempt was never proposed.
+			s.drop(ctx, p)
 			return err
 		}
 		err := propose(p.Part)
@@ -52,13 +56,13 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 	}
 }
 
-// sameOwner is the renew function of record for a part that keeps its upload ID.
+// sameOwner is a renew argument for record that leaves the label, and so the upload ID, unchanged.
 func sameOwner(*label) error { return nil }
 
 // storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as
 // ciphertext.
 func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
-	l, place := p.Layout, p.place // copied, because chunk readers may still run when p is modified below
+	l, place := p.Layout, p.place // copy these fields, because chunk readers may still use them when p is modified below
 	chunks := erasure.Source{
 		Scheme: l.Scheme,
 		Size:   l.Size,
@@ -84,10 +88,12 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 	return p, err
 }
 
-// dropRefused deletes the chunks of p if err is a final refusal by the registry. A refusal is final if no
-// duplicate of the command that is still in flight can be accepted later: upload IDs are never reused, and the
-// registry remembers the commands that it has refused. Examples are an upload that has ended, an append at an
-// outdated position, reassigned slots and a failed condition.
+// dropRefused deletes the chunks of p if err is a final refusal by the registry.
+//
+// A command can be sent more than once, so a duplicate may still be in flight after the registry has refused the
+// command. A refusal is final if the registry is certain to refuse such a duplicate too. That is so if the upload
+// has ended, because upload IDs are never reused. It is also so for the refusals that the registry remembers, such
+// as an append at an outdated position, reassigned slots or a failed condition.
 //
 // After any other error, such as a timeout, the record may exist or may still be committed, so the chunks must
 // stay. This is safety rule 4 in docs/design/architecture.md: an unreferenced chunk is deleted only when the
@@ -97,8 +103,8 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 	if slices.ContainsFunc([]error{
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
-		// Only PutObject and AppendObject fail with the following errors, and the registry remembers those
-		// refusals.
+		// The following errors are final too. Of the commands that commit a part, only PutObject and AppendObject
+		// fail with them, and the registry remembers the refusals of those two commands.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
 		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
 	}, final) {

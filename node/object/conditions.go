@@ -60,9 +60,9 @@ func (c Conditions) Judge(o metadata.Object) Judgement {
 
 func given(lists []string) bool { return len(lists) > 0 && lists[0] != "" }
 
-// matchesETag reports whether any of the comma-separated lists of entity tags matches etag. It accepts tags
-// without quotes, because clients send back unquoted tags from other responses. A weak tag (W/"...") matches only
-// if weak is set.
+// matchesETag reports whether etag matches an entity tag in lists. Each element of lists is a comma-separated list
+// of tags. Tags without quotes are accepted, because some responses contain unquoted tags, and clients send those
+// back. A weak tag (W/"...") matches only if weak is set.
 func matchesETag(lists []string, etag string, weak bool) bool {
 	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
 		tag = strings.TrimSpace(tag)
@@ -82,8 +82,9 @@ func matchesETag(lists []string, etag string, weak bool) bool {
 	return false
 }
 
-// modifiedSince reports whether o was modified after date, the value of a conditional header. If the date is
-// missing or invalid, the header must be ignored, so modifiedSince returns its last argument as the default.
+// modifiedSince reports whether o was modified after date, the value of a conditional header. If date is empty or
+// invalid, modifiedSince returns absent. The header must be ignored in that case, so callers pass the value that
+// makes their condition hold.
 func modifiedSince(date string, o metadata.Object, absent bool) bool {
 	t, err := http.ParseTime(date)
 	if err != nil {

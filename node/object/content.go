@@ -11,17 +11,17 @@ import (
 
 // Migration and replication write an object version in two steps. They first store its bytes with the functions in
 // this file. The result is a metadata.Content: data that no object references yet. They then propose a registry
-// command of their own that adopts the content, which means that it attaches the content to a version. Nothing in
-// this file checks a quota or triggers an event notification.
+// command of their own that "adopts" the content, which means that the command attaches the content to a version.
+// Nothing in this file checks a quota or triggers an event notification.
 //
 // Content with several parts is collected in a hidden upload: a multipart upload that clients cannot see.
 
 // ContentDraft describes the object that content is stored for.
 type ContentDraft struct {
 	Bucket, Key string
-	Encrypt     bool // use SSE-S3, even if the bucket has no default encryption
-	// Checksum selects the checksum algorithm and type for BeginContent. Its Sum is empty. PutContent ignores this
-	// field and uses Payload.Checksum.
+	Encrypt     bool // encrypt with a server-managed key (SSE-S3), even if the bucket has no default encryption
+	// Checksum selects the checksum algorithm and type for BeginContent. Its field Sum must be empty. PutContent
+	// ignores Checksum and uses Payload.Checksum.
 	Checksum metadata.Checksum
 }
 
@@ -34,8 +34,9 @@ type hiddenUploads interface {
 
 var _ hiddenUploads = (*metadata.Raft)(nil)
 
-// ContentCommitter is implemented by a Registry that supports PutContent. CommitContent calls adopt at most once,
-// and checks before and after the call that the part is stored with enough redundancy.
+// ContentCommitter is implemented by a Registry that supports PutContent. adopt is a function that proposes the
+// command that adopts c. CommitContent calls adopt at most once, and checks before and after the call that the
+// part in c is stored with enough redundancy.
 type ContentCommitter interface {
 	CommitContent(ctx context.Context, c metadata.Content, adopt func() error) error
 }
@@ -46,10 +47,12 @@ var _ ContentCommitter = (*metadata.Raft)(nil)
 // transfer of any single part can take.
 const maxContentIdle = 24 * time.Hour
 
-// PutContent stores a payload of at most 5 GiB as one part, and calls adopt to propose the command that references
-// it. If the part has to be rewritten to other drives, adopt is called again with the new content. If adopt fails
-// with an error that rules out a later commit, the chunks are deleted immediately. After any other error they are
-// left to garbage collection.
+// PutContent stores a payload of at most 5 GiB as one part, and calls adopt to propose the command that adopts it.
+// If the part's slots were reassigned to other drives during the write, PutContent stores the part again, and
+// calls adopt again with the new content.
+//
+// If adopt fails with an error that rules out a later commit, the chunks are deleted immediately. After any other
+// error they are left to garbage collection.
 func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, adopt func(metadata.Content) error) error {
 	committer, ok := s.cfg.Registry.(ContentCommitter)
 	if !ok {
@@ -79,9 +82,10 @@ func (s *Service) PutContent(ctx context.Context, d ContentDraft, p Payload, ado
 	})
 }
 
-// BeginContent starts a hidden upload. Add parts with PutContentPart, then propose a command that adopts
-// metadata.Content{ID: u.ID, Parts: n}. If that fails, call Abort, which has no effect on an upload that was
-// adopted. The lifecycle worker aborts a hidden upload that gets no part for 24 hours.
+// BeginContent starts a hidden upload, u. Add n parts with PutContentPart, and then propose a command that adopts
+// metadata.Content{ID: u.ID, Parts: n}. If any step fails, call Service.Abort. That is safe even if the outcome of
+// the command is unknown, because Abort has no effect on an upload that was adopted. A hidden upload that gets no
+// part for 24 hours is aborted automatically.
 func (s *Service) BeginContent(ctx context.Context, d ContentDraft) (u metadata.Upload, err error) {
 	r, ok := s.cfg.Registry.(hiddenUploads)
 	if !ok {

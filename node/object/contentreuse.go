@@ -6,15 +6,22 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// partCommitter is like ContentCommitter, but for a part that is appended to an existing version. CommitAppended
-// calls adopt, and checks that the part is stored with enough redundancy.
+// partCommitter is implemented by a Registry that checks the redundancy of a part that is appended to an existing
+// version. c holds the new part, and adopt is a function that proposes the registry command that attaches the part
+// to the version. CommitAppended calls adopt, and checks that the part is stored with enough redundancy.
 type partCommitter interface {
 	CommitAppended(ctx context.Context, c metadata.Content, adopt func() error) error
 }
 
-// ReuseContent checks whether a new version, described by d, can share the stored data of o. It can if both use
-// SSE-S3 or both are unencrypted. ReuseContent then returns the encrypted data key for the new version, or nil if
-// o is unencrypted. Otherwise it returns metadata.ErrNotAppendable.
+// ReuseContent checks whether a new object version, described by d, can share the stored data of the existing
+// version o. Sharing is possible in two cases:
+//
+//   - Neither version is encrypted. ReuseContent returns nil.
+//   - Both versions use SSE-S3, where each object is encrypted with its own data key. ReuseContent returns the
+//     data key of o, in encrypted form, to be stored with the new version.
+//
+// If only one of the versions uses SSE-S3, or if o uses a customer-provided key (SSE-C), ReuseContent returns
+// metadata.ErrNotAppendable.
 func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.Object) (dataKey []byte, err error) {
 	encrypt, err := s.encrypts(ctx, d.Bucket, d.Encrypt, nil)
 	if err != nil {
@@ -26,15 +33,20 @@ func (s *Service) ReuseContent(ctx context.Context, d ContentDraft, o metadata.O
 	return s.renewSeal(o)
 }
 
-// AppendContent stores a payload as one more part of the version o in a replica bucket, and calls adopt to propose
-// the registry command that attaches it; see PutContent. It returns metadata.ErrNotAppendable if the version
-// cannot be extended in place.
+// AppendContent stores a payload as one more part of the version o. It is used in a replica bucket, a read-only
+// copy of a bucket in another cluster, to repeat an append that was made at the source.
+//
+// It calls adopt, which must propose the registry command that attaches the part to o. If the part has to be
+// rewritten to other drives, adopt is called again. AppendContent returns metadata.ErrNotAppendable if no part can
+// be added to o.
 func (s *Service) AppendContent(ctx context.Context, o metadata.Object, p Payload, adopt func(metadata.Content) error) error {
 	registry, ok := s.cfg.Registry.(extendRegistry)
 	if !ok {
 		return metadata.ErrNotAppendable
 	}
-	o.ObjectSync = metadata.ObjectSync{} // NextPart refuses replicated versions, a rule that is only meant for clients
+	// NextPart refuses a version that was replicated, so that clients cannot append to it. Clear the replication
+	// state in this local copy of o to bypass that rule.
+	o.ObjectSync = metadata.ObjectSync{}
 	number, err := registry.NextPart(ctx, o)
 	if err == nil {
 		p.Key, err = s.openDataKey(o.ID, o.DataKey)

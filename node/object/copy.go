@@ -12,8 +12,8 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// maxCopyTries limits how often an operation starts over because its source object has changed since it was looked
-// up.
+// maxCopyTries limits how many times an operation starts over because its source object changed after the
+// operation looked it up.
 const maxCopyTries = 8
 
 // Copy is a request to copy an object. Bucket and Key name the destination.
@@ -24,7 +24,7 @@ type Copy struct {
 	Source func(context.Context) (metadata.Object, error)
 	// SourceByID is set if the request names a version of the source, which may be noncurrent.
 	SourceByID bool
-	// SourceKey is the SSE-C key of the source, or nil.
+	// SourceKey is the customer-provided encryption key (SSE-C) of the source, or nil.
 	SourceKey *CustomerKey
 
 	// Attributes are the attributes of the copy. If nil, the copy inherits the source's attributes, except for the
@@ -45,11 +45,12 @@ type Copy struct {
 	Checksum checksum.Algorithm
 	// Encryption is the SSE-C key to encrypt the copy with, or nil.
 	Encryption *CustomerKey
-	// Encrypt requests SSE-S3. If the source uses SSE-S3, the copy does too, unless Encryption is set.
+	// Encrypt requests encryption with a server-managed key (SSE-S3). Even without Encrypt, the copy of a source
+	// that uses SSE-S3 uses it too, unless Encryption is set.
 	Encrypt bool
 	// PublicRead gives the copy the ACL public-read. The source's ACL is never inherited.
 	PublicRead bool
-	// Lock is the retention and legal hold of the copy. They are never inherited from the source.
+	// Lock is the S3 Object Lock retention and legal hold of the copy. They are never inherited from the source.
 	Lock metadata.Lock
 	// MaxSize limits the size of the source. Default: 5 GiB.
 	MaxSize int64
@@ -103,7 +104,7 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 			return source, err
 		}
 		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
-			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // below cluster version 7, the only version is "null"
+			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // below cluster version 7, an object has only one version, so a version ID is not needed
 			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
@@ -132,9 +133,10 @@ func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 	return a
 }
 
-// Move gives an object a new bucket and key. The object keeps its data and metadata, except for its ACL and lock.
-// Its modification time is updated, so that a client that has cached another object under the new key notices the
-// change. In a versioned bucket, the source version remains and is hidden by a delete marker.
+// Move gives an object a new bucket and key. The function source looks up the object, as Copy.Source does. The
+// object keeps its data and metadata, except for its ACL and its Object Lock settings. Its modification time is
+// updated, so that a client that has cached another object under the new key notices the change. In a versioned
+// bucket, the source version remains and is hidden by a delete marker.
 func (s *Service) Move(ctx context.Context, bucket, key string, source func(context.Context) (metadata.Object, error)) (metadata.Object, error) {
 	return s.copyFrom(ctx, source, func(source metadata.Object) (metadata.Object, error) {
 		if source.Bucket == bucket && source.Key == key {
@@ -146,9 +148,12 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 	})
 }
 
-// move commits a move if the source is unchanged and guard holds for the destination. receipt, unless empty, is
-// stored with the object so that Rename can recognize a retry. If the source is a stub, whose data a migration has
-// not fetched yet, move fetches the data and returns metadata.ErrObjectChanged, so that the caller starts over.
+// move commits a move, provided that the source is unchanged and the precondition guard holds for the destination.
+// receipt identifies a request of Service.Rename, or is empty. It is stored with the object, so that Rename can
+// recognize a retry of that request.
+//
+// If the source is a stub, whose data a migration has not fetched yet, move only fetches the data. It then returns
+// metadata.ErrObjectChanged, so that the caller starts over.
 func (s *Service) move(ctx context.Context, source metadata.Object, to Target, guard metadata.Condition, receipt string) (metadata.Object, error) {
 	if source.Stub != metadata.NoStub {
 		return source, s.fill(ctx, source)
@@ -190,8 +195,12 @@ func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (meta
 }
 
 // copyBytes copies an object by reading and rewriting its data. That is necessary if the copy cannot share the
-// source's parts: the source is appendable or a migration stub, or the copy needs a different encryption key or
-// checksum algorithm.
+// source's parts, which is the case in these situations:
+//
+//   - The source is appendable, so its list of parts can still change.
+//   - The source is a migration stub, which has no parts yet.
+//   - The source or the copy uses SSE-C, or the copy adds SSE-S3.
+//   - The copy needs a different checksum algorithm.
 func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft, c Copy) (metadata.Object, error) {
 	if err := c.checkSize(source); err != nil {
 		return source, err
@@ -203,7 +212,7 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	}
 	opened, err := s.Read(ctx, from)
 	if IsAbsent(err) {
-		err = metadata.ErrObjectChanged // retry, so that c.Source decides which error the client may see
+		err = metadata.ErrObjectChanged // the source was deleted meanwhile; retry, so that c.Source decides which error the client may see
 	}
 	if err != nil {
 		return metadata.Object{}, err
@@ -222,7 +231,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	if err := p.sum(cmp.Or(c.Checksum, source.Checksum.Algorithm)); err != nil {
 		return metadata.Object{}, err
 	}
-	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil { // tells replication that this may be half of a rename
+	// Mark this Put as a copy. Clients rename an object by copying it and deleting the source, and replication
+	// needs to recognize that.
+	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil {
 		origin.Cause = metadata.CauseCopy
 		ctx = metadata.WithOrigin(ctx, origin)
 	}
@@ -263,9 +274,10 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	return part, copied, err
 }
 
-// FirstSource resolves an ambiguous source name. readings lists the possible interpretations of the name, the most
-// likely first. FirstSource calls open for each, and returns the first result that exists and that the client may
-// read. If there is none, it returns the error for the first interpretation.
+// FirstSource finds the source of a copy whose name in the request is ambiguous. readings lists the possible
+// interpretations of the name, the most likely first. FirstSource calls open for each, and returns the first
+// result that exists and that the client may read. If there is no such result, it returns the error for the first
+// interpretation.
 func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err error) {
 	var first error
 	for _, reading := range readings {
@@ -276,7 +288,7 @@ func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err 
 			first = err
 		}
 		if !IsAbsent(err) && !errors.Is(err, metadata.ErrBucketNotFound) && !errors.Is(err, ErrDenied) {
-			return found, err // this interpretation may exist, so do not try the next one
+			return found, err // the error leaves open whether this object exists, so do not try the next interpretation
 		}
 	}
 	return found, first

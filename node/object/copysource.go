@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// lazyBody opens the source of a copy at the first call of Read. A copy that is still waiting for memory for its
-// write therefore holds no read buffers or connections.
+// lazyBody opens the source of a copy at the first call of Read. A write waits until it can reserve memory, and
+// reads its body only after that. With a lazyBody, a copy holds no read buffers or connections during that wait.
 type lazyBody struct {
 	open func() (io.ReadCloser, error)
 	body io.ReadCloser
@@ -31,8 +31,9 @@ func (b *lazyBody) close() {
 	}
 }
 
-// payload returns a range of the object as the Payload of a write. That write reserves the memory for reading the
-// source together with its own memory. The caller must call done after the write.
+// payload returns the range s of the object as the Payload (the body) of a write, which copies that range. The
+// write reserves the memory for reading the range together with its own memory. The caller must call done after
+// the write.
 func (o *Reader) payload(ctx context.Context, s Span) (p Payload, done func()) {
 	body := &lazyBody{open: func() (io.ReadCloser, error) { return o.openRange(ctx, s.Offset, s.Length, true) }}
 	return Payload{Body: body, Size: s.Length, source: erasure.Copy(o.widest, s.Length)}, body.close

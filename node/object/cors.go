@@ -33,9 +33,9 @@ const Everything = "*"
 // CORSMethods lists the methods that a rule may name.
 var CORSMethods = []string{"GET", "PUT", "POST", "DELETE", "HEAD"}
 
-// AllowOrigin adds the CORS headers for the request r to out, according to the rules in document. Error responses
-// need these headers too. If no rule matches, it adds no Access-Control headers, and the browser hides the
-// response from the script.
+// AllowOrigin adds the CORS headers for the request r to out, according to document, the bucket's stored CORS
+// configuration. Call it for error responses too. If no rule matches, AllowOrigin adds no Access-Control headers,
+// and the browser hides the response from the script.
 func (j *Judge) AllowOrigin(document []byte, r *http.Request, out http.Header) error {
 	if r.Header.Get("Origin") == "" || len(document) == 0 {
 		return nil

@@ -14,13 +14,15 @@ type Credential struct {
 	Secret string
 	Owner  string // user ID, such as "usr-root"
 
-	Identity *policy.Identity // identity policies and limits; nil if there are none
+	Identity *policy.Identity // the policies that grant or limit the permissions of this credential; nil if there are none
 	Session  *Session         // nil unless the credential is temporary
 
-	Refresher *Refresher // nil for a key that a Keyring returns
+	Refresher *Refresher // set only for a credential that was derived from a token; nil for a key that a Keyring returns
 }
 
-// A Refresher reloads a credential that was derived from a token, and therefore cannot be looked up in a Keyring.
+// A Refresher reloads a credential that was derived from a token, such as a session token. Such a credential
+// cannot be looked up in a Keyring. A long request uses the Refresher to check its permissions again before it
+// commits.
 type Refresher struct {
 	// Refresh returns the credential with its current permissions, even if the token has expired. ok is false if
 	// the credential has been revoked.
@@ -34,8 +36,9 @@ type Session struct {
 	Subject   string // the subject of the OIDC token, if any
 }
 
-// WriterTo returns the owner to record for objects and uploads that the caller creates in the bucket b. The result
-// "" stands for the bucket's owner. That is also the result for an anonymous caller, for which c is nil.
+// WriterTo returns the owner to record for objects and uploads that the holder of c creates in the bucket b. The
+// result "" stands for the bucket's owner. c is nil for an anonymous caller, whose objects also belong to the
+// bucket's owner.
 func (c *Credential) WriterTo(b metadata.BucketRights) string {
 	if c == nil || c.Owner == b.Owner {
 		return ""
@@ -43,8 +46,9 @@ func (c *Credential) WriterTo(b metadata.BucketRights) string {
 	return c.Owner
 }
 
-// BucketOwner returns the owner of the buckets that the caller creates: root for a restricted user, and otherwise
-// the caller's own user.
+// BucketOwner returns the owner of the buckets that the holder of c creates, which is normally c.Owner. A
+// restricted user, who has only the permissions that policies and ACLs grant, cannot own buckets, so the result is
+// then the root user.
 func (c *Credential) BucketOwner() string {
 	if c.Identity != nil && c.Identity.Restricted {
 		return identity.Root

@@ -8,13 +8,15 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// Bindable reports whether host can be bound to a bucket as a custom domain. It must be a valid host name with at
-// least two labels.
+// Bindable reports whether host can be bound to a bucket as a custom domain, so that requests to that host address
+// the bucket. host must be a valid host name with at least two labels.
 func Bindable(host string) bool { return strings.Contains(host, ".") && front.ValidDomain(host) }
 
-// BoundBucket returns the bucket that has host as a custom domain. It returns "" if there is none, or if the
-// binding has no effect because of a conflict (see BindingConflict). own lists the service's own domains. Hosts
-// below those, and hosts that cannot be bound, such as IP addresses, do not cause a registry lookup.
+// BoundBucket returns the bucket that has host as a custom domain, or "" if there is none. It also returns "" if
+// the binding is ignored because it conflicts with another use of the name; Service.BindingConflict decides that.
+//
+// own lists the domains of the storage service itself. BoundBucket returns "" without a registry lookup for those
+// domains and their subdomains, and for hosts that cannot be bound, such as IP addresses.
 func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domains) (string, error) {
 	if own.Cover(host) || !Bindable(host) {
 		return "", nil
@@ -33,8 +35,9 @@ func (s *Service) BoundBucket(ctx context.Context, host string, own front.Domain
 	return d.Bucket, nil
 }
 
-// BindDomain binds a host name to a bucket. Repeating an existing binding keeps its creation time, which
-// BindingConflict uses to resolve conflicts.
+// BindDomain binds the host name d.Name to the bucket d.Bucket. If that binding already exists, it keeps its
+// creation time, because Service.BindingConflict uses that time to decide which of two conflicting uses of a name
+// wins.
 func (s *Service) BindDomain(ctx context.Context, d metadata.Domain) error {
 	if registry, ok := s.cfg.Registry.(hostRegistry); ok {
 		was, err := registry.RecentDomain(ctx, d.Name)

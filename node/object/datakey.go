@@ -11,13 +11,17 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// This file manages the keys for SSE-S3. Each such object or upload has a random data key, which is used in the
-// same way as a customer-provided SSE-C key (see encryption.go). The data key is stored in the object's registry
-// row, encrypted ("sealed") with one of the cluster's key-encryption keys in Config.Sealing. Copies and moves that
-// share an object's data also share its data key.
+// This file manages the keys for SSE-S3, which is encryption with keys that the server manages. Each object or
+// upload that uses SSE-S3 has a random data key. The data key encrypts the object's data in the same way as a
+// customer-provided (SSE-C) key does; see encryption.go.
+//
+// The data key is stored with the object in the registry. There it is itself encrypted ("sealed") with one of the
+// cluster's key-encryption keys, which are in Config.Sealing. Copies and moves that share an object's data also
+// share its data key.
 
 // encrypts reports whether a write to a bucket gets a data key. It does if the client has asked for SSE-S3, or if
-// the node or the bucket has default encryption. A write with an SSE-C key (customer) never gets one.
+// the node or the bucket has default encryption. customer is the write's SSE-C key, or nil. A write with an SSE-C
+// key never gets a data key.
 func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, customer *CustomerKey) (bool, error) {
 	if asked || s.cfg.DefaultEncryption || customer != nil {
 		return customer == nil, nil
@@ -25,16 +29,17 @@ func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, custo
 	return s.cfg.Registry.Encrypts(ctx, bucket)
 }
 
-// admitPlain checks a write that continues or moves existing data, and therefore cannot add encryption. h and
-// dataKey describe the existing data. The write is refused if that data is unencrypted and the bucket has default
-// encryption. advice is one of the messages below.
+// admitPlain checks a write that builds on existing data: an append, a move, or a further step of a multipart
+// upload. Such a write cannot encrypt data that is already stored. admitPlain therefore refuses the write if the
+// existing data is unencrypted and the bucket has default encryption. h and dataKey describe the existing data.
+// advice is one of the messages below.
 func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Headers, dataKey []byte, advice string) error {
 	if len(dataKey) > 0 || Attributes(h).Encrypted() {
 		return nil
 	}
 	encrypts, err := s.cfg.Registry.Encrypts(ctx, bucket)
-	// The node-wide Config.DefaultEncryption blocks only appends. Open uploads may finish, and a move stores no
-	// new data.
+	// Unlike a bucket's default encryption, the node-wide Config.DefaultEncryption blocks only appends. It lets
+	// open uploads finish, and it allows a move, which stores no new data.
 	if err == nil && (encrypts || s.cfg.DefaultEncryption && advice == plainAppend) {
 		err = Refuse(ErrInvalid, "The bucket has default encryption, and %s", advice)
 	}
@@ -70,8 +75,10 @@ func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
 }
 
 // renewSeal returns the data key of o, sealed with the newest key-encryption key, or nil if o has no data key.
-// Copies and moves store this result. Otherwise they could write a data key that is sealed with an old key into a
-// row that the scan of a key rotation has already passed.
+//
+// Copies and moves store this result instead of o.DataKey, because of key rotation. A rotation scans all objects
+// once and seals their data keys with the newest key. A copy could land in a range that the scan has already
+// passed. If that copy kept the old seal, it would still need the old key after the rotation.
 func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	if len(o.DataKey) == 0 {
 		return nil, nil

@@ -14,8 +14,9 @@ import (
 // Without one, it adds a delete marker if the bucket is versioned, and otherwise removes the object.
 type Delete struct {
 	Target
-	If     func(metadata.Object) error // an optional condition; see DeleteIf
-	Bypass bool                        // bypass governance retention; the caller must have checked BypassNeed
+	If func(metadata.Object) error // an optional condition; see DeleteIf
+	// bypass S3 Object Lock retention in governance mode; the caller must have checked the permission BypassNeed
+	Bypass bool
 }
 
 // Delete deletes an object or a version. It succeeds if the version does not exist. It also succeeds if the object
@@ -49,8 +50,8 @@ func (s *Service) Delete(ctx context.Context, d Delete) (deleted metadata.Delete
 	return deleted, err
 }
 
-// remove proposes one delete to the registry. If seen is not nil, the delete takes effect only if the version
-// still equals seen.
+// remove proposes one delete to the registry. seen is the version for which the caller has evaluated d.If, or nil.
+// If seen is not nil, the delete takes effect only if the stored version still equals seen.
 func (s *Service) remove(ctx context.Context, d Delete, seen *metadata.Object) (metadata.Deleted, error) {
 	if d.VersionID == "" {
 		return s.versions().DeleteCurrent(ctx, d.Bucket, d.Key, seen)
@@ -72,7 +73,7 @@ func (s *Service) DeleteIf(ctx context.Context, bucket, key string, check func(m
 	return err
 }
 
-// batchKey groups the deletes that can be sent in one call of DeleteVersions.
+// batchKey groups the deletes that can be sent to the registry in one call of Service.deleteVersions.
 type batchKey struct {
 	bucket string
 	bypass bool
@@ -84,8 +85,8 @@ type deleteBatch struct {
 	positions []int
 }
 
-// DeleteMany runs n deletes, and returns the result and error of each. It gets them by calling next(0) to
-// next(n-1) in order, on the caller's goroutine. next must validate and authorize each delete.
+// DeleteMany runs n deletes, and returns the result and error of each. It obtains the requests by calling next(0)
+// to next(n-1) in order, on the caller's goroutine. next must validate and authorize each request.
 func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delete, error)) ([]metadata.Deleted, []error) {
 	deleted, errs := make([]metadata.Deleted, n), make([]error, n)
 	deletes, batches := newDeleters(), map[batchKey]deleteBatch{}
@@ -116,10 +117,12 @@ func (s *Service) DeleteMany(ctx context.Context, n int, next func(i int) (Delet
 	return deleted, errs
 }
 
-// AllClosed takes the errors from DeleteMany. If every delete failed because the bucket accepts no writes at
-// present, for example during a restore, it returns that error, and otherwise nil. The whole request should then
-// fail, because clients retry after status 503, but do not retry the individual errors in a response with status
-// 200.
+// AllClosed takes the errors from DeleteMany. If every delete failed with the same error because the bucket
+// accepts no writes at present, for example during a restore, AllClosed returns that error. In all other cases it
+// returns nil.
+//
+// If the result is not nil, the caller should fail the whole request with it. Clients retry after status 503, but
+// do not retry the individual errors in a response with status 200.
 func AllClosed(errs []error) error {
 	for _, closed := range []error{metadata.ErrBucketRestoring, metadata.ErrBucketIndexing, metadata.ErrFeedFull, metadata.ErrReplicaBucket} {
 		if all(errs, closed) {

@@ -19,15 +19,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file encrypts object data, for both SSE-C and SSE-S3. In the code, "seal" means encrypt and "open" means
-// decrypt. A payload is encrypted before erasure coding, so its plaintext never reaches a drive, another node or
-// the registry.
+// This file encrypts object data. The object's key is either provided by the client (SSE-C), or is a data key that
+// the server has generated (SSE-S3; see datakey.go). In the code, "seal" means encrypt and "open" means decrypt. A
+// payload is encrypted before erasure coding, so its plaintext never reaches a drive, another node or the
+// registry.
 //
 // Each part has its own key, derived with HKDF-SHA256 from the object's key and a random salt that is stored in
-// the part record. The part is encrypted with AES-256-GCM in blocks of 64 KiB. The nonce consists of the block
-// number and a flag that marks the last block. A range can therefore be decrypted on its own, and moved, repeated
-// or missing blocks are detected. If a part has to be rewritten to other drives, the same ciphertext is stored; it
-// is not encrypted again.
+// the part record. The part is encrypted with AES-256-GCM in blocks of 64 KiB. Each block can be decrypted on its
+// own, so a range read needs only the blocks that it covers. The nonce consists of the block number and a flag
+// that marks the last block, so moved, repeated or missing blocks are detected. If a part has to be rewritten to
+// other drives, the same ciphertext is stored; the part is not encrypted again.
 
 // KeyAlgorithm is the name of the encryption algorithm in the SSE-C headers.
 const KeyAlgorithm = "AES256"
@@ -75,8 +76,9 @@ func blockNonce(number int64, last bool) []byte {
 	return nonce
 }
 
-// storeSealed encrypts a payload with p.Key and stores the ciphertext with storePlain. The size and ETag of the
-// returned part describe the plaintext.
+// storeSealed encrypts a payload with p.Key, and passes the ciphertext to storePlain, which writes bytes to the
+// drives as they are. l is the metadata that is stored with each chunk. The size and ETag of the returned part
+// describe the plaintext.
 func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, error) {
 	_, _ = rand.Read(l.salt[:]) // never fails
 	c, err := newPartCipher(p.Key, l.salt)
@@ -90,7 +92,9 @@ func (s *Service) storeSealed(ctx context.Context, p Payload, l label) (stored, 
 		sealed.Size = layout.SealedSize(p.Size)
 	}
 	if p.Size == 0 {
-		sealed.MD5, sealed.SHA256 = p.MD5, p.SHA256 // an empty body is never read, so storePlain must verify these
+		// An empty body is never read, so sealingReader cannot verify the client's digests. Let storePlain verify
+		// them.
+		sealed.MD5, sealed.SHA256 = p.MD5, p.SHA256
 	}
 	part, err := s.storePlain(ctx, sealed, l)
 	if err != nil {
@@ -171,11 +175,12 @@ type ended struct{}
 
 func (ended) Read([]byte) (int, error) { return 0, io.EOF }
 
-// openedBlocks is how many blocks a long read decrypts and sends at a time when the node has plenty of memory.
+// openedBlocks is how many blocks a long read decrypts and sends at a time, provided that the read has been given
+// memory for several blocks (piece.run > 0). Other reads decrypt one block at a time.
 const openedBlocks = 8
 
-// openSealed returns the plaintext of p, which is a range of an encrypted part. It calls open to read the
-// ciphertext of the blocks that cover the range.
+// openSealed returns a reader for the plaintext of p, which is a byte range of an encrypted part. It calls open to
+// read the ciphertext of the blocks that cover the range.
 func openSealed(p piece, open func(piece) (io.ReadCloser, error)) (payload, error) {
 	if p.key == nil {
 		return nil, fmt.Errorf("the part of attempt %s is encrypted, but no key is available", p.part.Layout.Attempt)
@@ -220,7 +225,8 @@ type openingReader struct {
 	err    error
 }
 
-// Next implements payload.
+// Next returns the next bytes of plaintext, or io.EOF at the end of the range. The bytes are valid until the next
+// call. It implements the interface payload.
 func (o *openingReader) Next() ([]byte, error) {
 	if len(o.out) == 0 && o.length > 0 && o.err == nil {
 		o.next()
@@ -233,14 +239,15 @@ func (o *openingReader) Next() ([]byte, error) {
 	}
 	piece := o.out
 	o.out, o.length = nil, o.length-int64(len(piece))
-	if o.length == 0 { // piece is in o.buf, so the source can be closed already
+	if o.length == 0 { // the last bytes are already in o.buf, so o.sealed can be closed now
 		return piece, o.sealed.Close()
 	}
 	return piece, nil
 }
 
-// next decrypts as many blocks as the buffer holds, in place. Each block is read over the authentication tag of
-// the previous one, so the plaintext is contiguous.
+// next decrypts as many blocks as the buffer holds, in place. An encrypted block ends with an authentication tag,
+// which is not needed after decryption. next reads the following block over that tag, so the plaintext is
+// contiguous.
 func (o *openingReader) next() {
 	filled, end := 0, int(min(int64(o.skip)+o.length, int64(len(o.buf)-layout.SealOverhead)))
 	for ; filled < end; o.block++ {
