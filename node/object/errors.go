@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// The errors with which a Service refuses requests. It also passes on errors from the packages metadata, layout,
-// erasure and shares.
+// These are the errors with which a Service refuses requests. A Service also passes on errors from the packages
+// metadata, layout, erasure and shares.
 var (
 	// ErrInvalid reports a request with an invalid argument.
 	ErrInvalid = errors.New("invalid argument")
@@ -42,9 +42,10 @@ var (
 	ErrNoSealingKey = errors.New("cannot encrypt data keys: sealing_keys is not set on this node")
 )
 
-// Doubt replaces a not-found error with ErrMayExist while Config.Split reports diverged metadata, which means that
-// another node has changes that this node lacks. The missing object, version, upload or bucket may then exist on
-// that node. Other errors are returned unchanged. Each API calls Doubt before it responds with an error.
+// Doubt replaces a not-found error with ErrMayExist while Config.Split reports diverged metadata. Metadata has
+// diverged if another node's registry has changes that this node's registry lacks, and that Raft will not deliver.
+// The missing object, version, upload or bucket may then exist on the other node. Doubt returns other errors
+// unchanged. Each API calls Doubt before it responds with an error.
 func (s *Service) Doubt(err error) error {
 	absent := errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrVersionNotFound) ||
 		errors.Is(err, metadata.ErrUploadNotFound) || errors.Is(err, metadata.ErrBucketNotFound)

@@ -10,20 +10,24 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
+// This file explains to an operator why a request would be allowed or denied. A layer is one source of permissions
+// or restrictions, such as the bucket policy, an ACL, or ownership of the bucket. Explain runs the same Judge that
+// authorizes real requests, and the Judge reports the result of each layer to an Explanation.
+
 // Question describes a hypothetical request, for which Service.Explain determines whether it would be allowed.
 type Question struct {
 	User     string           // the user's ID; empty for an anonymous request
-	Identity *policy.Identity // the caller's identity policies and limits; nil if it has none
+	Identity *policy.Identity // the caller's identity policies, session policy and key scope; nil if there are none
 	Action   string           // such as "s3:GetObject"
 	Bucket   string           // empty only for s3:ListAllMyBuckets
 	Key      string           // the object's key, or the prefix of a listing
-	// Context has values for condition keys, such as aws:SourceIp and jwt:sub. By default the time
-	// is now, aws:SecureTransport is false, and s3:ExistingObjectTag comes from the stored object.
+	// Context has values for condition keys, such as aws:SourceIp and jwt:sub. Unless Context overrides them, the
+	// request's time is the current time, aws:SecureTransport is false, and s3:ExistingObjectTag comes from the
+	// stored object.
 	Context map[string]string
 }
 
-// Explanation says whether a request is allowed, and why. A layer is one source of permissions, such as the bucket
-// policy or ownership.
+// Explanation says whether a request is allowed, and why.
 type Explanation struct {
 	Allowed bool
 	Reason  string   // such as "the key's scope does not allow s3:PutObject"

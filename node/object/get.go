@@ -15,16 +15,16 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// This file implements the read path. An object is a list of parts. Each part is erasure-coded in units called
-// stripes, and stored as one chunk on each of several drives. The part records in the registry, the replicated
-// metadata store, say where the chunks are. rangereader.go streams the data.
+// This file implements the read path. It looks up an object's part records, and opens byte ranges of single parts.
+// rangereader.go streams the data. The parts of an encrypted object are called sealed.
 
 // Open opens the current version of an object for reading. It checks no permissions.
 func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error) {
 	return s.Read(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)})
 }
 
-// Read looks up an object and opens it for reading. No data is read until Reader.Range is called.
+// Read looks up an object and opens it for reading. t.Judge must be the Judge that authorized the request. No data
+// is read until Reader.Range is called.
 func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	info, parts, err := s.StatParts(ctx, t)
 	if err != nil {
@@ -33,8 +33,8 @@ func (s *Service) Read(ctx context.Context, t Target) (*Reader, error) {
 	return s.OpenParts(info, parts)
 }
 
-// OpenParts opens an object that consists of the given parts. They may belong to an upload that is not complete
-// yet. A stub, whose data is still at the source of a migration, has no parts.
+// OpenParts opens an object that consists of the given parts. The parts may belong to an upload that is not
+// complete yet. If the object is a stub, whose data is still at the source of a migration, parts is ignored.
 func (s *Service) OpenParts(info metadata.Object, parts []metadata.Part) (*Reader, error) {
 	if info.Stub != metadata.NoStub {
 		return &Reader{service: s, info: info}, nil
@@ -75,7 +75,7 @@ type Reader struct {
 	count   int             // total number of parts in the object
 	starts  []int64         // offset of each loaded part in the object
 	widest  layout.Scheme   // the maximum numbers of data and parity shards among the parts
-	key     *CustomerKey    // nil if the object is not encrypted
+	key     *CustomerKey    // the SSE-S3 data key, or the SSE-C key from Unlock; nil if there is neither
 }
 
 // Info returns the object's metadata.
@@ -105,8 +105,10 @@ func (o *Reader) holds(offset, length int64) bool {
 	return last >= 0 && offset >= o.starts[0] && offset+length <= o.starts[last]+o.parts[last].Size
 }
 
-// PartChecksum returns the stored checksum of the nth part, for which Part must have succeeded. Its Composite flag
-// is copied from the object's checksum. It is the zero value if the object has no checksum.
+// PartChecksum returns the stored checksum of the nth part. Part(n) must have returned true. The result has the
+// same Composite flag as the object's checksum; that flag says that the object's checksum was computed from the
+// checksums of its parts. The result is the zero value if the object has no checksum, or if the part's checksum
+// uses another algorithm.
 func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	whole := o.info.Checksum
 	if o.count <= 1 && !whole.Composite {
@@ -136,7 +138,7 @@ type piece struct {
 	part           metadata.Part
 	offset, length int64 // in plaintext bytes, from the start of the part
 	key            *CustomerKey
-	run            int // blocks to read at a time; see erasure.Source.Run
+	run            int // how many blocks to read from a chunk at a time; 0 for the default
 }
 
 func (o *Reader) pieces(offset, length int64) []piece {
@@ -163,7 +165,7 @@ func (s *Service) openPiece(ctx context.Context, p piece) (payload, error) {
 }
 
 // openPlain reads the stored bytes of a piece without decrypting them. Drives that appear to be down are tried
-// last. They are not skipped, because that information may be out of date.
+// last. They are not skipped, because they may be up again.
 func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, error) {
 	return s.cfg.Engine.Open(ctx, erasure.Source{
 		Scheme: p.part.Layout.Scheme,
@@ -184,9 +186,9 @@ func (s *Service) openPlain(ctx context.Context, p piece) (*erasure.Reader, erro
 	}, p.offset, p.length)
 }
 
-// unlikelyChunks returns a bit mask of the chunks that probably cannot be read. Such a chunk was never recorded as
-// durable, or none of the drives that may hold it appears to be available. Those drives are the current and former
-// holders of the chunk's slot in the placement group.
+// unlikelyChunks returns a bit mask of the chunks that probably cannot be read. A chunk is included if it was
+// never recorded as durable, or if neither the current holder nor a former holder of its slot appears to be
+// available. All chunks are included if this node does not know the part's group.
 func (s *Service) unlikelyChunks(l layout.Layout) (mask uint32) {
 	view := s.cfg.Holders.View()
 	group, known := view.GroupOf(l)

@@ -11,11 +11,16 @@ import (
 	"github.com/partstore/partstore/node/front"
 )
 
-// This file decides which user controls a host name. A name can be claimed in three ways: by the node's settings,
-// by a website bucket whose name matches it, and by a binding, which assigns the name to a bucket as a custom
-// domain. A new claim that conflicts with an existing one is refused. Conflicts can still arise from concurrent
-// requests, a change of the settings, or data from an earlier release. BindingConflict resolves them in the same
-// way on every node and listener.
+// This file decides which user controls a host name. A name can be claimed in three ways:
+//
+//   - The node's settings list the name.
+//   - A bucket that is configured as a website has the name BUCKET.DOMAIN, where DOMAIN is a website domain. It
+//     also has its own name as a host name, as with a bucket called www.example.com.
+//   - A binding in the registry assigns the name to a bucket as a custom domain.
+//
+// A new claim that conflicts with an existing one is refused. Conflicts can still arise from concurrent requests,
+// a change of the settings, or data from an earlier release. BindingConflict resolves them in the same way on
+// every node.
 
 // Hosts are the host names in a node's settings.
 type Hosts struct {
@@ -25,8 +30,12 @@ type Hosts struct {
 	Own     []string      // host names of the console and the S3 API, normalized with front.NormalHost
 }
 
-// Reserved reports whether a host name belongs to the cluster. A binding of such a name takes effect only for a
-// bucket of the root user.
+// Reserved reports whether a host name belongs to the cluster. These names are reserved: localhost, the names in
+// h.Own, the website domains and custom domains themselves, and the API domains with their subdomains. If host is
+// under both an API domain and a website domain, it counts as an API name only if the API domain is the longer
+// one.
+//
+// A binding of a reserved name takes effect only for a bucket of the root user.
 func (h Hosts) Reserved(host string) bool {
 	_, api := h.API.Split(host)
 	_, website := h.Website.Split(host)
@@ -40,8 +49,9 @@ func (h Hosts) SiteLabel(host string) string {
 	return label
 }
 
-// Bindable reports whether the node's settings allow users to bind host. A parent domain of one of the cluster's
-// names is refused too, because a site there could set cookies for that name.
+// Bindable reports whether the node's settings allow users to bind host. They may not bind a reserved name or the
+// name of a bucket's website. They also may not bind a parent domain of a name in h, because a site on the parent
+// domain could set cookies for that name.
 func (h Hosts) Bindable(host string) bool {
 	return !h.Reserved(host) && h.SiteLabel(host) == "" &&
 		!slices.ContainsFunc(slices.Concat(h.API, h.Website, h.Custom, h.Own), front.Domains{host}.Cover)
@@ -59,9 +69,13 @@ type hostRegistry interface {
 
 var _ hostRegistry = (*metadata.Raft)(nil)
 
-// BindingConflict returns why a stored binding has no effect, or "" if it is in effect. A binding loses to the
-// cluster's own names, and to another user's website bucket for the same host. The exception is a bucket that is
-// named after the whole host and was created later than the binding.
+// BindingConflict returns why a stored binding has no effect, or "" if it is in effect. A binding has no effect in
+// these cases:
+//
+//   - The host name is reserved, and the bound bucket does not belong to the root user.
+//   - The host name is BUCKET.DOMAIN for a website domain, and BUCKET is a website bucket of another user.
+//   - The whole host name is the name of another user's website bucket, and the binding is not older than that
+//     bucket.
 func (s *Service) BindingConflict(d metadata.Domain) (string, error) {
 	registry, ok := s.cfg.Registry.(hostRegistry)
 	if !ok {
@@ -110,9 +124,9 @@ func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
 	return Refuse(metadata.ErrBucketExists, "The bucket name is not available, because it is a host name that is bound to a bucket of another user.")
 }
 
-// removeConflictingBinding removes an existing binding, so that its host name can be bound to bucket instead. It
-// does so only if the existing binding has no effect, and the owner of bucket also owns the bucket that is named
-// after the host.
+// removeConflictingBinding removes the existing binding was, so that its host name can be bound to bucket instead.
+// It does nothing unless two conditions hold: the existing binding has no effect, and the owner of bucket also
+// owns a bucket whose name is the host name.
 func (s *Service) removeConflictingBinding(ctx context.Context, was metadata.Domain, bucket string) error {
 	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
 		return err

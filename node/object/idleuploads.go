@@ -49,12 +49,15 @@ type IdleUploadRegistry interface {
 }
 
 // IdleUploads is a worker that aborts multipart uploads that have received no part for MaxIdle. It is active only
-// on the registry's leader.
+// on the registry's leader, and works in passes over all open uploads.
 //
-// MaxIdle must have passed on two clocks. By the wall clock, it is measured from when the last part ended. By
-// registry time, it is measured from when the last part began. Registry time never jumps, and it stops while the
-// cluster is down, when no client could continue its upload. An upload without parts has no registry timestamp, so
-// the leader measures from when it first saw the upload.
+// MaxIdle must have passed on two clocks. On the wall clock, it is measured from when the last part finished
+// uploading. In registry time, it is measured from when the last part began uploading. Registry time is a clock
+// that the registry keeps. It never jumps, and it stops while the cluster is down. Downtime, during which no
+// client can continue its upload, therefore does not count.
+//
+// An upload without parts has no timestamp in registry time. For such an upload, the leader measures from when it
+// first saw the upload.
 type IdleUploads struct {
 	Lifecycle *Lifecycle // lists the uploads, and rate-limits and counts the aborts
 	Registry  IdleUploadRegistry
@@ -68,7 +71,7 @@ type IdleUploads struct {
 
 // seenUpload is what the leader remembers about an upload between passes.
 type seenUpload struct {
-	first, receiving time.Time // when it was first seen, and last seen with a part in flight (zero if never)
+	first, receiving time.Time // first, the time of the first check; receiving, the last time that a part was in flight
 	pass             int       // number of the last pass that listed the upload
 }
 
@@ -123,8 +126,8 @@ func (w *IdleUploads) isIdle(ctx context.Context, u *metadata.Upload, cutoff tim
 	if u.Created.After(cutoff) {
 		return false, nil
 	}
-	// Ask the nodes before listing the parts. In the other order, a part that finishes between the two steps would
-	// be missed by both.
+	// Ask the nodes whether they are receiving a part before listing the finished parts. In the opposite order, a
+	// part could finish after the listing and before the nodes are asked, and neither step would see it.
 	if w.Receiving(ctx, u.ID) {
 		s.receiving = time.Now()
 	}

@@ -19,7 +19,7 @@ import (
 
 const (
 	lifecycleInterval = time.Hour // minimum time between the starts of two passes
-	lifecycleSpacing  = 200       // minimum ratio of that time to the working time of a pass
+	lifecycleSpacing  = 200       // passes start at least this many times their working time apart; see passPeriod
 	lifecyclePage     = 1000
 )
 
@@ -48,10 +48,10 @@ var _ VersionedLifecycleRegistry = (*metadata.Raft)(nil)
 // Lifecycle is the worker that applies the lifecycle rules of all buckets, and aborts multipart uploads that have
 // been open for too long. It works in passes over all buckets, and is active only on the registry's leader.
 //
-// It compares the timestamps of objects with a time that several nodes agree on at the start of the pass. It never
-// relies on the local clock alone, which may be wrong or may jump. Each delete command includes the version that
-// the scan saw. An object that was replaced meanwhile is therefore kept, and it is harmless if a new leader
-// repeats a pass.
+// The worker compares the timestamps of objects with a time that several nodes agree on at the start of the pass.
+// It does not rely on the local clock alone, which may be wrong or may jump. Each delete command includes the
+// version as the scan saw it, and the registry keeps an object that has been replaced since. It is therefore
+// harmless if a new leader repeats a pass.
 type Lifecycle struct {
 	Registry LifecycleRegistry // must be set before Run is called
 	Settings Settings
@@ -81,13 +81,13 @@ type LifecycleStatus struct {
 	Began   time.Time // start of the current pass; zero if none is running
 	Bucket  string    // the bucket being scanned
 	Passed  time.Time // end of the last pass without errors; zero if there was none
-	Failed  int       // buckets that failed in the current pass, or else in the last one
+	Failed  int       // buckets that failed in the current pass; between passes, in the last pass
 	Expired int64     // objects expired since the node started
 	Aborted int64
 
 	ExpiredVersions int64     // noncurrent versions deleted since the node started
 	ExpiredMarkers  int64     // delete markers deleted since the node started
-	Locked          int64     // expired versions that the last pass kept because they are locked
+	Locked          int64     // expired versions that the last pass kept because of object lock
 	Next            time.Time // start of the next pass, if this node is the leader then; zero during a pass
 }
 
@@ -157,8 +157,9 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 	}
 }
 
-// passPeriod returns the time from the start of one pass to the start of the next, given how long the first one
-// worked. It limits scanning to 0.5% of a core, unless that would leave more than a day between passes.
+// passPeriod returns the time from the start of one pass to the start of the next. worked is the duration of the
+// first pass without its pauses. The period limits scanning to 0.5% of a core, but is at least an hour and at most
+// a day.
 func passPeriod(worked time.Duration) time.Duration {
 	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }
@@ -176,7 +177,7 @@ type lifecyclePass struct {
 
 	now    time.Time     // the time that the nodes agreed on at the start
 	paused time.Duration // total time spent in wait
-	busy   time.Duration // duration of the last batch of deletes
+	busy   time.Duration // duration of the last batch of deletes; reset to 0 by wait
 	locked int64
 	failed []error
 }
@@ -226,7 +227,8 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 			return errors.Join(err, ctx.Err())
 		case errors.Is(err, metadata.ErrBucketNotFound), errors.Is(err, metadata.ErrBucketRestoring), errors.Is(err, metadata.ErrFeedFull),
 			errors.Is(err, metadata.ErrMigrating), errors.Is(err, metadata.ErrReplicaBucket), errors.Is(err, metadata.ErrNotReplica), errors.Is(err, errRulesChanged):
-			// This is not a failure. The next pass tries the bucket again.
+			// The bucket is gone, has new rules, or accepts no deletes at present. That is not a failure, and the
+			// next pass tries the bucket again.
 		case err != nil:
 			p.failed = append(p.failed, fmt.Errorf("bucket %q: %w", scan.bucket, err))
 		case more:
@@ -237,7 +239,7 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 }
 
 // abort aborts the uploads under prefix for which due returns true. It calls check before each page of the
-// listing, and stops if that fails.
+// listing, and stops if check returns an error.
 func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, due func(*metadata.Upload) bool) error {
 	q, afterID := metadata.ListQuery{Prefix: prefix, Limit: lifecyclePage}, ""
 	for {
@@ -296,8 +298,9 @@ func (p *lifecyclePass) checkLeader(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// wait pauses before a command. After a batch it pauses for as long as the batch took, which
-// leaves at least half of the registry's time to clients.
+// wait pauses for at least Pace before a registry command. After a batch of deletes, it pauses at least as long as
+// the batch took, which leaves at least half of the registry's time to clients. It then returns the result of
+// checkLeader.
 func (p *lifecyclePass) wait(ctx context.Context) error {
 	began := time.Now()
 	_ = tick.Sleep(ctx, max(p.Pace, p.busy))

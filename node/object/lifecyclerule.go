@@ -26,7 +26,7 @@ type LifecycleRule struct {
 	MoveDays   int       // days until a transition to the storage class MoveTo; stored, but never acted on
 	MoveTo     string
 
-	NotEmpty bool             // the rule skips empty objects, which Larger cannot express
+	NotEmpty bool             // the rule skips empty objects; needed because Larger == 0 means no filter
 	Tags     TagFilter        // the rule applies only to objects with these tags
 	Since    metadata.Version // the cluster version that all nodes need to interpret the rule correctly
 
@@ -34,15 +34,16 @@ type LifecycleRule struct {
 	KeepNoncurrent int  // keep this many of the newest noncurrent versions of each key
 	ExpireMarkers  bool // delete a delete marker that is the only version of its key
 	AllVersions    bool // when an object expires, delete all its versions
-	MarkerDays     int  // delete all versions of a key whose current version is a delete marker this many days old
+	MarkerDays     int  // delete all versions of a key once its current version is a delete marker of this age in days
 }
 
 // Ready reports whether the rule is enabled and at least a day old. The delay gives the bucket's owner time to
 // correct a mistake before data is deleted.
 func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
 
-// KeepGiven copies Given from a bucket's previous rules to those of its new rules that are otherwise identical.
-// Storing a rule again therefore does not restart the delay of Ready.
+// KeepGiven sets Given in each of a bucket's new rules that is unchanged from the previous rules in before. A rule
+// is unchanged if all fields except Given are equal. Storing a rule again therefore does not restart the one-day
+// delay of Ready.
 func KeepGiven(rules, before []LifecycleRule) {
 	given := map[LifecycleRule]time.Time{}
 	for _, r := range before {
@@ -103,8 +104,8 @@ func (r *LifecycleRule) keyDue(current *metadata.Object, now time.Time) bool {
 	return r.AllVersions && reached(r.expires(current), now)
 }
 
-// noncurrentDue reports whether a noncurrent version has expired, given the number of newer
-// noncurrent versions of its key.
+// noncurrentDue reports whether a noncurrent version has expired. newer is the number of noncurrent versions of
+// the same key that are newer than v.
 func (r *LifecycleRule) noncurrentDue(v *metadata.ListedVersion, newer int, now time.Time) bool {
 	return (r.NoncurrentDays > 0 || r.KeepNoncurrent > 0) && newer >= r.KeepNoncurrent &&
 		r.selects(&v.Object) && reached(r.daysAfter(v.Superseded, r.NoncurrentDays), now)
@@ -120,7 +121,8 @@ func (r *LifecycleRule) removesMarkers() bool {
 	return r.ExpireMarkers || r.MarkerDays > 0 || r.ExpireDays > 0 || !r.ExpireFrom.IsZero()
 }
 
-// needsScan reports whether the rule can delete an object or a version now.
+// needsScan reports whether the rule may delete an object or a version now, so that the bucket must be listed.
+// versioned says whether the bucket can have noncurrent versions.
 func (r *LifecycleRule) needsScan(versioned bool, now time.Time) bool {
 	return r.ExpireDays > 0 || reached(r.ExpireFrom, now) || versioned && (r.ExpireMarkers || r.removesNoncurrent())
 }
@@ -156,8 +158,9 @@ func (g ruleGroup) any(is func(*LifecycleRule) bool) bool {
 	return false
 }
 
-// TagFilter is the set of tags that an object must have for a lifecycle rule to apply.
-// The zero value matches every object. Unlike a map, it keeps LifecycleRule comparable.
+// TagFilter is the set of tags that an object must have for a lifecycle rule to apply. The zero value matches
+// every object. The tags are stored as a string, not a map, so that KeepGiven can use a LifecycleRule as a map
+// key.
 type TagFilter struct {
 	pairs string // sorted by key; each key and value ends with NUL, which tags cannot contain
 }

@@ -11,6 +11,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
+// This file applies the lifecycle rules of one bucket for the Lifecycle worker. A pass of that worker scans all
+// buckets in turns of a few pages each. The rules of a bucket are sorted into groups with disjoint key prefixes
+// (ruleGroup), and each prefix is listed separately.
+
 const (
 	lifecycleBatch = 256 // maximum number of deletes in one registry command
 	lifecycleTurn  = 10  // pages that are scanned in one bucket before the pass switches to the next
@@ -19,9 +23,9 @@ const (
 // errRulesChanged ends the scan of a bucket whose rules were changed or removed during the pass.
 var errRulesChanged = errors.New("the lifecycle rules have changed")
 
-// retainedDeleter is the registry method that lifecycle rules need in a replica, which is a read-only copy of a
-// bucket in another cluster. There, the rules apply only to retained versions: those that the source bucket has
-// deleted.
+// retainedDeleter is the registry method that lifecycle rules need in a replica. A replica is a read-only bucket
+// that copies a source bucket in another cluster. When the source deletes a version, the replica retains its copy,
+// and records the time in Object.Retained. The rules of a replica apply only to such retained versions.
 type retainedDeleter interface {
 	DeleteRetained(ctx context.Context, bucket string, list []metadata.VersionDelete) ([]metadata.DeleteOutcome, error)
 }
@@ -37,10 +41,10 @@ type bucketScan struct {
 
 	started    bool
 	versioned  bool
-	replicated bool                       // the bucket is being replicated, as of the last call of check
+	replicated bool                       // the bucket is the source of a replication, as of the last call of check
 	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
 	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // groups still to be scanned; the first one resumes at the marker s.after
+	objects    []ruleGroup                // groups still to be scanned; the scan of the first continues after the key in after
 	uploads    []ruleGroup
 	after      string // the last key that was finished
 
@@ -52,7 +56,7 @@ type bucketScan struct {
 type keyScan struct {
 	current *metadata.Object // the key's current version; nil between keys
 	expired bool             // the current version has expired
-	purged  bool             // all versions of the key have expired
+	purged  bool             // a rule says to delete all versions of the key
 	older   int              // noncurrent versions seen so far
 	kept    int              // how many of those are kept
 }
@@ -175,7 +179,7 @@ func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 		return
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })
-	if s.replica != nil && !o.DeleteMarker { // treat it as noncurrent since the source deleted it
+	if s.replica != nil && !o.DeleteMarker { // a retained version counts as noncurrent from the time the source deleted it
 		deleted := &metadata.ListedVersion{Object: *o, Superseded: o.Retained}
 		s.key.expired = s.key.expired || g.any(func(r *LifecycleRule) bool { return r.noncurrentDue(deleted, 0, s.now) })
 	}
@@ -185,8 +189,9 @@ func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	}
 }
 
-// visitNoncurrent decides whether to delete a noncurrent version. For KeepNoncurrent, it counts only the newer
-// versions that are kept, so the result does not depend on how far an earlier pass got.
+// visitNoncurrent decides whether to delete a noncurrent version. The rule field KeepNoncurrent protects the
+// newest few noncurrent versions of a key. Versions that this scan deletes do not count toward that number. The
+// result is therefore the same whether or not an interrupted pass has already deleted some of them.
 func (s *bucketScan) visitNoncurrent(g ruleGroup, v *metadata.ListedVersion) {
 	k := &s.key
 	k.older++
@@ -223,8 +228,10 @@ func (s *bucketScan) finishKey() {
 	case !k.purged || k.kept > 0 || s.isLocked(k.current):
 		s.queue(k.current, metadata.DeleteCurrentIfSeen)
 	case k.older == 0:
-		// Delete the current version only if it is the last one. Otherwise leave it for the next pass, because an
-		// older version whose delete is refused would become current.
+		// Remove the current version permanently only if the scan saw no older version. If there are older
+		// versions, their deletes have just been queued, and the next pass removes the current version. Removing
+		// it now would be unsafe: if the registry refused to delete an older version, that version would become
+		// current.
 		s.queue(k.current, metadata.DeleteAlways)
 	}
 }

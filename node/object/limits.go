@@ -46,12 +46,12 @@ func (s *Service) admitUpload(ctx context.Context, bucket string) error {
 
 const (
 	uploadCountAge  = 10 * time.Second
-	maxUploadCounts = 10_000 // buckets whose count is cached; an evicted bucket is counted again
+	maxUploadCounts = 10_000 // maximum number of buckets with a cached count; an evicted bucket is counted again
 )
 
 // uploadCounts caches the approximate number of open uploads in each bucket. Counting them in the registry can be
-// slow, so a count is refreshed at most once per uploadCountAge. In between, it is incremented for each upload
-// that is started on this node.
+// slow, so a count is refreshed at most once per uploadCountAge. Between refreshes, the count is incremented for
+// each request to start an upload on this node.
 type uploadCounts struct {
 	mu sync.Mutex
 	of cache.Map[string, *uploadCount]

@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Buckets returns a page of the buckets that the caller may see in a listing, and their total number. It ignores
-// q.Owner.
+// Buckets returns a page of the buckets that the caller, who, may see in a listing, and their total number. It
+// ignores q.Owner. A caller without identity policies sees only buckets that it owns. Identity policies can make
+// the buckets of other users visible too.
 func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {
 	q.Owner = who.User
 	if who.Identity == nil {
@@ -27,8 +28,9 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 		q.Owner = ""
 	}
 	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
-	// For compatibility with MinIO, an identity that follows its rules is denied if it can see no bucket at all.
-	// The exception is an identity with a permission for all buckets, which is tested with the empty bucket name.
+	// Some identities have their policies evaluated as MinIO does. Like MinIO, deny such an identity the listing
+	// if it can see no bucket at all. An identity with a permission for all buckets gets an empty listing instead.
+	// Only such a permission matches the empty bucket name, so that name is used to test for it.
 	refused := who.Identity.FollowsMinIO() && !sees(&j.Effort, "", allOwned)
 	q.Named = func(name string) bool {
 		wanted := named == nil || named(name)

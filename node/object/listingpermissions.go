@@ -12,10 +12,12 @@ import (
 // describesAtOnce limits the concurrent requests that DescribeStubs sends to the source of a migration.
 const describesAtOnce = 16
 
-// ToListed is like To, but checks the permission for a version from a listing, without looking it up again. The
-// version may be a stub: a placeholder for an object that a migration has not copied yet. If the decision depends
-// on tags or an ACL that have not been fetched for that stub, ToListed returns metadata.ErrStub. The caller can
-// then call DescribeStubs and list again.
+// ToListed returns nil if the action that r was evaluated for is allowed on o, a version from a listing. Unlike
+// Rights.To, it takes the tags and the ACL from o, and does not look the version up again.
+//
+// The version may be a stub: a placeholder for an object that a migration has not copied yet. If the decision
+// depends on tags or an ACL that have not been fetched for that stub, ToListed returns metadata.ErrStub. The
+// caller can then call DescribeStubs and list again.
 func (r Rights) ToListed(o *metadata.Object) error {
 	return r.decide(o.Key, func() (rowFacts, error) {
 		if o.Stub == metadata.StubListed {
@@ -25,8 +27,9 @@ func (r Rights) ToListed(o *metadata.Object) error {
 	})
 }
 
-// DescribeStubs fetches the headers, tags and locks of stubs from the source of their migration, and stores them
-// so that the next listing has them. It skips stubs that have been copied, replaced or deleted in the meantime.
+// DescribeStubs fetches the headers, tags and object lock settings of stubs from the source of their migration. It
+// stores them in the registry, so that the next listing has them. It skips stubs that have been copied, replaced
+// or deleted in the meantime.
 func (s *Service) DescribeStubs(ctx context.Context, stubs []metadata.Object) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(describesAtOnce)

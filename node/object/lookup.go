@@ -8,10 +8,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A permission can depend on the object's row in the registry, for example on its tags. A request is authorized
-// before it runs, and the object may be replaced in between. The Judge, which authorizes one request, therefore
-// records each permission that depended on a row. Every lookup evaluates these permissions again for the row that
-// it returns. A write that is based on such a row commits only if the row is unchanged (see copyFrom).
+// This file looks up objects for authorized requests. A row is the registry's metadata for one object version. A
+// permission can depend on the row, for example on its tags.
+//
+// A request is authorized before it runs, and the object may be replaced in between. The Judge, which authorizes
+// one request, therefore records each permission that depended on a row. Stat and StatParts evaluate these
+// permissions again for the row that they return. If the request then changes or copies the object, the registry
+// applies that command only if the row is still the same.
 
 // Target identifies the object or version that a request operates on.
 type Target struct {
@@ -20,7 +23,8 @@ type Target struct {
 	Judge       *Judge             // the Judge that authorized the request; required for lookups
 }
 
-// checkVersion refuses a version ID that cannot be valid in any bucket. The registry makes the remaining checks.
+// checkVersion refuses a malformed version ID. Whether a well-formed ID is valid in the target's bucket is checked
+// by the registry.
 func (t Target) checkVersion() error {
 	if t.VersionID != "" && !t.VersionID.Importable() {
 		return metadata.ErrInvalidVersionID
@@ -37,8 +41,8 @@ func (t Target) markerError(o metadata.Object, lookup error) error {
 	return lookup
 }
 
-// Stat looks up an object. It returns ErrDenied if the request is not allowed for the row that it finds, and
-// otherwise a *MarkerError if the row is a delete marker.
+// Stat looks up an object. It returns ErrDenied if the request is not allowed for the row that it finds. If the
+// request is allowed and the row is a delete marker, it returns a *MarkerError.
 func (s *Service) Stat(ctx context.Context, t Target) (metadata.Object, error) {
 	o, err := s.lookup(ctx, t)
 	if err := t.authorize(o, err); err != nil {
@@ -98,9 +102,10 @@ func (j *Judge) rowGrants() []rowGrant {
 	return *j.grants
 }
 
-// authorize takes the result and the error of a lookup. If the tags or the ACL differ from those on which a
-// permission was granted, it evaluates that permission again. It returns ErrDenied if the permission no longer
-// holds, and otherwise the result of markerError.
+// authorize takes the result o and the error of a lookup. For each recorded permission on the target, it compares
+// the tags and the ACL of o with those that the permission was granted for. If they differ, it evaluates the
+// permission again, and returns ErrDenied if the permission no longer holds. If all permissions hold, it returns
+// the result of markerError.
 func (t Target) authorize(o metadata.Object, lookup error) error {
 	row, err := t.facts(o, lookup)
 	if err != nil {
@@ -117,8 +122,9 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 	return t.markerError(o, lookup)
 }
 
-// To returns nil if the action that r was evaluated for is allowed on the object key. If the decision depends on
-// the object's row, it is recorded, and later lookups with the same Judge repeat it for the row that they return.
+// To completes a permission check: r was evaluated for a caller, an action and a bucket, and To returns nil if the
+// action is allowed on the object key. If the permission depends on the object's row, To records it in the Judge.
+// Later lookups with the same Judge check it again for the row that they return.
 func (r Rights) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {

@@ -13,17 +13,20 @@ import (
 
 // Source gives access to the stores that buckets are being migrated from. A stub is an object version that a
 // migration has listed, but whose data is still at such a source. Every method receives the stub's row from the
-// registry. Clients see any error as status 503, never as 404, because the object exists in this cluster whatever
-// the source responds.
+// registry.
+//
+// The Service reports any error of a Source to clients as status 503. It never reports 404, even if the source
+// does, because the object exists in this cluster.
 type Source interface {
-	// Describe fetches the headers (as Attributes), tags and lock of a stub. The Service stores them.
+	// Describe fetches the headers, tags and object lock settings of a stub. The headers must be in the format of
+	// the type Attributes. The Service stores the result in the registry.
 	Describe(ctx context.Context, stub metadata.Object) (metadata.Description, error)
 	// Open returns length bytes, starting at offset, of exactly the version that the stub represents. length is
 	// always positive.
 	Open(ctx context.Context, stub metadata.Object, offset, length int64) (io.ReadCloser, error)
-	// Part returns the byte range of the nth part, counted from 1, of a stub with a multipart ETag, and the total
-	// number of parts. If n exceeds count, the range is ignored. A count of 0 means that the source does not
-	// reveal its part boundaries.
+	// Part returns the byte range of the nth part, counted from 1, and the total number of parts. It is called
+	// only for a stub whose ETag shows that it came from a multipart upload. If n exceeds count, the range is
+	// ignored. A count of 0 means that the source does not reveal its part boundaries.
 	Part(ctx context.Context, stub metadata.Object, n int) (part Span, count int, err error)
 	// Fill copies the stub's data into this cluster now. If the stub no longer exists, it returns nil or
 	// metadata.ErrStubGone.
@@ -42,9 +45,9 @@ var _ stubRegistry = (*metadata.Raft)(nil)
 // SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
 func (s *Service) SetSource(source Source) { s.source.Store(&source) }
 
-// askSource calls ask with the Source. If that fails, it logs the error and returns metadata.ErrStub instead. The
-// client must not mistake the source's error for a 404 or for a fault in its own request, and must not learn the
-// source's address.
+// askSource calls ask with the Source. If ask fails, askSource logs the error and returns metadata.ErrStub
+// instead, which the APIs report as status 503. The client must not mistake the source's error for a 404 or for a
+// fault in its own request, and must not learn the source's address.
 func (s *Service) askSource(ctx context.Context, stub *metadata.Object, ask func(Source) error) error {
 	source := s.source.Load()
 	if source == nil {
@@ -64,8 +67,8 @@ func (s *Service) sourceError(ctx context.Context, stub *metadata.Object, err er
 	return metadata.ErrStub
 }
 
-// described calls lookup and returns its result. If that is a stub whose headers, tags and lock are not known yet,
-// described first fetches and stores them.
+// described calls lookup and returns the object that it finds. If the object is a stub whose headers, tags and
+// object lock settings are not known yet, described fetches and stores them, and returns the updated stub.
 func (s *Service) described(ctx context.Context, lookup func() (metadata.Object, error)) (metadata.Object, error) {
 	for range maxCopyTries {
 		o, err := lookup()
@@ -94,7 +97,7 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 		return stub, cmp.Or(err, metadata.ErrStub)
 	}
 	now, err := r.DescribeStub(ctx, stub, d)
-	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the source's metadata is invalid here, such as too many tags
+	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // any other error means that the registry refused the source's metadata, such as too many tags
 		err = s.sourceError(ctx, &stub, err)
 	}
 	return now, err
@@ -148,7 +151,7 @@ func (s *Service) openStub(ctx context.Context, t Target, stub metadata.Object, 
 			return nil, err
 		}
 	}
-	if count <= 0 { // the part boundaries are unknown, so copy the object and use those of the copy
+	if count <= 0 { // the source hides its part boundaries, so copy the object and use the parts of the copy
 		o, parts, err := s.StatStoredParts(ctx, t)
 		if err != nil {
 			return nil, err
@@ -202,7 +205,8 @@ func (r *stubReader) Read(p []byte) (int, error) {
 func (r *stubReader) Close() error { return r.body.Close() }
 
 // deleteVersions calls the registry's DeleteVersions. In a bucket with object lock, the registry refuses to delete
-// a stub whose lock it does not know yet. For such stubs, deleteVersions fetches the metadata and tries again.
+// a stub whose retention and legal hold have not been fetched from the source yet. For such a stub, deleteVersions
+// fetches them and tries again. bypass allows deleting versions under governance retention.
 func (s *Service) deleteVersions(ctx context.Context, bucket string, list []metadata.VersionDelete, bypass bool) ([]metadata.DeleteOutcome, error) {
 	outcomes, err := s.versionWriter().DeleteVersions(ctx, bucket, list, bypass)
 	retries := newDeleters()

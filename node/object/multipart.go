@@ -20,7 +20,7 @@ func ParseUploadRef(bucket, key, id string) (metadata.UploadRef, error) {
 }
 
 // CreateUpload starts a multipart upload, unless the bucket has reached Limits.OpenUploads. encryption is the
-// SSE-C key that the parts must be sent with, or nil.
+// SSE-C key that the client must send with every part, or nil if the client does not use SSE-C.
 func (s *Service) CreateUpload(ctx context.Context, d Draft, encryption *CustomerKey) (metadata.Upload, error) {
 	if err := s.admitLock(ctx, d.Bucket, d.Lock); err != nil {
 		return metadata.Upload{}, err
@@ -57,10 +57,10 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	if err == nil {
 		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
 	}
-	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may be a retry, which CompleteUpload recognizes
+	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // if the upload is missing, this may be a repeated request, which CompleteUpload recognizes
 		return metadata.Object{}, err
 	}
-	if err := checkCommit(ctx); err != nil { // authorize again, because the caller may have spent minutes verifying checksums
+	if err := checkCommit(ctx); err != nil { // authorize again, because the API may have spent minutes verifying the parts' checksums
 		return metadata.Object{}, err
 	}
 	return s.editor().CompleteUpload(ctx, c)
@@ -71,9 +71,10 @@ func (s *Service) Abort(ctx context.Context, ref metadata.UploadRef) error {
 	return s.editor().AbortUpload(ctx, ref)
 }
 
-// UploadProperties returns the headers, tags and data key that an upload gives its object. If the upload has
-// already been completed, it returns the object's values, so that a retry of Complete is authorized like the first
-// request. For an unknown upload, the results are empty.
+// UploadProperties returns the headers and the optional properties, such as tags, that an upload gives its object.
+// The APIs use them to authorize the request that completes the upload. If the upload has already been completed,
+// UploadProperties returns the object's values, so that a retry is authorized like the first request. For an
+// unknown upload, the results are empty.
 func (s *Service) UploadProperties(ctx context.Context, ref metadata.UploadRef) (metadata.Headers, metadata.Optional, error) {
 	u, err := s.cfg.Registry.UploadOpen(ctx, ref)
 	if !errors.Is(err, metadata.ErrUploadNotFound) {

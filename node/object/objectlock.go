@@ -7,8 +7,8 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// Object lock permissions that a request may need in addition to the permission for its operation. Only ownership
-// of the bucket or an S3 policy grants them.
+// These are the object lock permissions that a request may need in addition to the permission for its operation.
+// The bucket's owner has them, and an S3 policy can grant them. An ACL cannot.
 var (
 	BypassNeed        = policy.Needs(ManageBucket, policy.S3BypassGovernanceRetention)
 	ReadRetentionNeed = policy.Needs(ManageBucket, policy.S3GetObjectRetention)
@@ -32,8 +32,8 @@ func (s *Service) PutLegalHold(ctx context.Context, t Target, hold metadata.Lega
 	return s.changeVersion(ctx, t, metadata.VersionChange{Hold: hold})
 }
 
-// admitLock checks the retention and legal hold of a write before its data is stored. It only saves work, because
-// the registry makes the same checks at commit.
+// admitLock checks the retention and legal hold of a write before its data is stored. The registry makes the same
+// checks at commit, so admitLock only avoids storing data that would be refused.
 func (s *Service) admitLock(ctx context.Context, bucket string, l metadata.Lock) error {
 	if l == (metadata.Lock{}) {
 		return nil

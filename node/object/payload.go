@@ -14,12 +14,14 @@ import (
 
 // Payload is the data of a write, together with what the client has declared about it.
 type Payload struct {
-	// Body returns the data. Its errors wrap front.ErrIncompleteBody or front.ErrBodyTooLarge where those apply.
-	// The first read may make the server send "100 Continue", so the Service reads it only after it has validated
-	// the request. The Service never reads it after the method that received the Payload has returned.
+	// Body returns the data. If the body ends early, its error wraps front.ErrIncompleteBody. If the body exceeds
+	// its size limit, its error wraps front.ErrBodyTooLarge.
+	//
+	// The first read may make the server send "100 Continue", so the Service reads Body only after it has
+	// validated the request. A method of the Service never reads Body after it has returned.
 	Body io.Reader
-	// Sums, if set, returns the digests of the bytes read from Body. Set it if Body computes them anyway. If it is
-	// nil, the Service computes them.
+	// Sums, if not nil, returns the digests of the bytes read from Body. Set it if Body already computes them, so
+	// that the data is not hashed twice. If Sums is nil, the Service computes the digests.
 	Sums func() digest.Sums
 	// Size is the announced length in bytes, or -1 for chunked transfer coding.
 	Size int64
@@ -56,7 +58,7 @@ func (p Payload) verify(size int64, sums digest.Sums) error {
 	return nil
 }
 
-// sum arranges for a checksum with the given algorithm to be stored. It does nothing if the algorithm is 0. If the
+// sum arranges for a checksum with the algorithm by to be stored with the data. It does nothing if by is 0. If the
 // client has sent a checksum with another algorithm, it returns ErrOtherChecksum.
 func (p *Payload) sum(by checksum.Algorithm) error {
 	switch {

@@ -8,9 +8,14 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// CheckPrefix returns nil if the caller has a permission on every key that starts with prefix, whatever the tags
-// and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny access
-// that is in fact allowed.
+// This file checks permissions for all keys under a prefix at once. A Judge authorizes one request. Its method
+// RightsFor selects the policy statements for a caller, an action and a bucket, and Rights.decide then evaluates
+// them for one key. Widen and Relax change the selected statements, so that the result for one random key stands
+// for the whole prefix.
+
+// CheckPrefix returns nil if the caller, who, has a permission on every key that starts with prefix, whatever the
+// tags and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny
+// access that is in fact allowed.
 func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err != nil {
@@ -21,14 +26,16 @@ func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRigh
 	for i := range r.caller {
 		r.caller[i].Widen(prefix)
 	}
-	// Test a random key under the prefix. Only a pattern with a trailing wildcard can match it, and such a pattern
-	// matches the other keys too.
+	// After Widen, a Deny applies if it may match any key under the prefix, and an Allow applies only if it
+	// matches them all. The key has a random suffix, so that a statement for one particular key cannot match it.
 	return r.decide(prefix+rand.Text(), func() (rowFacts, error) { return rowFacts{}, nil })
 }
 
-// CheckIndirectWrites returns nil if the caller may store a bucket setting that makes the nodes write keys under
-// prefix in the bucket b. That requires permission to write all those keys. As for other settings, a bucket policy
-// restricts the bucket's owner only if it is an S3 policy in the current format (metadata.PolicyForm).
+// CheckIndirectWrites returns nil if the caller may store a bucket setting, such as access logging, that makes the
+// nodes write objects under prefix in the bucket b. The caller needs permission to write every key under prefix.
+//
+// If the caller owns b, the bucket policy of b is ignored unless it is an S3 policy in the current format
+// (metadata.PolicyForm). Policies in other formats do not restrict an owner's changes to any setting.
 func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metadata.BucketRights, prefix string) error {
 	if who.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
 		b.Policy = nil
@@ -36,9 +43,9 @@ func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metada
 	return s.NewJudge(ctx).CheckPrefix(who, CreateObject.Need(), b, prefix)
 }
 
-// ProbePrefix returns ErrDenied if the caller does not have the permission on any key that starts with prefix. If
-// it is unsure, it returns nil. Use it to decide which actions a user interface offers, and never to authorize a
-// request.
+// ProbePrefix returns ErrDenied if there is certainly no key under prefix on which the caller has the permission.
+// If there may be such a key, it returns nil. Use it to decide which actions a user interface offers, and never to
+// authorize a request.
 func (j *Judge) ProbePrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err != nil {

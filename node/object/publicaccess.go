@@ -37,9 +37,9 @@ func ReadPublicAccess(document []byte) (p PublicAccess) {
 	return p
 }
 
-// AdmitSetting validates a new bucket setting. It refuses a public policy or ACL if Block Public Access forbids
-// it. It also refuses a setting that needs a newer cluster version, because nodes that are not upgraded yet would
-// misread it.
+// AdmitSetting validates document, the new value of a bucket setting. It refuses a public policy or ACL if the
+// bucket's Block Public Access configuration forbids that. It also refuses a document that needs a newer cluster
+// version, because nodes that are not upgraded yet would misread the document.
 func (s *Service) AdmitSetting(ctx context.Context, bucket string, setting metadata.Setting, document []byte) error {
 	public := false
 	switch setting {

@@ -14,14 +14,15 @@ import (
 	"github.com/partstore/partstore/node/sealing"
 )
 
-// This file implements the write path. The data of one PUT is a part. It is erasure-coded into chunks, which are
-// written to the drives of a placement group: an ordered list of drives, whose positions are called slots. Once
-// enough chunks are durable, a part record is committed to the registry, the replicated metadata store (see
-// commit.go).
+// This file implements the write path; see "Writing a part" in docs/design/architecture.md. A Payload is the body
+// of a write. storePayload writes it to the drives as chunks, and returns a value of the type stored, which holds
+// the part record. Service.record (in commit.go) then commits that record to the registry.
+//
+// Every chunk is stored with a label, which says to which upload and part number the chunk belongs.
 
-// maxPlacements limits how many times a payload is placed on drives. A payload is placed again if drives fail
-// while all data read so far is still buffered, or if the registry refuses the part because its slots were
-// reassigned to other drives.
+// maxPlacements limits how many times drives are chosen for one payload. Drives are chosen again in two cases. In
+// the first, too many drives fail while all data read so far is still buffered. In the second, the registry
+// refuses the part because its slots were reassigned to other drives during the write.
 const maxPlacements = 4
 
 // dropTimeout limits the time spent deleting the data of a failed write.
@@ -47,7 +48,7 @@ func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layo
 }
 
 // partKey returns the key to encrypt the parts of u with, or nil if u is unencrypted. customer is the SSE-C key in
-// the request, or nil. It must match the key that the upload was started with.
+// the request, or nil. partKey returns an error unless customer matches the key that the upload was started with.
 func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *CustomerKey) (*CustomerKey, error) {
 	if err := Attributes(u.Headers).checkKey(customer, ErrInvalid); err != nil {
 		return nil, err
@@ -94,21 +95,22 @@ func (s *Service) commitPart(ctx context.Context, upload metadata.UploadRef, sto
 type Draft struct {
 	Bucket, Key string
 	Attributes  Attributes
-	// Optional holds further properties, such as tags and the owner. Put ignores its Checksum and uses
-	// Payload.Checksum.
+	// Optional holds further properties, such as tags and the owner. Put ignores Optional.Checksum, and uses
+	// Payload.Checksum instead.
 	metadata.Optional
-	// Encrypt requests SSE-S3. It is also used if the bucket has default encryption.
+	// Encrypt requests SSE-S3. If the bucket has default encryption, the object is encrypted even if Encrypt is
+	// false.
 	Encrypt bool
 	// If is a condition on the object that the new one replaces. CreateUpload ignores it.
 	If metadata.Condition
-	// MaxSize is the size limit that the caller enforces on the payload of Put. Default: the maximum size of one
-	// part.
+	// MaxSize is the size limit that the caller enforces on the payload of Put. Put splits a payload into several
+	// parts only if MaxSize exceeds the size of one part. Leave it 0 for a payload that must fit into one part.
 	MaxSize int64
 }
 
-// Put stores an object from a single payload. It generates a new upload ID, so the object is stored like a
-// multipart upload with one part that no other request can access. A payload that is too large for one part is
-// split into several; see splitput.go.
+// Put stores an object from a single payload. Part records are stored under an upload ID, so Put generates one,
+// although there is no multipart upload. A payload that is too large for one part is split into several; see
+// splitput.go.
 func (s *Service) Put(ctx context.Context, d Draft, p Payload) (metadata.Object, error) {
 	if err := cmp.Or(s.checkWritable(ctx, d.Bucket), s.admitLock(ctx, d.Bucket, d.Lock), s.admitCustomerKey(ctx, d.Bucket, p.Key != nil)); err != nil {
 		return metadata.Object{}, err
@@ -145,13 +147,17 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 }
 
 // commitPut creates an object from one stored part. key is the key that the part is encrypted with, or nil.
+//
+// If the registry refuses the part because its slots were reassigned, Service.record writes the part again and
+// retries. Before each retry, it calls the second function, which gives the object a new upload ID. An SSE-S3 data
+// key is encrypted together with that ID, so the function also encrypts the data key again.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
 		put.Part, put.Checksum = is, is.Checksum
 		o, err = s.cfg.Registry.PutObject(ctx, put)
 		return err
 	}, func(l *label) (err error) {
-		put.ID = layout.NewUploadID() // the registry remembers its refusal of the old ID
+		put.ID = layout.NewUploadID() // the registry would repeat its refusal for the old ID
 		l.ref.ID = put.ID
 		if len(put.DataKey) > 0 {
 			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*key))
@@ -168,7 +174,7 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 	if err := s.admitChecksum(p.Checksum); err != nil {
 		return part, err
 	}
-	if !s.cfg.Attempts.Begun() { // the node has just started; Recheck waits until it can write
+	if !s.cfg.Attempts.Begun() { // just after a start, the node cannot create attempt IDs yet; Recheck waits for that
 		s.cfg.Recheck(ctx)
 	}
 	if p.Key != nil {
@@ -197,7 +203,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	defer body.Close()
 	// Check that there are enough drives and memory before the body is read, so that a refused client does not
 	// have to send it.
-	peek := layout.SmallPartSize // read ahead this far if the size is unknown, because small parts use another scheme
+	peek := layout.SmallPartSize // if the size is unknown, read this much first, because small parts get another scheme
 	if p.Size != 0 {
 		place, err := s.place(ctx, layout.AttemptID{}, p.Size)
 		if err != nil {
@@ -209,7 +215,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 		}
 		defer release()
 		if place.Group.BySize {
-			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // stay within the one stripe of memory that is reserved
+			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // in this group the scheme depends on the size; only one stripe of memory is reserved
 		}
 	}
 	if p.Size < 0 {
@@ -272,7 +278,7 @@ func (s *Service) attempt(ctx context.Context, body *erasure.Encoder, p Payload,
 }
 
 // place chooses the drives for an attempt. Drives that failed recently are left out, but they may have recovered.
-// If too few drives remain, place therefore has them tested again before it refuses the write.
+// If too few drives remain, place therefore calls Config.Recheck to test the failed drives, and tries once more.
 func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (layout.Placement, error) {
 	place, err := layout.Place(s.cfg.Holders.View(), id, size)
 	if errors.Is(err, layout.ErrTooFewDrives) {
@@ -282,8 +288,9 @@ func (s *Service) place(ctx context.Context, id layout.AttemptID, size int64) (l
 	return place, err
 }
 
-// explainFull returns layout.ErrDrivesFull instead of err if a write failed because drives filled up during it, and no
-// other drives have enough free space. Otherwise it returns err, which may be nil.
+// explainFull replaces the error of a write with layout.ErrDrivesFull if two conditions hold: the write failed
+// because drives filled up, and too few other drives have free space for a new attempt. In all other cases it
+// returns err, which may be nil.
 func (s *Service) explainFull(ctx context.Context, size int64, err error) error {
 	if errors.Is(err, erasure.ErrWriteQuorum) && errors.Is(err, chunkstore.ErrFull) {
 		s.cfg.Recheck(ctx)

@@ -12,8 +12,9 @@ type QuotaChecker interface {
 	CheckQuota(ctx context.Context, w metadata.PlannedWrite) error
 }
 
-// checkQuota refuses a write that would exceed the bucket's quota, before its body is read. This only saves work,
-// because the registry checks the quota again at commit. A body of unknown length counts as empty.
+// checkQuota refuses a write that would exceed the bucket's quota, before its body is read. The registry checks
+// the quota again at commit, so checkQuota only avoids storing data that would be refused. A body of unknown
+// length counts as empty.
 func (s *Service) checkQuota(ctx context.Context, w metadata.PlannedWrite) error {
 	checker, ok := s.cfg.Registry.(QuotaChecker)
 	if !ok {

@@ -19,8 +19,9 @@ const (
 	// slowAfter is how long one write to the client may block before the client counts as slow. The node stops
 	// reading ahead for a slow client, unless it has plenty of memory.
 	slowAfter = 250 * time.Millisecond
-	// fastAfterBytes is how many bytes a slow client must receive without blocking a write for slowAfter, before
-	// the node reads ahead for it again. It is more than the socket buffers can absorb.
+	// fastAfterBytes is how many bytes must be sent to a slow client, without any write blocking for slowAfter,
+	// before the node reads ahead for that client again. The amount exceeds the size of the socket buffers, so the
+	// client must really have read data.
 	fastAfterBytes = 8 << 20
 )
 
@@ -32,8 +33,8 @@ func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser
 	return o.openRange(ctx, offset, length, false)
 }
 
-// openRange implements Range. If reserved is set, the read is the source of a copy, whose write has already
-// reserved the memory for reading (see erasure.Copy).
+// openRange implements Range. reserved is true if the read is the source of a server-side copy. The write of that
+// copy has already reserved the memory for reading (see erasure.Copy), so the reader reserves none.
 func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved bool) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
@@ -65,15 +66,19 @@ type payload interface {
 }
 
 // rangeReader reads a range of an object. It divides the range into pieces, each within one part, and reads them
-// in order. It has two modes:
+// in order. Data is read and verified in units called blocks. The memory for the blocks is reserved from a pool
+// that all requests of the node share. The reader has two modes:
 //
 //   - Normally it reads ahead. It reserves enough memory for that, and opens the next piece in the background, so
 //     that there is no pause at the end of a part.
 //   - In step mode, it reads about one block at a time, and holds memory only for the block that is being sent.
 //
-// It switches to step mode if the client is slow while more than half of the node's memory for requests is in use.
-// The data that was read ahead is then discarded, and is read again when it is needed. A read also starts in step
-// mode if there is not enough free memory for reading ahead.
+// The reader switches to step mode if the client is slow while more than half of the pool is in use. The data that
+// was read ahead is then discarded, and is read again when it is needed. A read also starts in step mode if there
+// is not enough free memory for reading ahead.
+//
+// If the chunks of a part disappear during the read, the method relocate (in relocate.go) looks up their new
+// location and reports whether to retry.
 type rangeReader struct {
 	ctx      context.Context // derived from the request's context; canceled by Close
 	cancel   context.CancelFunc
@@ -87,7 +92,7 @@ type rangeReader struct {
 	stepMode           bool        // see the two modes above
 	wide               bool        // several blocks are read and sent at a time
 	stepReserved       bool        // in step mode, memory is still reserved for the next step
-	sent               int64       // bytes sent since the client was last found slow
+	sent               int64       // bytes sent since the client was last slow; starts at fastAfterBytes
 	slow               *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
 	pieces             []piece     // pieces that are planned, but not opened yet
 	now                payload
@@ -107,8 +112,8 @@ type opened struct {
 	err error
 }
 
-// plan chooses the mode, reserves memory for it, and sets r.pieces: to the whole remaining range, or to one step
-// in step mode.
+// plan chooses the mode, reserves memory for that mode, and fills r.pieces. When reading ahead, r.pieces covers
+// the whole remaining range. In step mode, it covers about one block.
 func (r *rangeReader) plan() error {
 	engine, scheme, left := r.object.service.cfg.Engine, r.widest, r.end-r.offset
 	if r.reserved {
@@ -303,7 +308,7 @@ func (r *rangeReader) held() int64 {
 }
 
 // writeToClient writes blocks to w, with r.mu released. In step mode, and for the last blocks of the range, it
-// first gives up all reserved memory that these blocks do not need.
+// first returns to the pool all reserved memory that these blocks do not need.
 func (r *rangeReader) writeToClient(w io.Writer, blocks [][]byte) (int, error) {
 	if r.stepMode || r.offset == r.end {
 		r.memory.Keep(r.held())

@@ -11,8 +11,9 @@ import (
 )
 
 // A client controls how long its request stays open, and its permissions may be revoked during that time. For a
-// request that writes, the Judge therefore records the permission checks that have passed. Reauthorize repeats
-// them after an XML or JSON body has been read, and before object data is committed.
+// request that writes, the Judge (which authorizes one request) therefore records the permission checks that have
+// passed. The APIs call Reauthorize to repeat those checks after they have read an XML or JSON body, and before
+// object data is committed.
 
 var errRevoked = Refuse(ErrDenied, "The access key or session was revoked while the request was in progress")
 
@@ -38,8 +39,9 @@ func (j *Judge) RecordChecks() { j.log = &checkLog{began: time.Now()} }
 // on the current time are evaluated with the time of the original check.
 func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credential, bucket *metadata.BucketRights) (err error) {
 	if j.log != nil && time.Since(j.log.began) > metadata.RightsAge {
-		// This linearizable read brings the local copy of the registry up to date for the lookups below. Its cost
-		// is negligible for a request that has already taken this long.
+		// The lookups below read the local copy of the registry, which may lag by up to metadata.RightsAge. This
+		// linearizable read brings that copy up to date. Its cost is negligible for a request that has already
+		// been running for longer than RightsAge.
 		if _, err := j.registry.Bucket(ctx, bucket.Name); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
 			return err
 		}

@@ -83,8 +83,8 @@ func versionsOf(r Registry) Versions {
 // versions.
 func (s *Service) hasVersions() bool { return s.cfg.Registry.Require(metadata.Version7) == nil }
 
-// versionWriter returns the implementation of DeleteVersions and ChangeVersion to use. Until all nodes have been
-// upgraded to support versioning, that is an emulation with older commands.
+// versionWriter returns the Versions to use for DeleteVersions and ChangeVersion. While the cluster version is too
+// low for versioning, it returns an emulation that uses older registry commands.
 func (s *Service) versionWriter() Versions {
 	if !s.hasVersions() {
 		return unversioned{s.cfg.Registry}

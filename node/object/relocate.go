@@ -10,10 +10,13 @@ import (
 )
 
 // The chunks of a part can disappear during a long read: re-encoding replaces them with new ones, and draining a
-// drive moves them to other drives. This file lets a rangeReader continue from the new location.
+// drive moves them to other drives. This file lets a rangeReader, which streams a byte range of an object,
+// continue from the new location. A layout is the part of a part record that says where the chunks are. A piece is
+// a byte range within one part.
 
-// partRows reads part records from this node's copy of the registry, without a linearizable read. That copy is
-// recent enough, because old chunks are deleted only a grace period after their record has changed.
+// partRows reads part records from this node's copy of the registry, without a linearizable read. Old chunks are
+// deleted only a grace period after their record has changed. By the time a read misses them, the local copy
+// therefore normally has the new record.
 type partRows interface {
 	PartRows(upload layout.UploadID, after, limit int) ([]metadata.Part, error)
 }
@@ -37,9 +40,10 @@ func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.
 	return p.Layout
 }
 
-// relocate reports whether a read that failed with err should be retried, because the part may have been
-// re-encoded or moved. If so, it closes the open chunks, so that the next read uses the current layout. It allows
-// only one retry at each offset.
+// relocate reports whether a read that failed with err should be retried. That is the case if too few chunks could
+// be read, and either the part has been re-encoded, or chunks have disappeared since the read began and so may
+// have moved. relocate then closes the open chunks, so that the next read uses the current layout. It allows only
+// one retry at each offset.
 func (r *rangeReader) relocate(err error) bool {
 	if !errors.Is(err, erasure.ErrTooFewShards) || r.ctx.Err() != nil || r.relocated && r.relocatedAt == r.offset {
 		return false
@@ -54,8 +58,8 @@ func (r *rangeReader) relocate(err error) bool {
 	return true
 }
 
-// located returns p with the current layout of its part. It looks that up only if relocate has already found that
-// a part of this object moved.
+// located returns p with the current layout of its part. Until relocate has allowed a retry for this read, it
+// skips the lookup and returns p unchanged.
 func (r *rangeReader) located(p piece) piece {
 	if r.relocated {
 		p.part.Layout = r.object.service.currentLayout(p.upload, p.part)
@@ -63,8 +67,8 @@ func (r *rangeReader) located(p piece) piece {
 	return p
 }
 
-// wider returns a scheme with the larger number of data shards, and the larger number of parity shards, of a and
-// b.
+// wider returns a scheme that has as many data shards as the larger of a.Data and b.Data, and as many parity
+// shards as the larger of a.Parity and b.Parity. The reader uses it to size its memory reservation.
 func wider(a, b layout.Scheme) layout.Scheme {
 	return layout.Scheme{Data: max(a.Data, b.Data), Parity: max(a.Parity, b.Parity)}
 }

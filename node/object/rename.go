@@ -32,8 +32,9 @@ type Rename struct {
 	Token, Parameters string
 }
 
-// Rename moves an object like Move. A digest of the token is committed with the object, so every
-// node recognizes a retry for as long as that object is current.
+// Rename moves an object to another key in the same bucket. If r has a Token, a digest of the token is stored in
+// the headers of the renamed object. Any node can therefore recognize a retry of the request, until that object is
+// replaced or deleted.
 func (s *Service) Rename(ctx context.Context, r Rename) (metadata.Object, error) {
 	for range maxCopyTries {
 		if o, err := s.tryRename(ctx, r); !errors.Is(err, metadata.ErrObjectChanged) {
@@ -44,8 +45,8 @@ func (s *Service) Rename(ctx context.Context, r Rename) (metadata.Object, error)
 }
 
 func (s *Service) tryRename(ctx context.Context, r Rename) (metadata.Object, error) {
-	// Read the source first. If a concurrent retry has already moved it, the later read of the destination is then
-	// sure to see the result.
+	// Read the source before the destination. If the source is missing because a concurrent retry of this request
+	// has moved it, the read of the destination is then sure to find the moved object.
 	source, sourceErr := s.Stat(ctx, r.Source)
 	destination, err := s.current(ctx, r.Source.Bucket, r.Key)
 	if err != nil {
@@ -89,8 +90,8 @@ func (s *Service) current(ctx context.Context, bucket, key string) (*metadata.Ob
 	return &o, err
 }
 
-// receipt returns the value to store in the object's renameAttribute: the digests of the token and of the
-// parameters. It returns "" if there is no token.
+// receipt returns the value that marks an object as the result of this rename: the digests of the token and of the
+// parameters. The value is stored in the object's header renameAttribute. receipt returns "" if there is no token.
 func (r Rename) receipt() string {
 	if r.Token == "" {
 		return ""

@@ -23,9 +23,9 @@ func (w Selection) parts(o *metadata.Object) metadata.PartSelection {
 	return metadata.PartSelection{Length: o.Size}
 }
 
-// ReadSelected is like Read, but loads only the records of the parts that w selects. Its cost therefore does not
-// depend on how many other parts the object has. The Reader may be unable to return bytes or parts outside the
-// selection.
+// ReadSelected looks up an object and opens it for reading, like Service.Read, but loads only the records of the
+// parts that w selects. Its cost therefore does not depend on how many other parts the object has. The Reader may
+// be unable to return bytes or parts outside the selection.
 func (s *Service) ReadSelected(ctx context.Context, t Target, w Selection) (*Reader, error) {
 	if w.Range == "" && w.Part <= 0 {
 		return s.Read(ctx, t)

@@ -24,7 +24,7 @@ type Service struct {
 	forwarders forwarders
 	busy       busyUploads
 
-	identityPolicies policyCache[Policy] // used by tagsDecide for the policies of other users
+	identityPolicies policyCache[Policy] // parsed identity policies, for checking whether any of them tests an object tag
 }
 
 // New returns a Service.
@@ -44,7 +44,7 @@ type Config struct {
 	Attempts *Attempts
 
 	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while. Recheck
-	// tests those drives again, and returns when the result is known.
+	// tests whether the drives that writes are skipping work again, and returns once the test has finished.
 	Avoid   func(layout.StoreID, error)
 	Recheck func(context.Context)
 	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the
@@ -55,11 +55,12 @@ type Config struct {
 	// Suspect is called for each chunk that could not be read, so that it can be checked and repaired.
 	Suspect func(upload layout.UploadID, p metadata.Part, chunk int, err error)
 
-	// Split returns an error while the metadata has diverged, which means that another node has changes that this
-	// node lacks. See Service.Doubt.
+	// Split returns an error while the metadata has diverged, which means that another node's registry has changes
+	// that this node's registry lacks. Service.Doubt then replaces not-found errors with ErrMayExist.
 	Split func() error
 
-	// SplitSize is the part size for a PUT that is too large for one part. Default: metadata.MaxPartSize.
+	// SplitSize is the part size for a PUT that is too large for one part. It is unrelated to Split. Default:
+	// metadata.MaxPartSize.
 	SplitSize int64
 
 	// Limits restricts the number of buckets and open uploads.

@@ -40,9 +40,10 @@ func isGone(err error) bool {
 	return IsAbsent(err) || errors.Is(err, ErrDeleteMarker) || errors.Is(err, metadata.ErrBucketNotFound)
 }
 
-// Open returns a reader for a range of the snapshot. As long as the version still has the same data, Open uses its
-// current part records, because the saved ones may reference chunks that have since been re-encoded and deleted.
-// Otherwise it falls back to the saved records.
+// Open returns a reader for a range of the snapshot. It first looks the version up again. If the version still has
+// the snapshot's data, Open uses the current part records, because the parts may have been re-encoded and the
+// chunks in v.Parts deleted. If the version has been replaced or deleted, Open uses v.Parts, and returns
+// ErrReplaced if those chunks cannot be read.
 func (v *Snapshot) Open(ctx context.Context, offset, size int64) (io.ReadCloser, error) {
 	if size == 0 {
 		return http.NoBody, nil

@@ -12,9 +12,9 @@ import (
 )
 
 // The payload of a PUT that is too large for one part is stored as the parts of a hidden upload: a multipart
-// upload that clients cannot see. Each part is committed as soon as it is complete, so garbage collection does not
-// delete its chunks, however long the remaining parts take. One registry command then creates the object, with the
-// ETag and the checksum of the whole payload.
+// upload that clients cannot see. Each part is committed to that upload as soon as it is stored. Its chunks are
+// then referenced, so they cannot be deleted as orphans, however long the remaining parts take. At the end, one
+// registry command creates the object, with the ETag and the checksum of the whole payload.
 
 // partsPutter holds the registry methods that putSplit needs.
 type partsPutter interface {
@@ -81,7 +81,7 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 // storeRest commits the first part to the hidden upload, and then stores and commits the others. A hidden upload
 // does not count against the bucket's quota, so storeRest checks the quota between the parts.
 func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload metadata.UploadRef, part stored, body *splitter) (err error) {
-	ctx = shares.Patient(ctx) // keep waiting for memory under load, because failing now would waste the stored parts
+	ctx = shares.Patient(ctx) // disable the memory queue's timeout, because failing now would waste the stored parts
 	for {
 		if _, err := s.commitPart(ctx, upload, part); err != nil || body.ended {
 			return err
@@ -96,9 +96,12 @@ func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload 
 	}
 }
 
-// abortSplit discards the parts of a PUT that failed. If the PUT took effect despite the error, it does nothing.
-// It cannot use the request's context, which may have ended, or may restrict registry commands to a bucket that
-// has since been deleted.
+// abortSplit discards the parts of a PUT that failed. If the PUT took effect despite the error, the hidden upload
+// no longer exists and nothing is discarded.
+//
+// abortSplit does not use the request's context, for two reasons. That context may have ended. It also carries the
+// identity of the bucket that was authorized, and the registry refuses commands with it if that bucket has since
+// been deleted.
 func (s *Service) abortSplit(upload metadata.UploadRef) {
 	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 	defer cancel()
@@ -132,7 +135,7 @@ func (s *splitter) next() Payload {
 		part.Size = min(s.partSize, s.payload.Size-int64(s.parts)*s.partSize)
 	}
 	if sum := s.payload.Checksum; sum != nil && sum.Algorithm.HasFullObject() {
-		part.DefaultChecksum(sum.Algorithm) // replication needs it to reproduce the object's checksum in a multipart upload
+		part.DefaultChecksum(sum.Algorithm) // replication sends the parts as a multipart upload, which needs a checksum for each
 	}
 	s.parts, s.left = s.parts+1, s.partSize
 	return part

@@ -11,15 +11,18 @@ import (
 )
 
 // If a policy tests an object tag, setting that tag changes which users have access. A write that sets such a tag
-// therefore needs an Allow for s3:PutObjectTagging, as in Amazon S3. For all other tags, it is enough that the
-// action is not explicitly denied, because many clients send tags without having that permission.
+// therefore needs the permission s3:PutObjectTagging, as in Amazon S3. A write that sets only other tags is not
+// refused for lacking that permission here, because many clients send tags without having it.
+//
+// The checks are methods of Judge, which authorizes one request. A key's scope is a policy that is attached to an
+// access key and limits what the key may do.
 
 var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
 
-// CheckTags checks that the caller may set the tags of a write that is otherwise allowed. Check calls it if the
-// Need says that the write sets tags.
+// CheckTags checks that the caller, who, may set the tags of a write that has passed all other checks. Judge.Check
+// calls it if the request's policy.Need says that the write sets tags.
 func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
-	tagging := *j // a copy with its own Effort and outcomes, because this denial may be ignored
+	tagging := *j // use a copy with its own work limit and recorded denials, because a denial may be ignored
 	tagging.Effort = *NewEffort()
 	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)
 	if refusal == nil {
@@ -38,7 +41,8 @@ func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) erro
 	return errSetsTags
 }
 
-// tagsDecide reports whether any stored policy, or the caller's session policy, tests a tag that the write sets.
+// tagsDecide reports whether a policy tests a tag that the write sets. It considers the bucket policy, the
+// caller's session policy, and the identity policies and key scopes of all users.
 func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bool, error) {
 	if who.Values == nil { // the request has no tags
 		return false, nil
@@ -74,9 +78,12 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 		}), nil
 }
 
-// mayHaveAccess reports whether holder, the user of an access key, may have been granted any permission on an
-// object. A key's scope only restricts access. If the user has no access anyway, a tag condition in the scope has
-// no effect, and must not restrict the uploads of other users.
+// mayHaveAccess reports whether holder, the user of an access key, may have been granted any permission on the
+// object with the given key. ofBucket is the parsed policy of the bucket b.
+//
+// tagsDecide uses it to ignore key scopes that do not matter. A scope only restricts access. If its user has no
+// access to the object anyway, a tag condition in the scope has no effect, and must not restrict the uploads of
+// other users.
 func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRights, ofBucket Policy, key string) bool {
 	user := holder.User.ID
 	acl, err := j.ACL(b.ACL)
@@ -98,8 +105,9 @@ type mentionRegistry interface {
 
 var _ mentionRegistry = (*metadata.Raft)(nil)
 
-// guardTags returns a context for an append to o. If the object's tags have changed by the time the append is
-// about to commit, authorize is called again with the current object.
+// guardTags returns a context for an append to o. The context adds a check that runs just before the append
+// commits (see WithCommitCheck). If the object's tags have changed by then, the check calls authorize with the
+// current object.
 func (s *Service) guardTags(ctx context.Context, o metadata.Object, authorize func(metadata.Object) error) context.Context {
 	outer, _ := ctx.Value(commitCheckKey{}).(func(context.Context) error)
 	return WithCommitCheck(ctx, func(ctx context.Context) error {

@@ -20,9 +20,10 @@ const (
 )
 
 // forwarders records addresses that are probably proxies, but are missing from the setting trusted_proxies. An
-// address is recorded if it sends a request with a forwarding header, and a policy tests the source address of
-// that request. The policy then sees the proxy's address instead of the client's, which the operator should know.
-// Any client can get its own address recorded, but cannot inject other text.
+// address is recorded if it sends a request with a forwarding header, such as X-Forwarded-For, and a policy tests
+// the source address of that request. The policy then sees the proxy's address instead of the client's, so the
+// operator should be warned. Any client can send such a header. Only the address of the connection is recorded, so
+// the client cannot put text of its choice into the warning.
 type forwarders struct {
 	mu   sync.Mutex
 	last map[netip.Addr]time.Time
@@ -61,7 +62,6 @@ func (j *Judge) noteForwarder(who Subject, r *policy.Ruling) {
 	}
 }
 
-// UntrustedProxies returns addresses that are not in trusted_proxies, but that in the last hour have sent a
-// request with a forwarding header, for which a policy tested the source address. The list may be incomplete; see
-// maxForwarders.
+// UntrustedProxies returns the addresses that forwarders has recorded in the last hour. They are probably proxies
+// that should be added to trusted_proxies. The list may be incomplete; see maxForwarders.
 func (s *Service) UntrustedProxies() []netip.Addr { return s.forwarders.recent(s.Now()) }

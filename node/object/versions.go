@@ -33,9 +33,9 @@ func IsAbsent(err error) bool {
 	return errors.Is(err, metadata.ErrObjectNotFound) || errors.Is(err, metadata.ErrVersionNotFound) || errors.Is(err, ErrDeleteMarker)
 }
 
-// suspendedDocument is the bucket setting with which a cluster below cluster version 7, which lacks versioning,
-// records that a client has suspended versioning. It is only reported back to clients, and does not make the
-// bucket versioned.
+// suspendedDocument is the value of the setting metadata.SettingVersioning after a client has suspended
+// versioning. It is stored only below cluster version 7, where the registry does not support versioning. It makes
+// Versioning report the suspended state to clients, but does not make the bucket versioned.
 const suspendedDocument = `{"status":"SUSPENDED"}`
 
 // Versioning returns the versioning state of a bucket, as it is reported to clients.
@@ -70,9 +70,10 @@ func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) 
 	return b.Versioning != metadata.Unversioned, err
 }
 
-// checkWritable refuses a write to a bucket that accepts no writes at present, for example during a restore,
-// before the data is stored. If the cached bucket is writable, the write goes ahead, because the registry checks
-// again at commit. A refusal is confirmed with a linearizable read.
+// checkWritable refuses a write to a bucket that accepts no writes at present, for example during a point-in-time
+// restore. It runs before the data is stored, and first looks at this node's copy of the bucket, which may be
+// stale. If that copy accepts writes, the write goes ahead, because the registry checks again at commit. If it
+// does not, checkWritable confirms the refusal with a linearizable read.
 func (s *Service) checkWritable(ctx context.Context, bucket string) error {
 	if editor, ok := s.cfg.Registry.(Editor); ok {
 		if cached, err := editor.BucketRights(ctx, bucket); err != nil || cached.Closed() == nil && cached.ReadOnly() == nil {

@@ -21,8 +21,9 @@ type Vocabulary struct {
 	Errors     []error            // the errors that the API maps to an error response
 }
 
-// Missing lists the actions that the API performs but that its policies cannot name, and the errors that it does
-// not map to a response.
+// Missing describes the gaps in v. It lists each action that the API performs and that policies can control, but
+// for which v.Policies has no name. It also lists each error that a Service may return, but that is not in
+// v.Errors.
 func (v Vocabulary) Missing() (missing []string) {
 	var named Actions
 	for _, a := range v.Policies {
