@@ -12,11 +12,11 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// authScheme is the scheme of the Authorization header. It includes the version of the protocol's authentication.
+// authScheme is the first word of the Authorization header. Its number is the version of the header's format.
 const authScheme = "Partstore-1"
 
-// deriveToken derives the token that requests carry from the cluster secret. The secret itself, which also
-// encrypts gossip, is never sent.
+// deriveToken derives a token from the cluster secret. Requests carry this token, so that the secret itself, which
+// also encrypts gossip, is not sent with them.
 func deriveToken(secret string) (string, error) {
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore peer token 1", 32)
 	return hex.EncodeToString(key), err
@@ -52,7 +52,7 @@ func parseCredentials(header string) (c credentials, err error) {
 	return c, nil
 }
 
-// accessRule relaxes the checks of Server.admit for one route. The zero value is the strictest.
+// accessRule relaxes the checks of Server.admit for one HTTP route. With the zero value, admit makes all checks.
 type accessRule struct {
 	anyNode   bool // the caller may omit the ID of the intended node
 	formation bool // the caller need not have joined a cluster yet

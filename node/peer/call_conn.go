@@ -14,10 +14,12 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// This file implements call connections: connections that are upgraded from HTTP to carry service calls as
-// length-prefixed messages. Every linearizable read causes a few tiny calls, which cost far less this way than as
-// HTTP requests. A call connection is only an optimization: it is opened in the background, and a call that finds
-// none uses HTTP. Nodes of earlier releases refuse the upgrade, so calls to them always use HTTP.
+// This file implements call connections. A service call is a small request to a named Handler on another node, and
+// normally is an HTTP request. A call connection is upgraded from HTTP, and carries service calls as
+// length-prefixed messages instead. Every linearizable read causes a few tiny calls, which cost far less this way.
+//
+// A call connection is only an optimization. It is opened in the background, and a call that finds no idle call
+// connection uses HTTP. Nodes of earlier releases refuse the upgrade, so calls to those nodes always use HTTP.
 
 // These constants are part of the protocol and must not change.
 const (
@@ -28,7 +30,8 @@ const (
 // redialAfter is how long to wait, after failing to open a call connection, before trying that node again.
 const redialAfter = time.Minute
 
-// callConns holds a Client's call connections. They reuse the types chunkConn and connPool.
+// callConns holds a Client's call connections. Each one is a chunkConn, the same type that is used for chunk
+// transfers, but they are kept in a pool of their own.
 type callConns struct {
 	pool   connPool
 	ctx    context.Context //nolint:containedctx // ends background dials when the Client is closed
@@ -48,7 +51,8 @@ func (c *callConns) close() {
 	c.pool.close()
 }
 
-// mayDial reports whether the caller should open a connection now, and if so records the dial.
+// mayDial reports whether the caller should open a connection to the target now, and if so records the dial. It
+// returns false if a dial that began less than redialAfter ago is still in progress or has failed.
 func (c *callConns) mayDial(to target) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,7 +65,8 @@ func (c *callConns) mayDial(to target) bool {
 }
 
 // dialCalls opens a call connection and adds it to the pool. It does not use the context of the call that
-// triggered it. On a slow link, such a context could end before the handshake every time.
+// triggered the dial, because that context usually ends when the call returns. On a slow link, the handshake would
+// then be canceled every time.
 func (c *Client) dialCalls(to target) {
 	up, err := c.dialUpgrade(c.calls.ctx, to, callsPath, callsUpgrade)
 	if err != nil {
@@ -74,9 +79,12 @@ func (c *Client) dialCalls(to target) {
 	delete(c.calls.dialed, to)
 }
 
-// callPooled is like Call, but uses a call connection if one is idle. It is for frequent, short calls. The
-// service's handler must not rely on cancellation to return, because the server does not notice when the caller
-// gives up. The code of a *RemoteError from the handler may be lost.
+// callPooled is like Client.Call, but uses a call connection if one is idle. It is for frequent, short calls. If
+// the connection turns out to be dead, callPooled repeats the call over HTTP.
+//
+// A call connection differs from HTTP in two ways. First, the server does not cancel the Handler's context when
+// the caller gives up, so the Handler must limit its own running time. Second, an error from the Handler does not
+// arrive as a *RemoteError. The caller gets the error's text, but not RemoteError.Code.
 func (c *Client) callPooled(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
 	to, err := c.resolve(node)
 	if err != nil {
@@ -134,8 +142,8 @@ func appendMessage(dst, message []byte) []byte {
 	return append(appendHead(dst, len(message)), message...)
 }
 
-// readMessage reads a length-prefixed message. If the peer sent a failure record instead, it returns the error in
-// that record.
+// readMessage reads a length-prefixed message. In place of a length, the peer may send the value headFailure,
+// followed by an error code and text. readMessage then returns that error.
 func readMessage(in io.Reader) ([]byte, error) {
 	r := records{r: in}
 	if _, err := io.ReadFull(in, r.head[:]); err != nil {

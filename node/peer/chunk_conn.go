@@ -16,9 +16,13 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// chunkConn is the client's end of a chunk connection, which is upgraded from HTTP to transfer chunks (see
-// "Messages" in DESIGN.md). It carries one exchange, the read or write of one chunk, at a time. An exchange starts
-// with remoteStore.begin and ends with keep or drop.
+// chunkConn is the client's end of a chunk connection: a connection that is upgraded from HTTP to transfer chunks
+// (see "Messages" in DESIGN.md). It carries one exchange at a time. An exchange is the read or the write of one
+// chunk. It starts with remoteStore.begin and ends with keep or drop.
+//
+// During an exchange, a links.Stream watches the connection. The client calls the stream's Wait before each read
+// or write, and Done after it. The stream interrupts an operation that makes no progress for too long. Its Admit
+// method limits the bytes in flight to the peer.
 type chunkConn struct {
 	client *Client
 	to     target
@@ -37,8 +41,8 @@ type chunkConn struct {
 // closed the connection while it was idle.
 var errDead = errors.New("connection is dead")
 
-// begin starts an exchange. It uses an idle connection if there is one and fresh is false, and otherwise opens a
-// new one. If ctx ends during the exchange, the connection is closed.
+// begin starts an exchange. It uses an idle connection from the pool, unless fresh is true or the pool has none.
+// In those cases it opens a new connection. If ctx ends during the exchange, the connection is closed.
 func (s *remoteStore) begin(ctx context.Context, to target, d links.Direction, fresh bool) (*chunkConn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -101,8 +105,9 @@ func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 	return markDead(err)
 }
 
-// gather writes c.vector. A vectored write needs the socket. If the connection does not expose it, gather copies
-// the buffers together and writes about one block at a time.
+// gather writes the buffers in c.vector. If the connection exposes its socket, gather uses a vectored write, which
+// copies nothing. If not, it copies the buffers into one buffer that holds about one block, and writes that buffer
+// each time it is full.
 func (c *chunkConn) gather() error {
 	if c.raw != nil {
 		c.stream.Wait(true)
@@ -126,8 +131,9 @@ func (c *chunkConn) gather() error {
 }
 
 // writeJoined writes b in pieces of the size of a TLS record, and reports each piece to c.stream as progress.
-// Without access to the socket, that is the only sign of progress. It costs no extra system calls, because TLS
-// writes each record separately anyway.
+// Without access to the socket, c.stream cannot ask the kernel how much was sent, so a completed write is the only
+// sign of progress. With TLS, the small pieces cost no extra system calls, because each TLS record is written
+// separately anyway.
 func (c *chunkConn) writeJoined(b []byte) error {
 	for record := range slices.Chunk(b, 16<<10) {
 		c.stream.Wait(true)
@@ -139,8 +145,8 @@ func (c *chunkConn) writeJoined(b []byte) error {
 	return nil
 }
 
-// request sends a read request. The write does not count as progress, because the kernel of a frozen peer would
-// accept it too.
+// request sends a request to read a chunk. Sending it does not count as progress, because the peer's kernel would
+// accept these few bytes even if the peer's process were frozen.
 func (c *chunkConn) request(b []byte) error {
 	c.stream.Wait(false)
 	defer c.stream.Done(0)
@@ -161,8 +167,9 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
-// readResponse reads the server's response to a chunk write, and returns headAgreed or headDone. If the server
-// sent a failure record, it returns the error in that record.
+// readResponse reads one response of the server to a chunk write. It returns headAgreed if the drive is ready for
+// the blocks, or headDone if the drive has committed the chunk. If the server sent an error instead, readResponse
+// returns that error.
 func (c *chunkConn) readResponse() (uint32, error) {
 	c.stream.Wait(false)
 	defer c.stream.Done(0)
@@ -200,8 +207,8 @@ func (c *chunkConn) hasInput() (yes bool) {
 }
 
 // exchange sends a whole chunk in one message and waits until the server has committed it. If a pooled connection
-// turns out to be dead, exchange sends the message again on a new one. If the server had committed the first
-// message after all, the result is chunkstore.ErrExists.
+// turns out to be dead, exchange sends the message again on a new connection. The server may have committed the
+// chunk before the first connection broke. In that case, exchange returns chunkstore.ErrExists.
 func (s *remoteStore) exchange(ctx context.Context, to target, message []byte) error {
 	for fresh := false; ; fresh = true {
 		conn, err := s.begin(ctx, to, links.Send, fresh)

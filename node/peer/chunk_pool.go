@@ -8,7 +8,8 @@ import (
 // maxIdleConns limits the idle connections that a pool keeps for each node.
 const maxIdleConns = 128
 
-// connPool keeps idle upgraded connections for reuse.
+// connPool keeps idle connections to other nodes for reuse. It holds connections that were upgraded from HTTP to
+// transfer chunks or calls, which net/http does not pool. A target is a node ID with its address.
 type connPool struct {
 	mu     sync.Mutex
 	idle   map[target][]*chunkConn // for each target, the most recently used connection is last
@@ -16,8 +17,9 @@ type connPool struct {
 	closed bool
 }
 
-// take returns an idle connection that appears to be alive, or nil. An idle connection has input only if the peer
-// has closed it, so take discards such connections. A restart of the peer therefore causes no errors.
+// take returns an idle connection that appears to be alive, or nil. A server sends nothing on an idle connection,
+// so pending input means that the peer has closed it. take discards such connections, so that a restart of the
+// peer does not make the next requests fail.
 func (p *connPool) take(to target) *chunkConn {
 	for {
 		c := p.pop(to)
@@ -59,8 +61,9 @@ func (p *connPool) put(c *chunkConn) {
 	}
 }
 
-// prune closes the connections that have been idle for half of idleTimeout. The client thus closes a connection
-// before the server does, which waits for the whole idleTimeout.
+// prune closes the connections that have been idle for at least half of idleTimeout. The server closes a
+// connection after the whole idleTimeout, so the client closes first and does not pick a connection that the
+// server is about to close.
 func (p *connPool) prune() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

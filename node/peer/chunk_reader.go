@@ -13,6 +13,11 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
+// This file is the client's side of reading a chunk from a drive on another node. One read on a connection is
+// called an exchange. The server responds with a sequence of records: one for each block, and then an end record.
+// If the server hits an error, it sends a failure record with that error and stops. The type records parses them.
+// See "Reading a chunk" in DESIGN.md.
+
 // Open implements chunkstore.Store.
 func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
 	op := "open chunk " + id.String()
@@ -62,8 +67,7 @@ func (w *watchedReader) Read(b []byte) (int, error) {
 
 var _ chunkstore.RunReader = (*remoteReader)(nil)
 
-// remoteReader reads the blocks of one chunk from a drive on another node, as they arrive. It is the client's side
-// of a read exchange; see "Reading a chunk" in DESIGN.md.
+// remoteReader reads the blocks of one chunk from a drive on another node, as they arrive.
 type remoteReader struct {
 	store   *remoteStore
 	ctx     context.Context // the context passed to Open; reads fail once it ends
@@ -97,8 +101,8 @@ func (r *remoteReader) Next(buf []byte) (int, error) {
 		r.end(err)
 		return 0, r.err
 	}
-	// The end record arrives together with the last block. Consuming it now returns the connection to the pool
-	// even if the caller does not call Next again.
+	// The server sends the end record in the same write as the last block. Consuming the end record now returns
+	// the connection to the pool, even if the caller does not call Next again.
 	if r.records.complete() {
 		_, err := r.records.next()
 		r.end(err)
@@ -124,7 +128,7 @@ func (r *remoteReader) NextRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	}
 	run, err := r.readRun(buf, dst)
 	if err == nil && r.records.complete() {
-		_, err = r.records.next() // see Next
+		_, err = r.records.next() // consume the end record now, as Next does
 	}
 	if err != nil {
 		r.end(err)
@@ -159,8 +163,8 @@ func (r *remoteReader) end(err error) {
 	r.err = r.store.fail("read chunk "+r.id.String(), err)
 }
 
-// release returns the connection to the pool if the response was read completely, up to its end record or a
-// failure record. Otherwise it closes the connection.
+// release ends the exchange, whose result is err. It returns the connection to the pool if the response was read
+// completely, including its end record or failure record. After any other result, it closes the connection.
 func (r *remoteReader) release(err error) {
 	if r.conn == nil {
 		return

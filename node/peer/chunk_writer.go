@@ -13,8 +13,12 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// messageSize is the size of a complete write request for a chunk with one block, which is what most small parts
-// have. Such a chunk is buffered, and sent as one message when it is committed.
+// This file is the client's side of writing a chunk to a drive on another node. The client sends a request, the
+// chunk's label (the metadata stored with the chunk), one record for each block, and an end record. A block's
+// record consists of a 4-byte head with its size, its payload, and its checksum.
+
+// messageSize is the maximum size of everything that the client sends for a chunk with one block. Most chunks of
+// small parts have one block. Such a chunk is buffered, and sent as one message when it is committed.
 const messageSize = requestSize + 2 + chunkstore.MaxLabelSize + chunkstore.ChecksumSize + maxRecordSize + headSize + endSize
 
 var messages = sync.Pool{New: func() any { return new([messageSize]byte) }}
@@ -50,7 +54,8 @@ func (s *remoteStore) Create(ctx context.Context, id layout.ChunkID, label []byt
 var _ chunkstore.RunWriter = (*remoteWriter)(nil)
 
 // remoteWriter writes one chunk to a drive on another node. A chunk with one block is sent as one message. A
-// longer chunk is sent as a stream, directly from the caller's buffers. See "Writing a chunk" in DESIGN.md.
+// longer chunk is sent as a stream, in which the blocks after the first are sent directly from the caller's
+// buffers.
 type remoteWriter struct {
 	store *remoteStore
 	to    target
@@ -89,7 +94,7 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	}
 	for _, block := range blocks {
 		if err := w.seq.Add(len(block)); err != nil {
-			w.err = fmt.Errorf("write chunk %s: %w", w.id, err) // the caller's error, so the drive is not reported as unavailable
+			w.err = fmt.Errorf("write chunk %s: %w", w.id, err) // the caller passed an invalid block; w.fail would blame the drive for it
 			return w.err
 		}
 	}
@@ -121,8 +126,8 @@ func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	w.framing = slices.Grow(w.framing[:0], len(blocks)*size)
 	for i, block := range blocks {
 		w.framing = w.seal.AppendChecksum(appendHead(w.framing, len(block)), number+int64(i), block)
-		// Each piece becomes at least one TLS record, so a head shares a piece with the checksum of the previous
-		// block.
+		// Each element of w.pieces becomes at least one TLS record. To save one, the checksum of the previous
+		// block and the head of this block are sent as one element.
 		w.pieces = append(w.pieces, w.framing[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
 	}
 	w.pieces = append(w.pieces, w.framing[len(w.framing)-chunkstore.ChecksumSize:])
@@ -175,8 +180,8 @@ func (w *remoteWriter) refusal(broken error) error {
 	}
 }
 
-// awaitResponse reads responses until it gets want, which is headAgreed or headDone. The server sends headAgreed
-// exactly once, before headDone.
+// awaitResponse reads responses until it gets want, which is headAgreed or headDone. For a stream, the server
+// sends headAgreed exactly once, before headDone. Any other order is an error.
 func (w *remoteWriter) awaitResponse(want uint32) error {
 	for {
 		head, err := w.conn.readResponse()

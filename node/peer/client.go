@@ -28,7 +28,7 @@ type ClientConfig struct {
 	// Secret is the cluster secret. Required.
 	Secret string
 
-	// TLS enables mutual TLS; see ServerConfig.TLS.
+	// TLS enables mutual TLS, with certificates that are derived from Secret. It must be the same on every node.
 	TLS bool
 
 	// Resolve returns the last known address of a node. Required.
@@ -37,12 +37,13 @@ type ClientConfig struct {
 	// Dial opens connections. Default: a net.Dialer with TCP keep-alive, which detects dead hosts.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	// Numeric, if set, maps a host:port to an ip:port if the IP address of that host name is already known, and
-	// returns "" otherwise. The IP address is dialed first, so that nodes stay reachable while DNS is down.
+	// Numeric, if not nil, returns the ip:port for a host:port whose IP address is already known, and "" for any
+	// other. The client dials that IP address before it tries the host name, so that nodes stay reachable while
+	// DNS is down.
 	Numeric func(hostport string) string
 
-	// Timeout limits each call, stat, delete or list request, and each wait for progress in a chunk transfer.
-	// Default: 5s.
+	// Timeout limits each service call, and each request to stat, delete or list chunks. A chunk transfer may take
+	// longer, but fails if it makes no progress for this long. Default: 5s.
 	Timeout time.Duration
 
 	// Observe, if set, receives the duration of each request, whether or not it succeeded. The first argument is
@@ -179,9 +180,10 @@ func (c *Client) resolve(node layout.NodeID) (target, error) {
 	return target{node: node, addr: addr}, nil
 }
 
-// Call calls a service on a node and returns the response. An error from the service's Handler is returned as a
-// *RemoteError. After ErrUnreachable, the request may or may not have been executed. A request may also be
-// executed twice, so services must be idempotent.
+// Call sends a request to a named service on a node, and returns the response. An error from the service's Handler
+// is returned as a *RemoteError. After ErrUnreachable, the request may or may not have been executed. A request is
+// resent if its connection turns out to be dead, so it may be executed twice. Services must therefore be
+// idempotent.
 func (c *Client) Call(ctx context.Context, node layout.NodeID, service string, request []byte) ([]byte, error) {
 	to, err := c.resolve(node)
 	if err != nil {
@@ -248,8 +250,9 @@ func (c *Client) request(ctx context.Context, to target, method, path string, bo
 	return req, nil
 }
 
-// roundTrip sends a request and returns the response if it is a success. The caller must close its body. ctx must
-// be the caller's original context, without the client's Timeout; see transportError.
+// roundTrip sends a request and returns the response if it is a success. The caller must close the response body.
+// ctx must be the caller's original context, without the client's Timeout, so that transportError can tell which
+// of the two deadlines has passed.
 func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*http.Response, error) {
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
@@ -262,9 +265,10 @@ func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*
 	return resp, nil
 }
 
-// transportError converts the error of an interrupted request. It returns ctx.Err() if the caller's context has
-// ended, and the *peerError if err contains one. Otherwise it returns ErrUnreachable with the text of err. It does
-// not wrap err, so that the client's own timeout cannot be mistaken for the caller's deadline.
+// transportError converts the error of an interrupted request. If the caller's context has ended, it returns
+// ctx.Err(). If err wraps a *peerError, which is a failure with a known cause such as a wrong cluster secret, it
+// returns that *peerError. In all other cases it returns ErrUnreachable with the text of err. The result does not
+// wrap err, so that the client's own timeout cannot be mistaken for the caller's deadline.
 func (c *Client) transportError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()

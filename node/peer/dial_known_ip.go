@@ -12,9 +12,10 @@ type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error
 // for one retransmission of a lost SYN.
 const numericTimeout = 1500 * time.Millisecond
 
-// numericFirst wraps dial so that it first tries the IP address that numeric returns for a host name (see
-// ClientConfig.Numeric). If that fails, it dials the name itself, because the node may have moved, or may use
-// different interfaces for peer connections and for gossip.
+// numericFirst wraps dial so that it first tries a known IP address for a host name, which works even while DNS is
+// down. numeric returns that address, or "" if none is known. If dialing the IP address fails, the wrapper dials
+// the host name. The address was learned from gossip, and may be wrong: the node may have moved, or may use
+// different network interfaces for peer connections and for gossip.
 func numericFirst(dial dialFunc, numeric func(string) string) dialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if known := numeric(addr); known != "" {

@@ -7,7 +7,8 @@ import (
 	"github.com/partstore/partstore/chunkstore"
 )
 
-// Errors of this package. The Store that Client.Store returns wraps them in chunkstore.ErrUnavailable.
+// These are the errors of this package. The methods of a remote drive (see Client.Store) return them wrapped
+// together with chunkstore.ErrUnavailable.
 var (
 	// ErrUnreachable reports that a node could not be reached, or that its response was lost. The request may or
 	// may not have been executed.
@@ -74,8 +75,8 @@ func errorOf(code, text string) error {
 	return &peerError{text: code + ": " + text, err: ErrUnreachable}
 }
 
-// peerError is an error that a peer has reported, or that the TLS handshake has diagnosed. It has its own message,
-// and wraps the matching sentinel error.
+// peerError is an error that a peer has reported, or a TLS handshake failure whose cause is known. It has its own
+// message, and wraps the matching sentinel error.
 type peerError struct {
 	text string
 	err  error
@@ -84,8 +85,8 @@ type peerError struct {
 func (e *peerError) Error() string { return e.text }
 func (e *peerError) Unwrap() error { return e.err }
 
-// RemoteError is the error of a Handler as the calling node sees it. A Handler sets the code by returning a
-// RemoteError, which may be wrapped. Any other error arrives with the code "internal".
+// RemoteError is the error of a Handler as the calling node sees it. A Handler chooses the code by returning a
+// *RemoteError, or an error that wraps one. Any other error of a Handler arrives with the code "internal".
 type RemoteError struct {
 	Code string // short and stable, such as "no_leader": lower-case letters, digits and _
 	Text string // a human-readable message

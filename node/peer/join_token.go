@@ -23,12 +23,12 @@ import (
 )
 
 // Invitation is a join token. It lets a machine that does not have the cluster's secrets request them from a node.
-// A token is derived from the cluster secret and its expiry time, so every node can verify it and no node stores
-// it.
+// A token is derived from the cluster secret and the token's expiry time, so every node can verify a token and no
+// node has to store it.
 //
-// The joining machine and the node prove to each other that they know the token, by presenting TLS certificates
-// signed with a key that is derived from it. The token therefore also authenticates the cluster to the joining
-// machine. See "Join tokens" in DESIGN.md.
+// The joining machine and the node prove to each other that they know the token. Each presents a TLS certificate
+// that is signed with a key derived from the token. The token therefore also authenticates the cluster to the
+// joining machine. See "Join tokens" in DESIGN.md.
 type Invitation struct {
 	until uint32 // expiry, as Unix time in minutes
 	key   [17]byte
@@ -49,7 +49,7 @@ func (i Invitation) Until() time.Time { return time.Unix(60*int64(i.until), 0) }
 // invitationMark followed by the base32 encoding of the expiry (4 bytes), the key, and a CRC-32C of both.
 const (
 	invitationMark = "join"
-	invitationSize = 4 + len(Invitation{}.key) + 4 // a multiple of 5, so base32 has no spare bits
+	invitationSize = 4 + len(Invitation{}.key) + 4 // a multiple of 5, so the last base32 character has no unused bits
 )
 
 var errInvitation = errors.New("invalid join token: copy the whole token, or create one with \"partctl node invite\"")
@@ -78,8 +78,9 @@ func ParseInvitation(text string) (i Invitation, err error) {
 	return i, nil
 }
 
-// invitationName is the suffix of the TLS server name that a joining machine requests, and that the certificates
-// of both ends contain. The name begins with the token's expiry, from which the node derives the token.
+// invitationName is the suffix of the TLS server name that a joining machine requests. The full name is the
+// token's expiry followed by this suffix. The node reads the expiry from the name, and derives the token from it
+// and the cluster secret. The certificates of both ends contain the full name.
 const invitationName = ".invitation.partstore"
 
 func (i Invitation) name() string { return strconv.Itoa(int(i.until)) + invitationName }
@@ -101,7 +102,8 @@ func (s *Server) invited(name string) (i Invitation, ok bool) {
 }
 
 // serveInvited serves the request of a joining machine, which the TLS handshake has already authenticated. The
-// machine cannot use any other route, because those require the peer token (see deriveToken).
+// machine cannot use any other HTTP route, because those routes require an Authorization header that is derived
+// from the cluster secret.
 func (s *Server) serveInvited(w http.ResponseWriter, r *http.Request) {
 	w.Header()[headerNode] = []string{s.cfg.Self.String()}
 	var err error = ErrUnauthorized

@@ -7,8 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// raftListener is the net.Listener that Raft accepts connections from. It has no socket of its own:
-// Server.upgradeRaft reserves a place in its queue, upgrades an HTTP connection, and delivers it.
+// raftListener is the net.Listener that Raft accepts connections from. It has no socket of its own. For each
+// incoming Raft connection, Server.upgradeRaft calls reserve to get a place in the queue, upgrades the HTTP
+// connection, and then calls deliver to queue it.
 type raftListener struct {
 	node  layout.NodeID
 	queue chan *upgradedConn // has capacity for every reservation, so sends never block

@@ -11,9 +11,15 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// records parses a chunk stream: a sequence of block records, followed by an end record or a failure record. Each
-// record starts with a 4-byte head, which is the payload size of a block, headEnd or headFailure. A block
-// continues with its frame, which is its payload and checksum. See "Messages" in DESIGN.md.
+// records parses the stream in which a chunk is sent between nodes. The stream is a sequence of records, which are
+// unrelated to part records. Each record starts with a 4-byte head. There are three kinds:
+//
+//   - In a block record, the head is the size of the block's payload. The block's frame follows, which is its
+//     payload and checksum.
+//   - An end record has the head headEnd, followed by the number of blocks. It completes the stream.
+//   - A failure record has the head headFailure, followed by an error code and text. It ends the stream early.
+//
+// See "Messages" in DESIGN.md.
 type records struct {
 	r       io.Reader
 	seal    chunkstore.Seal
@@ -21,7 +27,7 @@ type records struct {
 	blocks  int64 // blocks read so far
 	head    [headSize]byte
 	started bool
-	ahead   []byte // bytes of an end or failure record that run has read ahead
+	ahead   []byte // bytes of an end or failure record that the method run has already read from r
 }
 
 // errEndOfRecords reports that the stream is complete.
@@ -57,9 +63,12 @@ func (r *records) next() (int, error) {
 	}
 }
 
-// frame reads the frame of a block with size payload bytes into the start of buf, without verifying it. If the
-// head of the next record has already arrived, frame reads that too, which saves a system call. It does not wait
-// for that head, because buf may be a drive's write buffer, which the drive cannot release until frame returns.
+// frame reads the frame of a block with size payload bytes into the start of buf, without verifying it. buf must
+// have headSize bytes of spare capacity after the frame. If the head of the next record has begun to arrive, frame
+// reads that head too, which saves a system call.
+//
+// frame does not wait for a head that has not begun to arrive. buf may be a drive's write buffer, and a slow
+// sender would then keep the drive from releasing that buffer.
 func (r *records) frame(buf []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
@@ -89,9 +98,9 @@ func (r *records) payload(buf []byte, size int) error {
 	return r.seal.Verify(r.first+r.blocks-1, buf[:size], tail[:])
 }
 
-// run reads blocks into buf, verifies them, and appends their payloads to dst. It waits for one block, and
-// continues while more have begun to arrive and fit in buf. buf needs layout.BlockBufferSize bytes for each block. left
-// is the maximum number of blocks remaining in the stream, or -1 if that is unknown.
+// run reads blocks into buf, verifies them, and appends their payloads to dst. It waits for one block. It then
+// continues as long as the next block has begun to arrive and fits in buf. buf needs layout.BlockBufferSize bytes
+// for each block. left is the maximum number of blocks remaining in the stream, or -1 if that is unknown.
 func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
 	const size = chunkstore.MaxFrameSize + headSize // a frame and the head of the next record
 	const _ = uint(layout.BlockBufferSize - size - endSize)

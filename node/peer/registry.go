@@ -6,13 +6,13 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// The services through which the nodes' copies of the registry (the Raft metadata store) call each other. Raft's
-// own traffic uses DialRaft instead.
+// These are the names of the services through which the nodes' copies of the registry call each other. A service
+// is a request handler that Client.Call addresses by name. Raft's own traffic uses Client.DialRaft instead.
 const (
 	ServicePropose   = "registry/propose"
 	ServiceReadIndex = "registry/read-index"
 	ServiceTerm      = "registry/term"
-	ServiceMembers   = "registry/members" // a linearizable read, so it needs a quorum
+	ServiceMembers   = "registry/members" // lists the cluster's members with a linearizable read, so it needs a quorum
 )
 
 // Registry calls the registry services of other nodes. It implements metadata.Peers.

@@ -28,9 +28,9 @@ func (s *remoteStore) chunkURL(prefix string, id layout.ChunkID) string {
 	return prefix + s.store.String() + "/" + id.String()
 }
 
-// fail adds the operation and node to err, and maps it to the errors of chunkstore.Store. Errors from the remote
-// drive and from the caller's context keep their identity. Any other error only means that the drive could not be
-// reached, so it is wrapped in chunkstore.ErrUnavailable.
+// fail adds the operation and the node to err, and maps it to the errors of chunkstore.Store. An error from the
+// remote drive or from the caller's context still matches the same sentinel error afterwards. Any other error says
+// nothing about the chunk, so fail wraps it in chunkstore.ErrUnavailable.
 func (s *remoteStore) fail(op string, err error) error {
 	for _, known := range []error{
 		chunkstore.ErrNotFound, chunkstore.ErrExists, chunkstore.ErrCorrupt, chunkstore.ErrFull,

@@ -24,13 +24,14 @@ const (
 	// headerTimeout limits the time to read the headers of a request.
 	headerTimeout = 10 * time.Second
 	// stallTimeout is how long a chunk transfer may make no progress before the server aborts it. It is long
-	// because the transfer runs at the speed of an end user's upload or download. A crashed peer does not cause
-	// such a wait, because its connections are closed immediately.
+	// because the transfer runs at the speed of an end user's upload or download. If the peer's process crashes,
+	// the server does not wait this long, because the peer's kernel closes the connection.
 	stallTimeout = 10 * time.Minute
 )
 
-// Handler serves the calls of one service. Its error is sent to the caller, with a code if it wraps a
-// *RemoteError. A Handler must be idempotent, because a request may be delivered twice.
+// Handler serves the calls of one service, which other nodes address by name with Client.Call. If the Handler
+// returns an error, the caller receives its text. If that error wraps a *RemoteError, the caller receives the code
+// and text of the RemoteError instead. A Handler must be idempotent, because a request may be delivered twice.
 type Handler func(ctx context.Context, from layout.NodeID, request []byte) ([]byte, error)
 
 // ServerConfig configures a Server. Fields that are not marked as required have working defaults.
@@ -59,7 +60,8 @@ type ServerConfig struct {
 	FormationCalls map[string]Handler
 
 	// Invited handles a request from a machine that has a join token (see Invitation). until is the token's
-	// expiry, which Invited must check. It is only reachable over TLS. Default: join requests are refused.
+	// expiry, which Invited must check. Join requests are accepted only over TLS. Default: join requests are
+	// refused.
 	Invited func(ctx context.Context, until time.Time, request []byte) ([]byte, error)
 
 	// Logger receives all logs of the server. Default: discard.

@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// serveCall serves a service call over HTTP. It looks up the service before it checks the credentials, because
-// only the services in FormationCalls accept a caller that has not joined a cluster.
+// serveCall serves a service call over HTTP. It looks up the service before it checks the credentials, because the
+// check depends on the service. Only the services in ServerConfig.FormationCalls accept a caller that has not
+// joined a cluster.
 func (s *Server) serveCall(w http.ResponseWriter, r *http.Request) {
 	service := r.PathValue("service")
 	access := accessRule{anyNode: true}

@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// chunkConns tracks a Server's chunk connections and call connections. They were hijacked from the http.Server,
-// which therefore does not close them at shutdown.
+// chunkConns tracks the connections that a Server has upgraded from HTTP for chunk transfers or for service calls.
+// They were hijacked from the http.Server, which therefore does not close them at shutdown.
 type chunkConns struct {
 	mu      sync.Mutex
 	open    map[net.Conn]*connState
@@ -26,8 +26,8 @@ func newChunkConns() *chunkConns {
 	return &chunkConns{open: map[net.Conn]*connState{}, empty: make(chan struct{})}
 }
 
-// add registers a connection, and returns a context that is canceled when the connection is closed. It returns
-// false if the server is shutting down.
+// add registers a connection, and returns a context that is canceled when remove or end closes the connection. It
+// returns false if the server is shutting down.
 func (c *chunkConns) add(ctx context.Context, conn net.Conn) (context.Context, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,10 +10,18 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// read serves a request to read a chunk. It sends the requested blocks, several per write, and then an end record.
-// If refusal is not nil, or if the drive fails, it sends a failure record instead of the remaining blocks. read
-// reports whether the connection can be reused. That is also the case after a failure record, and is only false if
-// a write to the client failed.
+// This file is the server's side of reading a chunk. The response is a sequence of records: one for each block,
+// with its size, payload and checksum, and then an end record. A failure record carries an error, and ends the
+// response early.
+
+// read serves a request to read a chunk from store. It sends the requested blocks, several per write, and then an
+// end record. If the drive fails, read sends a failure record instead of the remaining blocks.
+//
+// refusal is the error that the caller got when it looked up the drive, or nil. If it is not nil, read sends only
+// a failure record with that error.
+//
+// read reports whether the response was sent completely, so that the connection can be reused. A response that
+// ends with a failure record counts as complete.
 func (c *serverConn) read(ctx context.Context, store chunkstore.Store, request chunkRequest, refusal error) bool {
 	if refusal != nil {
 		return c.send(appendFailure(nil, refusal)) == nil

@@ -16,8 +16,10 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// upgradeStream upgrades the request's connection to a chunk connection and serves it. On such a connection, a
-// peer reads and writes chunks one at a time; see "Messages" in DESIGN.md.
+// This file is the server's side of a chunk connection. Such a connection is upgraded from HTTP, and a peer reads
+// and writes chunks on it, one at a time.
+
+// upgradeStream upgrades the request's connection to a chunk connection and serves it.
 func (s *Server) upgradeStream(w http.ResponseWriter, r *http.Request, from layout.NodeID) error {
 	return s.serveUpgraded(w, r, from, streamUpgrade, func(ctx context.Context, c *serverConn) bool { return c.exchange(ctx) })
 }
@@ -45,7 +47,8 @@ func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layo
 	return nil
 }
 
-// serverConn is the server's end of a chunk connection or a call connection.
+// serverConn is the server's end of an upgraded connection, which carries either chunks or service calls (see
+// call_conn.go).
 type serverConn struct {
 	server *Server
 	from   layout.NodeID
@@ -93,7 +96,7 @@ func (c *serverConn) serve(ctx context.Context, b *[requestSize]byte) bool {
 	return c.sendHead(headDone) == nil
 }
 
-// sendHead sends a response that consists only of a record head: headAgreed or headDone.
+// sendHead sends a 4-byte response to a write: headAgreed or headDone.
 func (c *serverConn) sendHead(head uint32) error {
 	return c.send(binary.LittleEndian.AppendUint32(make([]byte, 0, headSize), head))
 }
@@ -167,9 +170,9 @@ func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error 
 	}
 }
 
-// copyBlock reads a block with size payload bytes and writes it to out. If out is a FrameWriter, the payload and
-// its checksum are read directly into the drive's buffer, and the drive verifies them. Otherwise copyBlock
-// verifies the block itself.
+// copyBlock reads a block with size payload bytes and writes it to out. If out is a chunkstore.FrameWriter, the
+// payload and its checksum are read directly into the drive's buffer, and the drive verifies them. For any other
+// writer, copyBlock verifies the block itself.
 func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 	read := func(dst []byte) error {
 		if err := r.frame(dst, size); err != nil {
@@ -192,8 +195,9 @@ func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 	return out.WriteBlock(payload)
 }
 
-// streamError converts the error of an interrupted or malformed stream. It wraps err in ErrBadRequest unless err
-// already has a wire code.
+// streamError converts the error of an interrupted or malformed stream, so that it can be sent to the client. If
+// the protocol has an error code for err (see codeOf), err is returned unchanged. Any other error is wrapped in
+// ErrBadRequest.
 func streamError(err error) error {
 	if code, _ := codeOf(err); code != codeInternal {
 		return err

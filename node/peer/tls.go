@@ -20,8 +20,9 @@ import (
 	"github.com/partstore/partstore/internal/tlsbatch"
 )
 
-// tlsName is the DNS name in the certificates of all nodes. It does not identify the node, because the TLS
-// handshake sends the server name unencrypted.
+// tlsName is the DNS name in the certificates of all nodes, and the server name that every client requests. All
+// nodes deliberately use the same name. The TLS handshake sends the server name unencrypted, so a name with a node
+// ID would reveal that ID to an eavesdropper.
 const tlsName = "peer.partstore"
 
 // issuer creates this node's certificates and verifies the certificates of other nodes.
@@ -38,7 +39,7 @@ type issuer struct {
 	key      ed25519.PrivateKey
 
 	mu      sync.Mutex
-	cluster layout.ClusterID // the cluster ID in current
+	cluster layout.ClusterID // the cluster ID that the certificate in the field current was created for
 	current *tls.Certificate // nil until the first certificate is created
 }
 
@@ -59,8 +60,8 @@ func newIssuer(self layout.NodeID, name, secret string) (*issuer, error) {
 }
 
 // neverExpiring returns a certificate template that is valid at any time. Expiry would protect nothing, because an
-// attacker who can steal a node's key can also steal the cluster secret from the same memory. It would also
-// disconnect a node whose clock is wrong from its cluster.
+// attacker who can steal a node's key can also steal the cluster secret from the same memory. Expiry would also
+// lock a node out of its cluster if the node's clock is wrong.
 func neverExpiring(subject pkix.Name) *x509.Certificate {
 	return &x509.Certificate{
 		Subject:   subject,
@@ -135,8 +136,12 @@ func certificateIDs(state tls.ConnectionState) (node layout.NodeID, cluster layo
 	return node, cluster, err
 }
 
-// tlsConfig returns the server's TLS configuration. A client that requests the server name of a join token is
-// authenticated with that token instead of the cluster secret.
+// tlsConfig returns the server's TLS configuration. Other nodes are authenticated with certs, which is based on
+// the cluster secret.
+//
+// A machine that wants to join the cluster has no cluster secret yet, but only a join token (see Invitation). It
+// requests a special TLS server name, from which Server.invited derives the same token. Both ends of that
+// connection then use certificates that are based on the token.
 func (s *Server) tlsConfig(certs *issuer) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -152,7 +157,8 @@ func (s *Server) tlsConfig(certs *issuer) *tls.Config {
 	}
 }
 
-// matchCertificate returns nil if the client's certificate has the same node ID and cluster ID as the credentials.
+// matchCertificate returns nil if the client's certificate has the same node ID and cluster ID as c, the
+// credentials in the request's Authorization header.
 func (c credentials) matchCertificate(state tls.ConnectionState) error {
 	node, cluster, err := certificateIDs(state)
 	switch {
@@ -210,8 +216,9 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 	return secured, nil
 }
 
-// secure performs the client's TLS handshake on conn. It verifies that the server is the intended node and is in
-// the client's cluster; a zero ID matches any. It converts known handshake failures to the errors of this package.
+// secure performs the client's TLS handshake on conn. It verifies that the server is the node want, unless want is
+// zero. It also verifies that the server is in the client's cluster, own, unless own is zero. It converts known
+// handshake failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
 	config, err := i.config(own, func(node layout.NodeID, callee layout.ClusterID) error {
 		if !want.IsZero() && node != want {

@@ -34,8 +34,9 @@ func (c *Client) dialUpgrade(ctx context.Context, to target, path, protocol stri
 	return upgraded, nil
 }
 
-// classify returns err unchanged if the peer reported it. Any other error becomes ErrUnreachable, or ctx.Err() if
-// ctx has ended.
+// classify returns err unchanged if it wraps a *peerError, which is an error that the peer reported or a TLS
+// handshake failure with a known cause. For any other error, it returns ctx.Err() if ctx has ended, and
+// ErrUnreachable if not.
 func (c *Client) classify(ctx context.Context, err error) error {
 	if fromPeer := (*peerError)(nil); errors.As(err, &fromPeer) {
 		return err

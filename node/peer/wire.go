@@ -9,11 +9,16 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
+// This file defines the formats of the peer protocol. Chunks are transferred on a chunk connection, which is
+// upgraded from HTTP. A chunk's label is the metadata that is stored with it. A chunkstore.Seal computes checksums
+// that cover the chunk ID and a block number as well as the data. The label and the end of a stream use special
+// block numbers for that.
+
 // MaxCallSize limits the size of a Call's request and of its response, in bytes.
 const MaxCallSize = 8 << 20
 
-// These constants are part of the protocol and must not change. "Messages" in DESIGN.md shows the routes and the
-// record layouts.
+// These constants are part of the protocol and must not change. "Messages" in DESIGN.md shows the HTTP routes and
+// the formats of the messages.
 const (
 	chunkPath   = "/v1/chunk/"
 	statPath    = "/v1/stat/"
@@ -30,8 +35,8 @@ const (
 	headerError       = "Partstore-Error"        // the code of a protocol error or a drive's error
 	headerRemoteError = "Partstore-Remote-Error" // the code of a Handler's error
 
-	// A chunk stream is a sequence of records. A record begins with its head, a little-endian uint32 that is
-	// either the payload size of a block or one of the following values.
+	// A chunk is sent as a stream of records, one for each block and one at the end. A record begins with its
+	// head, a little-endian uint32. The head is either the payload size of a block or one of the following values.
 	headEnd     = 1 << 31   // the stream is complete; the block count and its checksum follow
 	headFailure = 1<<31 + 1 // no more blocks will come; an error code and text follow
 	headAgreed  = 1<<31 + 2 // response to a write: the drive has accepted the label and awaits the blocks
