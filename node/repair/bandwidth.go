@@ -12,12 +12,14 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// This file enforces the bandwidth limit and the operator's pause for healing. The "window", the number of
-// chunks that a node may work on at a time, is computed in window.go. A "turn" is the permission to work on
-// one chunk; see concurrency.go.
+// This file enforces the bandwidth limit for healing, and the operator's pause of healing. Each drive has a
+// Healer, and the Healers of a node share one Pacer. The Pacer also holds the state for two related limits. The
+// "window" is the number of chunks that a node may work on at a time; it shrinks when healing slows clients down
+// (see window.go). A "turn" is the permission to work on one chunk (see concurrency.go). The operator's limits are
+// stored in the registry as the repair policy.
 
-// Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. Either
-// it is copied from another drive, or k other chunks are read to rebuild it.
+// Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. If
+// copied is true, the chunk is read once from another drive. If not, k other chunks are read to rebuild it.
 func Moved(l layout.Layout, copied bool) int64 {
 	return movedPerByte(l.Scheme, copied) * l.Scheme.ChunkSize(l.Size)
 }
@@ -62,9 +64,9 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	return t.yield(w.ctx)
 }
 
-// waitForBandwidth waits until the bandwidth limit allows for a whole part of moved bytes, whose transfer started
-// at began. It reserves one second's worth at a time, so that chunks can be healed in between and a new limit
-// takes effect immediately.
+// waitForBandwidth waits until the bandwidth limit allows for the transfer of a whole part. moved is the number of
+// bytes read and written for the part, and began is when the transfer started. It reserves one second's worth of
+// bytes at a time, so that chunks can be healed in between and a new limit takes effect immediately.
 func (h *Healer) waitForBandwidth(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
@@ -108,32 +110,32 @@ func (h *Healer) atOnce() (int, error) {
 
 // Pacer makes the healers of a node's drives share one bandwidth limit and one window.
 type Pacer struct {
-	passes atomic.Int32 // number of passes that are healing chunks
+	passes atomic.Int32 // number of Healers that are healing a list of chunks now
 
 	mu        sync.Mutex
 	busy      time.Time // the time until which the bandwidth is reserved
 	bandwidth int64     // the limit with which busy was computed
 
-	window   float64   // see window.go
+	window   float64   // the window, before the guaranteed minimum is applied
 	adjusted time.Time // when the window was last updated
 	peak     int       // the most concurrent turns since that update
 
 	demand   [critical + 1]int // turns that are waiting or in progress, by urgency
-	first    chan struct{}     // a lock held by the turn at the head of the queue
-	changed  chan struct{}     // wakes the turn at the head of the queue
+	first    chan struct{}     // a lock that queues the waiting turns; the first in line holds it
+	changed  chan struct{}     // wakes the turn that holds first
 	making   int               // turns in progress
 	memory   int64             // buffer memory of the turns in progress
 	ended    time.Time         // when the last turn ended
-	unrested time.Duration     // how long that turn had worked since its last rest
+	unrested time.Duration     // how long that turn had worked since it last paused for clients
 
-	waited [LimitHardware]time.Time // when work last waited for each reason
+	waited [LimitHardware]time.Time // for each Limit, when work last had to wait because of it
 
-	view    *layout.View // the view for which holding was computed
+	view    *layout.View // the view for which holding, the result of sharers, was computed
 	holding int
 }
 
-// sharers returns how many nodes share a cluster-wide limit: those that hold slots. It caches the result for each
-// view, because counting visits all groups and the number is needed for every block.
+// sharers returns how many nodes share a cluster-wide limit: the nodes whose drives hold slots. It caches the
+// result for the latest view, because counting visits all groups and the number is needed for every block.
 func (p *Pacer) sharers(v *layout.View) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,8 +152,9 @@ func (p *Pacer) Making() int {
 	return p.making
 }
 
-// rest waits until the bandwidth limit allows for moved bytes whose transfer started at began, after all earlier
-// reservations. If the limit changes meanwhile, the wait starts over with the new limit.
+// rest reserves bandwidth for moved bytes, whose transfer started at began, and waits until the reservation ends.
+// The reservation comes after all earlier ones. If the limit changes during the wait, rest makes a new reservation
+// with the new limit.
 func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
 	limit := bandwidth()
 	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {

@@ -8,12 +8,16 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// This file limits how much repair work a node does concurrently. Each piece of work first takes a turn from
-// the node's Pacer. The main limit is the "window", the number of chunks that the node may work on at a time,
-// which window.go adapts to the clients' latency. A window below 1 means one chunk at a time, with rests in
-// between.
+// This file limits how much repair work a node does concurrently. Before a Healer works on a chunk, it takes a
+// turn from the Pacer that all Healers of the node share. The main limit is the "window", the number of chunks
+// that the node may work on at a time. window.go adapts the window to the clients' latency. A window below 1 means
+// one chunk at a time, with pauses, called rests, in between.
+//
+// Each turn has an urgency. Moving chunks and re-encoding parts are the least urgent, because they restore no
+// redundancy. The window never falls below a minimum that depends on the most urgent turn.
 
-// workBurst is the minimum time that a chunk is worked on between two rests. Each rest may cost a seek.
+// workBurst is the minimum time that a chunk is worked on between two rests. Rests should not be more frequent,
+// because each one may cost a spinning drive a seek.
 const workBurst = 100 * time.Millisecond
 
 // turn is the permission to work on one chunk, or to re-encode one part. It is not safe for concurrent use.
@@ -33,7 +37,8 @@ func chunkMemory(l layout.Layout) int64 {
 }
 
 // takeTurn blocks until the node may work on one more chunk of a part with layout l. Callers are served in order
-// of arrival. Moves and re-encoding first wait while the window is reserved for healing.
+// of arrival. A caller whose urgency is moving or lower joins the queue only once reservedForHealing returns
+// false.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
 	for u <= moving && p.reservedForHealing() {
@@ -82,15 +87,16 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 	}
 }
 
-// reservedForHealing reports whether the window is small and work that restores redundancy needs it.
+// reservedForHealing reports whether moves and re-encoding must wait. That is the case if the window is below
+// steppedWindow, and a turn that restores redundancy is waiting or in progress.
 func (p *Pacer) reservedForHealing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.window < steppedWindow && p.minWindow() > minWindows[moving]
 }
 
-// try starts the turn and returns 0 if all limits allow it. Otherwise it returns the longest time to wait before
-// trying again.
+// try starts the turn and returns 0 if all limits allow it. If they do not, it returns the longest time to wait
+// before trying again. atOnce is the operator's limit on concurrent turns, or 0 if there is none.
 func (t *turn) try(atOnce int) time.Duration {
 	p := t.h.cfg.Pacer
 	p.mu.Lock()
@@ -130,14 +136,15 @@ func (t *turn) takeMemory() bool {
 	return true
 }
 
-// restAfter returns how long each of the given number of concurrent chunks must rest after working for the time
-// worked, so that their average concurrency stays within the window.
+// restAfter returns how long the work on a chunk must rest after it has run for the time worked. chunks is the
+// number of chunks in progress. If they all rest this long, the average number that are being worked on stays
+// within the window. The result is at most maxYield.
 func restAfter(worked time.Duration, chunks int, window float64) time.Duration {
 	return min(time.Duration(max(float64(chunks)/window-1, 0)*float64(worked)), maxYield)
 }
 
-// yield rests if more chunks are in progress than the window allows. A large chunk calls it
-// between blocks, so that a smaller window takes effect before the chunk ends.
+// yield rests if more chunks are in progress than the window allows. It is called after each block that is
+// written, so that a smaller window takes effect before a large chunk is finished.
 func (t *turn) yield(ctx context.Context) error {
 	worked := time.Since(t.since)
 	if worked < workBurst {

@@ -7,12 +7,13 @@ import (
 )
 
 // Doubt reports a chunk whose label is damaged. The label is the metadata stored with a chunk that says which part
-// it belongs to, so without it only a scan of all part records can find the part. Doubt requests such a scan. When
-// the scan reaches the part, it reads the chunk in full and heals it.
+// the chunk belongs to. Without the label, only a scan of all part records can find the part. Doubt requests such
+// a scan. When the scan reaches the part, the Healer reads the chunk in full and heals it.
 func (h *Healer) Doubt(id layout.ChunkID) { h.notes.wantSweep(h.doubt(id)) }
 
-// doubt marks a chunk as possibly damaged, so that healing passes read it in full when they reach its part. It
-// reports whether it added the mark.
+// doubt marks a chunk as possibly damaged, so that a healing pass reads the chunk in full when the pass reaches
+// its part. doubt reports whether it added the mark. It also removes the marks of chunks that are no longer on the
+// drive.
 func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -20,7 +21,7 @@ func (h *Healer) doubt(id layout.ChunkID) (isNew bool) {
 		_, found := h.cfg.Store.Size(id)
 		return !found
 	})
-	if h.doubted[id] || len(h.doubted) >= maxHealItems { // the next scrub finds the chunks that do not fit
+	if h.doubted[id] || len(h.doubted) >= maxHealItems { // if too many chunks are marked, the next scrub reports this one again
 		return false
 	}
 	h.doubted[id] = true

@@ -5,9 +5,13 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Discards holds the uploads that are in the garbage queue, each with the set of parts that an object still
-// references. The other parts of these uploads are garbage and need no healing. Skipping them only saves work:
-// healing such a part could not bring its record back.
+// This file lets background workers skip parts that have been deleted. When an upload or its object is discarded,
+// the upload is added to the registry's garbage queue, but its part records remain until their chunks are deleted.
+// A scan of all part records therefore also sees parts that are garbage.
+
+// Discards maps each upload in the garbage queue to the set of its parts that an object still references. The
+// other parts of these uploads are garbage and need no healing. It would be harmless to heal such a part, because
+// healing cannot make a discarded part live again. Skipping it only saves work.
 type Discards map[layout.UploadID]metadata.PartSet
 
 // Has reports whether the chunks of a part are garbage.
@@ -46,16 +50,18 @@ type discardIndex interface {
 
 var _ discardIndex = (*metadata.Raft)(nil)
 
-// DiscardFilter removes the parts that are garbage from a worker's list. It looks each part up in the registry's
-// index, so callers should ask only about parts that need work. While the index is incomplete, it reads the whole
-// queue once instead. Use one filter per pass, from one goroutine at a time.
+// DiscardFilter removes the parts that are garbage from a worker's list. Each part costs a lookup in the
+// registry's index, so callers should ask only about parts that need work. While the index is incomplete, the
+// filter reads the whole queue once instead. Use a new filter for each scan of the part records, from one
+// goroutine at a time.
 type DiscardFilter struct {
 	records GarbageLister
 	queue   Discards // nil until the queue has been read
 }
 
-// NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. Otherwise, without the
-// index, a part that is freed between the two reads would count as live.
+// NewDiscardFilter returns a filter. Call it before reading the parts to be filtered. The order matters if the
+// index is incomplete, because the filter then reads the queue now. If the parts were read first, a garbage part
+// could be freed and leave the queue between the two reads, and would then count as live.
 func NewDiscardFilter(records GarbageLister) *DiscardFilter {
 	d := &DiscardFilter{records: records}
 	_, _ = d.Live(nil) // reads the queue if necessary; after an error, the next call tries again

@@ -6,19 +6,22 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// A drive that comes back, after a restart or after it was missing, may hold a stale copy of its data. It is
-// therefore "unchecked" until a walk (the Walker's scan of all part records) that began after its return has
-// compared it with the records. The chunks that a walk finds missing are reported until a healing pass has
-// restored them.
+// A drive that comes back, after a restart or after it was missing, may lack chunks that it had before. It is
+// therefore "unchecked" until a walk has compared it with the part records. A walk is the Walker's scan of all
+// part records, and only a walk that began after the drive's return counts.
+//
+// The walk adds the parts with missing chunks to the notes of the drive's Healer, which are its in-memory list of
+// work. A healing pass takes the notes and restores the chunks. Until then, Check reports them as missing.
 
 // Check says whether a drive is known to have all chunks that the part records place on it.
 type Check struct {
 	Unchecked bool
-	Missing   int // a lower bound, because a walk stops counting at about 4,096
+	Missing   int // number of missing chunks; a lower bound, because a walk stops counting at about 4,096
 }
 
-// checkState is the state behind Check. It is guarded by notes.mu, so that a healing pass takes the list of
-// missing parts and the matching serial together.
+// checkState is the state from which Check is computed. It is guarded by notes.mu, so that a healing pass can take
+// the notes and read serial atomically. By comparing serial at its end, the pass can tell whether a walk has found
+// more missing chunks in the meantime.
 type checkState struct {
 	returns uint64 // how often the drive has come back, including the first start
 	checked uint64 // the value of returns when the last complete walk began
@@ -49,24 +52,26 @@ func (h *Healer) Recheck() {
 	tick.Wake(h.walker.wake)
 }
 
-// returns reports how often the drive has come back. A walk records this number when it begins, so that its result
-// does not count for a later return.
+// returns reports how often the drive has come back. A walk records this number when it begins. If the drive comes
+// back again during the walk, the numbers differ, and the drive stays unchecked.
 func (n *notes) returns() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.check.returns
 }
 
-// setMissingAtLeast raises the number of missing chunks. A pass calls it to report the chunks that it could not
-// heal before it has ended.
+// setMissingAtLeast raises the number of missing chunks to chunks, if it is lower. A healing pass calls it while
+// it is still running, to report early the chunks that it could not heal.
 func (n *notes) setMissingAtLeast(chunks int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.check.missing = max(n.check.missing, chunks)
 }
 
-// healed sets the number of missing chunks to left, at the end of a pass that has processed the notes in taken. If
-// a walk has found missing chunks since the notes were taken, the number is left for the next pass to update.
+// healed is called at the end of a healing pass. taken is the notes that the pass took, and left is the number of
+// chunks that it could not heal. If chunks are being reported as missing, healed sets their number to left. It
+// changes nothing if a walk has found missing chunks since the notes were taken, because the pass has not seen
+// those chunks.
 func (n *notes) healed(taken noted, left int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -75,8 +80,9 @@ func (n *notes) healed(taken noted, left int) {
 	}
 }
 
-// untilNextPass returns the maximum time to wait for the next pass. While chunks are missing, the wait doubles
-// from firstHealRetry up to the configured interval. The caller passes retry back as last in the next call.
+// untilNextPass returns wait, the maximum time until the next healing pass. That is the configured interval if no
+// chunks are missing. While chunks are missing, the wait starts at firstHealRetry and doubles with each call, up
+// to the interval. The caller must pass the result retry as the argument last of the next call.
 func (h *Healer) untilNextPass(last time.Duration) (wait, retry time.Duration) {
 	if h.Check().Missing == 0 {
 		return h.cfg.Interval, 0

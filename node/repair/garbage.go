@@ -17,6 +17,10 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
+// This file implements the Collector, which deletes the chunks of the entries in the registry's garbage queue. One
+// pass through the queue is called a sweep. An entry is due once its grace period is over. That period is measured
+// in registry time, a monotonic clock that the registry keeps.
+
 // Queue is the registry's garbage queue. An entry stands for one discarded part, or for the parts of a discarded
 // upload. StillNamed reports which entries a record still references.
 type Queue interface {
@@ -50,14 +54,14 @@ type CollectorConfig struct {
 	// Leads reports whether this node should collect garbage. It is only a hint: if two nodes collect at once,
 	// they duplicate the work but do no harm.
 	Leads func() bool
-	// Grace is how long garbage stays in the queue before it is deleted, measured in registry time. It lets reads
-	// that are in progress finish.
+	// Grace is how long garbage stays in the queue before it is deleted. It lets reads that are in progress
+	// finish.
 	Grace time.Duration
 	// Interval is the time between the starts of two sweeps through the queue. If a sweep takes longer, the next
 	// starts immediately.
 	Interval time.Duration
-	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind. At
-	// other times, or if it is 0, the limit is 1.
+	// CommitsAtOnce is how many calls of Queue.FreeGarbage may run concurrently while the collector is behind (see
+	// behindIntervals). At other times, or if CommitsAtOnce is 0, the limit is 1.
 	CommitsAtOnce int
 	// Tell, if not nil, records an event for operators. It must not block.
 	Tell   func(kind, reason string)
@@ -70,13 +74,14 @@ type Collector struct {
 	cfg  CollectorConfig
 	turn *semaphore.Weighted // held during a sweep, so that only one runs at a time
 
-	// gone has a bit mask of the deleted chunks of each part that is still in the queue. It keeps later sweeps
-	// from deleting them again while the part waits for an unreachable drive. Guarded by turn.
+	// gone has a bit mask of the deleted chunks of each part that is still in the queue. A part stays in the queue
+	// while one of its drives is unreachable, and the mask keeps later sweeps from deleting its other chunks
+	// again. Guarded by turn.
 	gone map[layout.AttemptID]uint32
 
 	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by turn
-	checked checked           // guarded by turn
-	stuck   stuck             // guarded by turn
+	checked checked           // cached results of Queue.StillNamed; guarded by turn
+	stuck   stuck             // counts of the entries that could not be freed, and when to retry; guarded by turn
 
 	surveys  sync.Mutex // guards the fields below
 	survey   Survey
@@ -129,9 +134,10 @@ func (c *Collector) Run(ctx context.Context) error {
 	return nil
 }
 
-// step performs one sweep for Run. Earlier sweeps may have left entries in the queue that they could not free.
-// While those are not due for a retry, the sweep skips them by starting at the cursor. Otherwise it starts at the
-// head of the queue.
+// step performs one sweep for Run, if this node should collect garbage. Earlier sweeps may have left entries in
+// the queue that they could not free. The sweep retries those entries, by starting at the head of the queue, if
+// their back-off has ended or an unreachable drive responds again. Until then it skips them, by starting at the
+// cursor.
 func (c *Collector) step(ctx context.Context) (Swept, error) {
 	if err := c.turn.Acquire(ctx, 1); err != nil {
 		return Swept{}, err

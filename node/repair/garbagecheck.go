@@ -8,14 +8,18 @@ import (
 )
 
 // Before the Collector frees an entry of the garbage queue, the registry checks that no record references its
-// chunks (safety rule 3: a referenced chunk is never deleted). If the registry's index is complete, the check
-// costs one seek per entry, and each page of entries is checked just before it is freed. Those results are not
-// cached, because an audit may find later that the index was wrong.
+// chunks (safety rule 3: a referenced chunk is never deleted). The cost of that check depends on the registry's
+// index, which lists the references to each upload. The index is incomplete while it is being built.
 //
-// Without the index, the check reads every object, however few entries it covers. The collector then checks as
-// much of the queue as it can at once, including entries whose grace period is not over, and caches the result. An
-// unreferenced entry stays unreferenced, because only an upload that is still referenced can gain references. The
-// cost is one scan per grace period, or one per checkEntries entries if they arrive faster.
+// If the index is complete, the check costs one lookup per entry, and each page of entries is checked just before
+// it is freed. Those results are not cached, because the registry's periodic audit of the index may later find
+// that the index was wrong.
+//
+// Without the index, the check reads every object, however few entries it covers. The Collector then checks as
+// much of the queue as it can at once, including entries whose grace period is not over, and caches the result. A
+// cached result stays valid: a new reference to an upload can only be copied from an existing one, so an
+// unreferenced entry stays unreferenced. The cost is one scan of the objects per grace period. If more than
+// checkEntries entries arrive in that time, it is one scan per checkEntries entries.
 
 // indexedQueue is a Queue that may have an index.
 type indexedQueue interface {
@@ -47,8 +51,8 @@ type checked struct {
 }
 
 // stillNamed reports, for each entry of a page that is due to be freed, whether a record still references it. It
-// calls Queue.StillNamed even if all results are cached, because that call fails while the registry forbids all
-// freeing.
+// calls Queue.StillNamed even if all results are cached. The registry can forbid all freeing, for example after a
+// restore from a backup, and the caller learns of that from the error of this call.
 func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	if q, ok := q.(indexedQueue); ok {
 		if index, err := q.IndexStatus(); err != nil {
@@ -62,7 +66,8 @@ func (c *checked) stillNamed(ctx context.Context, q Queue, page []metadata.Garba
 }
 
 // checkAhead implements stillNamed without an index. It asks the registry about the entries of the page that have
-// not passed the check yet. If the page reaches beyond the cache, it also asks about the entries that follow.
+// not been checked yet, or that were still referenced at their last check. If the last entry of the page has not
+// been checked yet, it also asks about the queue entries after the page.
 func (c *checked) checkAhead(ctx context.Context, q Queue, page []metadata.Garbage) ([]bool, error) {
 	var ask []metadata.Garbage
 	for _, g := range page {

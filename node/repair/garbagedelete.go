@@ -7,7 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// This file is the part of the Collector that deletes the chunks of garbage parts from the drives.
+// This file has the methods with which the garbage collector (Collector) deletes chunks from the drives. A sweep
+// is one pass of the collector through the garbage queue. The map Collector.gone holds a bit mask of the deleted
+// chunks of each part, so that later sweeps do not delete them again.
 
 // garbageChunk is a chunk to delete, with the layout of its part.
 type garbageChunk struct {
@@ -79,8 +81,8 @@ func (s *sweep) dropOn(ctx context.Context, mu *sync.Mutex, store layout.StoreID
 	}
 }
 
-// trimGone limits s.gone to maxRemembered parts, by forgetting parts of the batch that still have chunks. A later
-// sweep then only repeats some deletes.
+// trimGone shrinks s.gone toward maxRemembered parts, by forgetting parts of the batch that still have undeleted
+// chunks. Forgetting a part is harmless: a later sweep repeats the deletes of its chunks.
 func (s *sweep) trimGone(batch []garbagePart) {
 	for _, c := range batch {
 		if len(s.gone) <= maxRemembered {

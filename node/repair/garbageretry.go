@@ -10,22 +10,22 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// The Collector cannot free an entry of the garbage queue while a drive with one of its chunks is offline, or
-// while a record still references it. Such entries stay in the queue, and the Collector's cursor moves past them.
-// They are retried with back-off, and immediately when a drive responds again, so that even many of them hardly
-// delay the collection of new garbage.
+// The Collector goes through the garbage queue in periodic passes, called sweeps. It cannot free an entry while a
+// drive with one of the entry's chunks is offline, or while a record still references the entry. Such entries stay
+// in the queue, and later sweeps start after them. They are retried with back-off, so that even many of them
+// hardly delay the collection of new garbage. They are retried immediately when an offline drive responds again.
 
 const (
-	// maxRetryIntervals bounds the doubling of the back-off, in sweep intervals.
+	// maxRetryIntervals is where the back-off stops doubling, as a multiple of the time between sweeps.
 	maxRetryIntervals = 8
-	// retryPausePerPart lengthens the back-off if many parts are waiting. It is about 20 times the time needed to
-	// examine one part.
+	// retryPausePerPart is the minimum back-off for each waiting part. It is about 20 times the time needed to
+	// examine one part, so retries take about 5% of the time even if many parts are waiting.
 	retryPausePerPart = time.Millisecond
 )
 
 // stuck describes the entries that sweeps had to leave in the queue.
 type stuck struct {
-	waiting, refused int                     // totals of Swept.Waiting and Swept.Refused
+	waiting, refused int                     // parts with a chunk on an unreachable drive; entries that are still referenced
 	unreachable      map[layout.StoreID]bool // drives that did not respond
 	pause            time.Duration           // the last back-off
 	retry            time.Time               // when to retry; zero if no entries are left
@@ -34,8 +34,9 @@ type stuck struct {
 // backsOff reports whether entries are left and it is too early to retry them.
 func (k *stuck) backsOff() bool { return time.Now().Before(k.retry) }
 
-// note adds the entries that a sweep left. A sweep that started at the head of the queue has seen all entries that
-// were left before, so its counts replace the old ones.
+// note adds the counts of the entries that the sweep s could not free, and starts a back-off if none is running.
+// fromHead says that s started at the head of the queue. Such a sweep has retried all entries that were left
+// before, so its counts replace the old ones. interval is the time between sweeps.
 func (k *stuck) note(s *sweep, fromHead bool, interval time.Duration) {
 	if fromHead {
 		*k = stuck{pause: k.pause}

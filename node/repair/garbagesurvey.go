@@ -20,7 +20,8 @@ func (a *Amount) add(l layout.Layout) {
 	a.Bytes += l.Scheme.ChunkSize(l.Size)
 }
 
-// Survey summarizes the contents of the garbage queue.
+// Survey summarizes the contents of the garbage queue. Waiting covers all chunks of the parts in the queue, and
+// Stores breaks that amount down by drive.
 type Survey struct {
 	Entries int                        `json:"entries"`
 	Parts   int                        `json:"parts"`
@@ -72,7 +73,8 @@ func (c *Collector) RecentSurvey() (Survey, error) {
 	return c.survey, nil
 }
 
-// Limits of the sample on which an estimate is based. The entry that reaches sampleParts is still read completely.
+// These constants limit the sample on which an estimate is based, in queue entries and in parts. An entry can
+// stand for many parts and is always read completely, so the sample may exceed sampleParts.
 const (
 	sampleEntries = 1024
 	sampleParts   = 32_768
@@ -112,8 +114,9 @@ func (c *Collector) estimate() (Survey, error) {
 	return v, err
 }
 
-// scale extrapolates a sample to a queue with the given number of entries. moreDue says that entries beyond the
-// sample are also past their grace period. All entries are then assumed to be.
+// scale extrapolates the sample in v to a queue with the given number of entries. moreDue says that the first
+// entry after the sample is past its grace period. scale then assumes that the whole queue is past its grace
+// period.
 func (v *Survey) scale(entries int, moreDue bool) {
 	factor := float64(entries) / float64(v.Entries)
 	v.Entries, v.Parts = entries, int(float64(v.Parts)*factor)

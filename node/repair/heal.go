@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
-// This file heals a single chunk: it verifies the chunk, copies or rebuilds it if necessary, and records it
-// as durable. A chunk's "label" is the metadata stored with it, which describes its part.
+// This file heals a single chunk: it verifies the chunk, copies or rebuilds it if necessary, and records it as
+// durable. A chunk's label is the metadata stored with it, which describes its part. A turn is the permission to
+// work on one chunk, which limits the node's concurrency and bandwidth (see concurrency.go).
 
 // Mend heals a chunk that a read or the scrub found missing or damaged. It does nothing if no record references
 // the chunk, or if the chunk belongs on another drive. It blocks while healing is paused.
@@ -47,8 +48,8 @@ func (h *Healer) Mend(ctx context.Context, x Suspect) error {
 var errRecordChanged = errors.New("the part was replaced or deleted")
 
 // heal makes sure that a chunk is intact and durable, and only then records it as durable (safety rule 1: a record
-// references only durable chunks). An intact chunk is only read. A damaged chunk stays in place, so that its
-// intact blocks remain readable, until its replacement is durable.
+// references only durable chunks). If the chunk is already intact, heal reads it but does not rewrite it. A
+// damaged chunk stays in place until its replacement is durable, so that its intact blocks remain readable.
 func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, err error) {
 	l := s.part.Layout
 	h.work.RLock()
@@ -61,11 +62,11 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 		done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Create)
 	case errors.Is(err, chunkstore.ErrCorrupt):
 		if done, err = h.restore(ctx, t, l, s.index, h.cfg.Store.Replace); err != nil {
-			h.doubt(l.Chunk(s.index)) // so that later passes retry it, and health checks report it
+			h.doubt(l.Chunk(s.index)) // mark it as damaged, so that later passes retry it and health checks report it
 		}
 	}
 	if err != nil {
-		if l.IsDurable(s.index) { // the registry's index already lists chunks that are not durable
+		if l.IsDurable(s.index) { // remember the part for a retry; the registry itself lists only chunks that are not durable
 			h.notes.retry(partID{s.part.Upload, s.part.Number}, true)
 		}
 		if h.cfg.Unhealed != nil && errors.Is(err, erasure.ErrTooFewShards) {
@@ -80,8 +81,8 @@ func (h *Healer) heal(ctx context.Context, t *turn, s healItem) (done outcome, e
 	return done, h.record(ctx, s)
 }
 
-// holdersRespond reports whether every drive of a part responds. If so, waiting will not bring a missing chunk
-// back.
+// holdersRespond reports whether every drive of a part responds. If they all do, waiting will not bring a missing
+// chunk back.
 func (h *Healer) holdersRespond(ctx context.Context, l layout.Layout) bool {
 	for i := range l.Slots {
 		store, err := h.cfg.Holder(l, i)
@@ -108,9 +109,9 @@ const (
 // for a damaged chunk.
 type createFunc func(ctx context.Context, id layout.ChunkID, label []byte) (chunkstore.Writer, error)
 
-// restore writes a missing or damaged chunk. If the chunk's slot has moved, it first tries to copy the chunk from
-// the drives that held the slot before. Otherwise, or if that fails, it rebuilds the chunk from the other chunks
-// of the part.
+// restore writes a missing or damaged chunk. If the chunk's slot has former holders, restore first tries to copy
+// the chunk from them. If there are none, or no copy succeeds, it rebuilds the chunk from the other chunks of the
+// part.
 func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc) (outcome, error) {
 	defer h.restoring.start()()
 	ctx, cancel := context.WithCancel(ctx)
@@ -125,14 +126,15 @@ func (h *Healer) restore(ctx context.Context, t *turn, l layout.Layout, i int, s
 	return rebuilt, h.rebuild(ctx, t, l, i, start)
 }
 
-// rebuild computes chunk i from the other chunks of the part, and writes it. It reads the result back if it
-// replaces a damaged chunk, or if h.readBack selects it.
+// rebuild computes chunk i from the other chunks of the part, and writes it. If the new chunk replaces a damaged
+// one, rebuild reads it back to verify it. Of the other rebuilt chunks, it reads back only those that h.readBack
+// selects, which is normally a small sample.
 func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc) error {
 	_, replaces := h.cfg.Store.Size(l.Chunk(i))
 	src := h.source(l)
 	err := h.write(ctx, t, l, i, start, movedPerByte(l.Scheme, false), func(begin beginFunc) error {
 		return h.cfg.Engine.Rebuild(ctx, src, i, func() (erasure.BlockWriter, error) {
-			label, err := h.label(ctx, l, src.Others(i)) // after the first blocks, whose read-ahead saves a seek
+			label, err := h.label(ctx, l, src.Others(i)) // read after the first blocks, when the drive's read-ahead may have cached the label
 			if err != nil {
 				return nil, err
 			}
@@ -148,8 +150,9 @@ func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, s
 // beginFunc creates the chunk with the given label, and returns a writer that observes the healing speed limits.
 type beginFunc func(label []byte) (erasure.BlockWriter, error)
 
-// write has fill produce chunk i, and makes it durable. moved is how many bytes count against the bandwidth limit
-// for each byte written.
+// write creates chunk i with start, and makes it durable. fill produces the contents: it must call the beginFunc
+// that it is given, and write the blocks to the resulting writer. moved is how many bytes count against the
+// bandwidth limit for each byte written.
 func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc, moved int64, fill func(beginFunc) error) error {
 	var w chunkstore.Writer
 	defer func() {

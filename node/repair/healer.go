@@ -16,9 +16,13 @@ import (
 	"github.com/partstore/partstore/node/holders"
 )
 
+// A Healer works in passes. A pass reads part records, and heals the chunks that they place on the Healer's drive.
+// A Sweep is a pass that reads all records. If the node has a Walker, which scans the records once for all its
+// drives, most passes read only the parts that are known to need work (see routine.go).
+
 // PartRecords is the part of the registry that a Healer uses. Widen and Reencode both switch a part's record to a
-// re-encoded copy: Widen for a part that was written with a reduced scheme, and Reencode for other reasons, such
-// as a scheme change. Knows reports whether the cluster version is at least v.
+// re-encoded copy. Widen is for a narrow part, and Reencode is for other cases, such as a scheme change. Knows
+// reports whether the cluster version is at least v.
 type PartRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -40,8 +44,8 @@ type HealerConfig struct {
 	// Lost, if not nil, is called with the upload of a part that has too few intact chunks although all its drives
 	// respond. It is called again on every attempt to heal the part.
 	Lost func(context.Context, layout.UploadID) error
-	// Unhealed, if not nil, is called for each part of which too few chunks could be read to rebuild another,
-	// whatever the cause.
+	// Unhealed, if not nil, is called when a chunk cannot be rebuilt because too few other chunks of its part
+	// could be read. Unlike Lost, it is also called if drives are unreachable.
 	Unhealed func(context.Context, metadata.OwnedPart)
 
 	// Prefer says which chunks of a part to read for a rebuild. If it is nil, the data chunks are preferred.
@@ -53,7 +57,8 @@ type HealerConfig struct {
 	Store   chunkstore.Replacer // the local drive, whose ID is Self
 	// View returns this node's current view of the groups and drives.
 	View func() *layout.View
-	// Changed returns a channel that is closed once the topology version of View differs from the given one.
+	// Changed returns a channel that is closed once View().Topology differs from the given value. That number
+	// changes when the groups or their slots change.
 	Changed func(topology uint64) <-chan struct{}
 	holders.Stores
 	// Topology returns the registry's topology from a linearizable read. Unlike View, it is never stale.
@@ -63,37 +68,39 @@ type HealerConfig struct {
 	// Relabel converts the label (the stored description) of a part's chunks into the label for its chunks in
 	// layout l.
 	Relabel func(label []byte, l layout.Layout) ([]byte, error)
-	// Now returns the registry time. Grace is how long after a slot has finished moving readers may still read
-	// from the slot's previous drive.
+	// Now returns the registry time, a monotonic clock that the registry keeps. Grace is how long a slot's
+	// previous drive keeps its chunks after the slot is settled, so that reads in progress can finish.
 	Now   func() layout.RegistryTime
 	Grace time.Duration
-	// Interval is the time between two passes, unless there is known work such as a slot that is moving to this
-	// drive.
+	// Interval is the time between two passes. A pass starts earlier if there is known work, such as a slot that
+	// is moving to this drive.
 	Interval time.Duration
-	// Bandwidth limits healing, in bytes per second as the function Moved counts them. 0 means no limit. The
-	// repair policy in the registry can override it.
+	// Bandwidth limits healing, in bytes read and written per second (see Moved). 0 means no limit. An operator
+	// can override it with the repair policy in the registry.
 	Bandwidth int64
 	// Pacer is shared by all healers that are subject to the same limits, normally those of one node. If it is
 	// nil, the Healer gets its own.
 	Pacer *Pacer
-	// AtOnce is the maximum number of large chunks that a pass heals concurrently. A single chunk would spend most
-	// of its time waiting for other nodes and for the drive. 0 means 8.
+	// AtOnce is the maximum number of large chunks that a pass heals concurrently. Healing one chunk at a time
+	// would mostly wait for other nodes and for the drive. 0 means 8.
 	AtOnce int
-	// Budget provides the buffer memory for every concurrent chunk after the first, up to MaxMemory bytes for all
-	// healers that share the Pacer. If it is nil, memory is not limited.
+	// Budget provides the buffer memory for healing several chunks at once. The first chunk in progress needs no
+	// memory from it. MaxMemory limits the total for all Healers that share the Pacer. If Budget is nil, memory is
+	// not limited.
 	Budget    chunkstore.Budget
 	MaxMemory int64
 	// Prefetch, if not nil, tells a drive which chunks are about to be read. It may reorder the slice.
 	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
 	// Clients describes the recent client requests in the cluster, so that healing can slow down for them; see
-	// window.go. aboveMinimum says whether healing is running faster than its guaranteed minimum. If Clients is
-	// nil, Load is used instead.
+	// window.go. Healing is guaranteed a minimum speed, and aboveMinimum says whether it is running faster than
+	// that. If Clients is nil, Load is used instead.
 	Clients func(ctx context.Context, aboveMinimum bool) Clients
-	// Load returns the client load of the cluster, from 0 to 1; see ClientsAt. If it is nil, Served and Quiet are
-	// used instead.
+	// Load returns the client load of the cluster, from 0 to 1; see ClientsAt. If Load is nil too, Served and
+	// Quiet are used instead.
 	Load func(context.Context) float64
-	// Served reports whether any node has clients, and Quiet reports whether this node has none. Any client then
-	// counts as full load. If both are nil, the Healer assumes that there are no clients.
+	// Served reports whether any node has clients, and Quiet reports whether this node has none. If either shows
+	// that there is a client, the Healer assumes full load. If both are nil, the Healer assumes that there are no
+	// clients.
 	Served func(context.Context) bool
 	Quiet  func() bool
 	// Tell records an event for operators, given its kind and a description. It must not block.
@@ -101,10 +108,9 @@ type HealerConfig struct {
 	Logger *slog.Logger
 }
 
-// Healer restores the missing and damaged chunks that the part records place on one drive. It also re-encodes the
-// narrow parts, those written with a reduced scheme while drives were offline, whose first chunk is on that drive.
-// When a slot (a position in a placement group) is reassigned to the drive, the Healer fetches the slot's chunks
-// in the same way.
+// Healer restores the missing and damaged chunks that the part records place on one drive. When a slot is
+// reassigned to the drive, the Healer treats the slot's chunks as missing, and so fetches them. It also re-encodes
+// each narrow part whose first chunk is on the drive.
 //
 // Each drive has exactly one Healer, on its own node, so two healers never work on the same chunk. The work can be
 // interrupted at any point, because the next pass derives what is left from the records and the drive. A Healer is
@@ -113,7 +119,7 @@ type Healer struct {
 	cfg  HealerConfig
 	turn sync.Mutex       // held during a pass, so that only one runs at a time
 	work sync.RWMutex     // read-locked while a chunk is healed; write-locked while moved chunks are deleted
-	same [1024]sync.Mutex // striped by attempt ID, so that a chunk is not healed twice at once
+	same [1024]sync.Mutex // one is locked, chosen by attempt ID, so that a chunk is not healed twice at once
 
 	narrowRewriter rewriter // re-encodes narrow parts; guarded by turn
 	walker         *Walker  // if nil, every pass is a Sweep
@@ -127,13 +133,13 @@ type Healer struct {
 	mu      sync.Mutex
 	last    Healed
 	sum     Healed                  // totals over all passes
-	doubted map[layout.ChunkID]bool // see Doubt
+	doubted map[layout.ChunkID]bool // chunks that may be damaged, and that a pass must read in full
 }
 
 // Healed is the result of one healing pass.
 type Healed struct {
 	Chunks   int `json:"chunks"`   // chunks that the records place on the drive
-	Recorded int `json:"recorded"` // chunks that were intact, and at most had to be recorded as durable
+	Recorded int `json:"recorded"` // chunks that were read and found intact, and recorded as durable if necessary
 	Rebuilt  int `json:"rebuilt"`
 	Left     int `json:"left"`    // chunks that could not be healed
 	Copied   int `json:"copied"`  // chunks among Rebuilt that were copied from their slot's previous drive
@@ -194,9 +200,10 @@ func (h *Healer) Run(ctx context.Context) error {
 	}
 }
 
-// pause returns the minimum time until the next pass, given the previous pause and how long this pass took. It is
-// 0 if the pass made progress. Otherwise it doubles up to a minute, and is at least took, so that a moving slot
-// whose chunks are unavailable does not cause constant scanning.
+// pause returns the minimum time until the next pass, given the previous pause and how long this pass took. The
+// result is 0 if the pass healed a chunk or settled a slot. If it did neither, the result is twice the previous
+// pause, capped at a minute, or took if that is longer. Without this pause, a moving slot whose chunks are
+// unavailable would cause constant scanning.
 func (h Healed) pause(last, took time.Duration) time.Duration {
 	if h.Settled+h.Rebuilt > 0 {
 		return 0

@@ -2,10 +2,13 @@ package repair
 
 import "time"
 
+// The Healers of a node's drives share one Pacer, which makes their work wait when a limit is reached. This file
+// lets the Pacer report the reason for the node's status.
+
 // Limit is the reason why a node does not heal faster.
 type Limit uint8
 
-// The values of Limit. If several apply, the first one is reported.
+// These are the values of Limit. If several limits apply, the one that is listed first is reported.
 const (
 	LimitNone        Limit = iota // there is no work
 	LimitPaused                   // an operator has paused healing
@@ -13,15 +16,15 @@ const (
 	LimitConcurrency              // the operator's limit on chunks at a time
 	LimitClients                  // healing has slowed down in favour of client requests
 	LimitMemory                   // buffers for more chunks are not available
-	LimitHardware                 // drives, links or processors
+	LimitHardware                 // no other limit applies, so drives, network or processors set the speed
 )
 
 func (l Limit) String() string {
 	return [...]string{"", "paused", "bandwidth", "concurrency", "clients", "memory", "hardware"}[l]
 }
 
-// limitLifetime is how long a Limit is reported after it was last recorded. Waiting work records its reason more
-// often than that.
+// limitLifetime is how long a Limit is reported after it was last recorded. Work that is waiting records its
+// reason again at least once per policyPoll.
 const limitLifetime = 2 * policyPoll
 
 // limited records that work is waiting because of l at the given time. The caller must hold p.mu.

@@ -13,20 +13,24 @@ const (
 	yieldShare = 5 // at full client load, low-priority work gets 1/yieldShare of a drive's time
 	maxYield   = 10 * time.Second
 
-	// CopyStores is how many drives are busy while a chunk is copied.
+	// CopyStores is how many drives are busy while a chunk is copied: the source and the destination.
 	CopyStores = 2
 )
 
 // Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. stores is how
-// many drives each piece of the work keeps busy. The load is squared, because it is both the probability that a
-// request collides with the work and the share of the time that clients need.
+// many drives the work on one chunk or part keeps busy. The factor ranges from 1 without clients to
+// yieldShare*stores at full load.
+//
+// The load enters the formula twice. A higher load makes it more likely that the work delays a client's request,
+// and it also raises the share of the time that the work must then leave to clients.
 func Slowdown(load float64, stores int) float64 {
 	return 1 + load*load*float64(yieldShare*max(stores, 1)-1)
 }
 
-// canWait reports whether healing a chunk is low-priority work. That is the case if the chunk is only being copied
-// because its slot has moved, and every group with a slot that is moving to this drive has its full redundancy.
-// The second condition ensures that no urgent chunk is queued behind this one.
+// canWait reports whether healing the chunk s is low-priority work. Two conditions must hold. First, the chunk is
+// recorded as durable, and its slot is moving to this drive, so the chunk only has to be copied. Second, every
+// group with a slot that is moving to this drive has its full fault tolerance. The second condition avoids slowing
+// down a queue in which urgent chunks of another group may be waiting.
 func (h *Healer) canWait(s healItem) bool {
 	view, moves := h.cfg.View(), false
 	for id := range h.unsettled() {

@@ -11,9 +11,10 @@ const (
 	minMarkWords  = 1 << 13 // a minimum size, so that small drives have almost no false positives
 )
 
-// marks is a Bloom filter of chunk IDs, with all bits of a chunk in one word. The Walker adds the chunks that part
-// records reference, and then looks for chunks on the drive that are not in the filter. A false positive hides an
-// unreferenced chunk from one scan only, because each filter has its own seed.
+// marks is a Bloom filter of chunk IDs, in which all bits for one chunk are in the same word. The Walker, which
+// compares a drive with the part records, adds the chunks that the records reference. It then looks for chunks on
+// the drive that are not in the filter. A false positive hides an unreferenced chunk from that scan. The next scan
+// probably finds the chunk, because it uses a new filter with another seed.
 type marks struct {
 	seed  maphash.Seed
 	words []uint64

@@ -15,12 +15,14 @@ import (
 )
 
 // This file deletes strays: chunks on this drive that the records place on another drive. A stray is normally left
-// when a slot of a placement group moves to a new drive, its "holder". The move is "settled" once the holder has
-// all the chunks. The old copy is deleted only after that, after a grace period, and after the holder has
-// confirmed that it has the chunk.
+// behind when a slot moves to a new drive, the slot's holder. The slot is settled once the holder has all its
+// chunks. A stray is deleted only if the slot has been settled for a grace period, and the holder has confirmed
+// that it has the chunk.
 //
 // A registry that was restored from a backup does not know about later moves, so a stray can be the only copy. In
-// that case this drive reports it, and the holder fetches it.
+// that case this drive reports the stray to the registry, and the holder fetches it.
+//
+// The methods belong to the type arrivals, which is the state that one healing pass keeps about moved slots.
 
 // stray is a chunk on this drive that belongs on another.
 type stray struct {
@@ -33,8 +35,8 @@ type stray struct {
 func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
 func (s stray) slot() slotID       { return slotID{s.in, s.part.Layout.Slots[s.index]} }
 
-// group returns the stray's group in topology t. same is false if the group has ended or was split, or if the slot
-// has a different holder than when the stray was found.
+// group returns the stray's group in topology t. same is false if the group is no longer in use, for example
+// because it was split. It is also false if the slot has a different holder than when the stray was found.
 func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 	id := s.slot()
 	if int64(id.group) >= int64(len(t.Groups)) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != s.holder {
@@ -57,9 +59,9 @@ func (a *arrivals) examine(p metadata.OwnedPart) {
 	}
 }
 
-// deleteStrays deletes the collected strays that their holders have had for long enough. A slot can move back to
-// this drive at any time, and the Healer would then rely on the chunks that it finds here. So deleteStrays reads
-// the topology with a linearizable read, and blocks healing until it has finished.
+// deleteStrays deletes those collected strays that are safe to delete. A slot can move back to this drive at any
+// time, and the Healer would then count the chunks that it finds here as healed. They must not be deleted after
+// that. deleteStrays therefore blocks healing while it runs, and checks the slots with a linearizable read.
 func (a *arrivals) deleteStrays(ctx context.Context, healed *Healed) error {
 	confirmed := a.askHolders(ctx)
 	if len(confirmed) == 0 {
@@ -93,9 +95,9 @@ func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
 	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
 }
 
-// askHolders empties a.strays, and returns those strays that their holders confirm to have. A settled slot is not
-// proof enough: a restored registry can name a holder that has long since passed the slot on and deleted its
-// chunks.
+// askHolders empties a.strays, and returns the strays that their holders confirm they have. It is not enough that
+// the slot is settled. In a registry that was restored from a backup, the holder may be a drive that passed the
+// slot on after the backup, and has deleted its chunks.
 func (a *arrivals) askHolders(ctx context.Context) (confirmed []stray) {
 	slots := map[slotID][]stray{}
 	for _, s := range a.strays {
@@ -125,7 +127,7 @@ func (a *arrivals) askHolder(ctx context.Context, strays []stray) (confirmed []s
 		err := a.holderHas(ctx, s)
 		if errors.Is(err, chunkstore.ErrNotFound) || errors.Is(err, chunkstore.ErrCorrupt) {
 			if !s.part.Layout.IsDurable(s.index) {
-				continue // written here while the slot was moving and never recorded, so the holder need not have it
+				continue // the record does not list this chunk as durable, so the holder need not have it
 			}
 			err = errors.Join(err, a.reportStray(ctx, s))
 		}
@@ -140,8 +142,9 @@ func (a *arrivals) askHolder(ctx context.Context, strays []stray) (confirmed []s
 }
 
 // holderHas returns nil if the stray's holder has the chunk with the right size, and with an intact header and
-// label. It does not read the blocks. The holder reads back every chunk that it copies,
-// its scrub reads the chunk again, and any later damage can be rebuilt from the other chunks of the part.
+// label (the metadata stored with the chunk). It does not read the chunk's data. That is safe enough, because the
+// holder verified the data when it copied the chunk. Any later damage is found by the holder's scrub, and can be
+// repaired from the other chunks of the part.
 func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 	holder, err := a.cfg.Holder(s.part.Layout, s.index)
 	if err != nil {
@@ -154,11 +157,12 @@ func (a *arrivals) holderHas(ctx context.Context, s stray) error {
 	return err
 }
 
-// reportStray tells the registry that this drive has chunks of a slot that the holder lacks. The slot becomes
-// unsettled, as if it had just moved off this drive, so readers find the chunks here and the holder copies them.
+// reportStray tells the registry that this drive has a chunk that the slot's holder lacks. The whole slot becomes
+// unsettled, as if it had just moved off this drive. Readers then look for the slot's chunks here, and the holder
+// copies them.
 //
-// A single such chunk is reason enough. reportStray does nothing if the slot is already moving off another drive
-// that is not marked out or dead, or if the part has become garbage.
+// reportStray does nothing if the part has become garbage. It also does nothing if the slot is already unsettled
+// and has a former holder that is not marked out or dead.
 func (a *arrivals) reportStray(ctx context.Context, s stray) error {
 	topology, err := a.cfg.Topology(ctx) // linearizable, so the local reads below are at least as recent
 	if err != nil {

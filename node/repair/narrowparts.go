@@ -12,9 +12,10 @@ import (
 )
 
 // A "narrow" part was written with fewer erasure coding shards than usual because drives of its placement group
-// were offline. Once a group has all its drives again, the Healer of the drive with the part's first chunk
-// re-encodes the part as a new attempt. One registry command then switches the record to the new layout and turns
-// the old chunks into garbage. If two nodes both re-encode a part, the registry accepts only one result.
+// were offline. The Healer of the drive with the part's first chunk is responsible for it. As soon as some group
+// has all its drives online, that Healer re-encodes the part into such a group, under a new attempt ID. One
+// registry command then switches the record to the new chunks, and adds the old chunks to the garbage queue. If
+// two nodes both re-encode a part, the registry accepts only one result.
 
 // maxNarrow is the most narrow parts that a pass holds in memory.
 const maxNarrow = 1 << 16
@@ -37,8 +38,9 @@ func (w *narrowParts) examine(p metadata.OwnedPart, healed *Healed) {
 	}
 }
 
-// reencodeUrgency returns the urgency of re-encoding a narrow part. It is low, like that of a slot move, unless
-// the part will gain parity shards.
+// reencodeUrgency returns the priority of re-encoding a narrow part with layout l. If the part will gain parity
+// shards, the priority depends on how many failures the part can survive now. If it will not, the priority is as
+// low as that of moving a slot.
 func (w *narrowParts) reencodeUrgency(l layout.Layout) urgency {
 	if l.Scheme.Parity < w.schemeNow(l).Parity {
 		return urgencyOf(int(l.Scheme.Parity))
@@ -46,7 +48,7 @@ func (w *narrowParts) reencodeUrgency(l layout.Layout) urgency {
 	return moving
 }
 
-// reencodeAll re-encodes the collected parts, as far as that is possible now. It stops after
+// reencodeAll tries to re-encode the collected parts, and leaves those that fail to a later pass. It stops after
 // HealerConfig.Interval, so that the next pass can look for missing chunks, which are more urgent.
 func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
 	end := time.Now().Add(w.cfg.Interval)
@@ -73,7 +75,7 @@ func (w *narrowParts) reencodeAll(ctx context.Context, healed *Healed) error {
 			w.cfg.Logger.Log(ctx, levelOf(err), "cannot re-encode a part to the full scheme; will retry", "upload", p.Upload, "part", p.Number, "err", err)
 		}
 		if w.narrowRewriter.unrecorded != nil || errors.Is(err, shares.ErrBusy) || errors.Is(err, erasure.ErrWriteQuorum) {
-			return nil // the remaining parts would fail in the same way
+			return nil // the registry, memory or drives are unavailable, so the remaining parts would fail too
 		}
 		if err := w.waitForBandwidth(ctx, began, moved); err != nil {
 			return err

@@ -7,11 +7,15 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// This file holds a Healer's in-memory list of work, its notes. Most of them come from a walk, the Walker's
-// scan of all part records. A routine healing pass reads only the noted parts and those that the registry's
-// index lists. A Sweep is a pass that reads all records.
+// This file implements a Healer's notes: its in-memory list of parts that need work. Most notes come from a walk,
+// in which the Walker compares all part records with the chunks on the drive. A chunk on the drive is "unmarked"
+// if the walk found no record that places it there.
+//
+// The registry's index is the other source of work. It lists the parts with a chunk that is not recorded as
+// durable, and the parts that need re-encoding because they were written with too few shards. A routine healing
+// pass reads only the parts in the notes and in the index. A Sweep is a healing pass that reads all records.
 
-// maxNotes is the maximum number of parts in a Healer's notes. If there are more, the Healer performs a Sweep.
+// maxNotes is the maximum number of parts in a Healer's notes. If more parts need work, a Sweep has to find them.
 const maxNotes = 4096
 
 // partID identifies a part record.
@@ -20,13 +24,13 @@ type partID struct {
 	number layout.PartNumber
 }
 
-// findings is what a walk found for the healer of one drive. A list that is longer than maxNotes
-// is incomplete.
+// findings is what a walk found for the Healer of one drive. The walk stops adding to a list once it has more than
+// maxNotes entries, so a list of that length may be incomplete.
 type findings struct {
-	returns  uint64           // how often the drive had come back when the walk began; see checkState
+	returns  uint64           // how often the drive had been reopened when the walk began; see drivecheck.go
 	chunks   int              // number of chunks that the records place on the drive
 	lost     []partID         // parts with a chunk that is recorded as durable, but missing
-	pending  []partID         // parts with work that the index should also list
+	pending  []partID         // parts that need work for a reason that the index also lists
 	unmarked []layout.ChunkID // chunks on the drive that no record places there
 }
 
@@ -46,9 +50,9 @@ type noted struct {
 	unmarked []layout.ChunkID
 	sweep    bool // some work can only be found by a Sweep
 	fresh    bool // some notes have not been seen by any pass
-	unlisted int  // chunks that could not be healed, and whose parts did not fit in parts
+	unlisted int  // number of chunks that could not be healed, and were not noted because the notes were full
 
-	serial uint64 // the value of checkState.serial when a pass took the notes
+	serial uint64 // identifies the last walk that had found missing chunks when a pass took the notes
 }
 
 func (n *noted) add(id partID, limit int) bool {
@@ -78,7 +82,7 @@ func (h *Healer) receive(f findings) {
 		n.sweep = !n.add(id, maxNotes) || n.sweep
 	}
 	for _, id := range f.pending {
-		n.add(id, maxNotes/2) // the index lists those that do not fit
+		n.add(id, maxNotes/2) // a part that does not fit is still found through the index
 	}
 	n.unmarked, n.sweep = f.unmarked, n.sweep || len(f.unmarked) > maxNotes
 	if len(f.lost)+len(f.unmarked) > 0 {
@@ -87,8 +91,8 @@ func (h *Healer) receive(f findings) {
 	}
 }
 
-// retry adds a part to the notes for the next pass. If the notes are full and the part lacks a chunk, retry counts
-// it in n.unlisted instead.
+// retry adds a part to the notes for the next pass. lacks says that the part's chunk on this drive is missing or
+// damaged. If lacks is true and the notes are full, retry increments n.unlisted instead.
 func (n *notes) retry(id partID, lacks bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -115,8 +119,8 @@ func (n *notes) state() (sweep, fresh bool) {
 	return n.sweep, n.fresh
 }
 
-// take removes and returns the notes for a pass. A Sweep passes true for all. Otherwise the request for a Sweep
-// and the count of unlisted chunks stay in place.
+// take removes the notes and returns them for a pass. all must be true for a Sweep. If all is false, the fields
+// sweep and unlisted stay in the notes, because only a Sweep can find the work that they stand for.
 func (n *notes) take(all bool) noted {
 	n.mu.Lock()
 	defer n.mu.Unlock()

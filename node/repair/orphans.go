@@ -15,9 +15,9 @@ import (
 	"github.com/partstore/partstore/node/internal/schedule"
 )
 
-// Records is the part of the registry that Orphans uses. NamedHere reports which attempts the local copy of the
-// part records references. Collectable returns the attempts that no record references or ever can, based on a
-// linearizable read.
+// Records is the part of the registry that Orphans uses. NamedHere reports, for each given part and attempt ID,
+// whether this node's copy of the part's record references that attempt. Collectable returns those of the given
+// attempts that no record references or ever can, based on a linearizable read.
 type Records interface {
 	NamedHere(refs []metadata.PartRef) ([]bool, error)
 	Collectable(ctx context.Context, attempts []layout.AttemptID) (map[layout.AttemptID]bool, error)
@@ -30,12 +30,13 @@ type OrphansConfig struct {
 	Store   chunkstore.Store // the local drive
 	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
-	// Needs reports whether an orphan must be kept although no record will ever reference it; see Salvage.
+	// Needs reports whether an orphan must be kept although no record will ever reference it. After the registry
+	// is restored from a backup, an orphan may hold the only copy of a part's data; see Salvage.
 	Needs func(context.Context, chunkstore.Info) (bool, error)
 	// Freed is called with the size of each deleted chunk.
 	Freed func(bytes int64)
-	// Interval is the time between two passes over the drive. It is also the longest time for which a pass
-	// collects possible orphans before it asks the registry about them.
+	// Interval is the time between two passes over the drive. A pass that reads all labels collects possible
+	// orphans and asks the registry about them in batches. Interval also limits how long it collects one batch.
 	Interval time.Duration
 	// Schedule remembers across restarts when the next pass is due.
 	Schedule schedule.Task
@@ -52,11 +53,12 @@ type OrphansState struct {
 }
 
 // Orphans deletes the orphans on one drive: the chunks that no part record references or ever can (safety rule 4).
-// Most are left by upload attempts that failed after writing chunks but before committing a record. It keeps
-// orphans that are needed to recover a part after a registry restore.
+// Most are left by upload attempts that failed after writing chunks but before committing a record. An orphan is
+// kept if it is needed to recover a part after a registry restore.
 //
-// Normally a Walker finds the orphans. Without a Walker, Orphans reads the label of every chunk, and resumes its
-// pass after a restart. It is safe for concurrent use.
+// Normally a Walker finds the orphans, by comparing all part records with all drives of the node in one scan.
+// Without a Walker, Orphans reads the label of every chunk and looks up its record, and such a pass resumes after
+// a restart. Orphans is safe for concurrent use.
 type Orphans struct {
 	cfg  OrphansConfig
 	wake chan struct{}
@@ -93,7 +95,8 @@ func NewOrphans(cfg OrphansConfig, from OrphansState) *Orphans {
 // Wake makes Run start its next pass immediately.
 func (o *Orphans) Wake() { tick.Wake(o.wake) }
 
-// firstRetry is the first delay before a pass that has to be repeated. The delay doubles each time.
+// firstRetry is the first delay before Run repeats a pass early, for example after an error. The delay doubles
+// each time.
 const firstRetry = time.Second
 
 const (
@@ -110,9 +113,10 @@ func (o *Orphans) Last() (last Pass, passes int) {
 
 // Run performs passes until ctx is done.
 //
-// If the drive finds itself in a new cluster, the first pass starts immediately and more follow at growing
-// intervals. The cluster may have been restored from a backup, and some parts may then be recoverable only from
-// orphans. Recovering them needs the other nodes, which may join later. An empty drive skips the extra passes.
+// If there is no saved state for this cluster ID, the first pass starts immediately and more follow at growing
+// intervals. A restore from a backup changes the cluster ID, and some parts may then be recoverable only from
+// orphans. Recovering them needs the other nodes, which may join later, so one pass is not enough. An empty drive
+// skips the extra passes.
 func (o *Orphans) Run(ctx context.Context) error {
 	_, pause := o.cfg.Schedule.Resume(o.cfg.Interval, o.cfg.Interval)
 	soon, isNew := firstRetry, o.now.Cluster != o.cfg.Cluster
@@ -152,7 +156,8 @@ func (o *Orphans) Run(ctx context.Context) error {
 // Work done before an error is not undone.
 func (o *Orphans) Sweep(ctx context.Context) (Pass, error) { return o.sweep(ctx, true) }
 
-// sweep implements Sweep. If urgent is false, it waits for the Walker's next regularly paced scan.
+// sweep implements Sweep. If urgent is true, it makes the Walker scan immediately. If not, it waits until the
+// Walker's rate limit allows the next scan.
 func (o *Orphans) sweep(ctx context.Context, urgent bool) (pass Pass, err error) {
 	o.turn.Lock()
 	defer o.turn.Unlock()
@@ -179,8 +184,8 @@ func (o *Orphans) sweepUnmarked(ctx context.Context, urgent bool) (Pass, error) 
 		return pass, err
 	}
 	for page := range slices.Chunk(free, listPage) {
-		// An orphan stays an orphan, but the registry may have forbidden all freeing since the scan. The call
-		// fails in that case.
+		// An orphan stays an orphan. But since the scan, the registry may have forbidden all freeing of chunks.
+		// This call with no attempts fails if it has.
 		if _, err := o.cfg.Records.Collectable(ctx, nil); err != nil {
 			return pass, err
 		}
@@ -237,7 +242,7 @@ func (o *Orphans) sweepLabels(ctx context.Context) (Pass, error) {
 			return pass, nil
 		}
 		after = page[len(page)-1].ID
-		if len(suspects) == 0 { // saving with unresolved suspects would skip them after a restart
+		if len(suspects) == 0 { // save only if no suspects are waiting, because a restart would skip them
 			o.saveProgress(OrphansState{After: after.String(), Pass: pass})
 		}
 		if tick.Sleep(ctx, restFactor*time.Since(began)) != nil {
@@ -285,7 +290,7 @@ func (o *Orphans) unreferenced(page []chunkstore.Info) ([]chunkstore.Info, error
 	return suspects, nil
 }
 
-// freeCollectable deletes those suspects that the registry confirms to be orphans.
+// freeCollectable deletes those of the suspects, the possible orphans, that the registry confirms to be orphans.
 func (o *Orphans) freeCollectable(ctx context.Context, suspects []chunkstore.Info, pass *Pass) error {
 	if len(suspects) == 0 {
 		return nil

@@ -9,15 +9,20 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// pass is one pass of a Healer over part records: either all of them, or those with known work. It finds three
-// kinds of work: chunks to heal, chunks that have moved to other drives and can be deleted here (strays), and
-// parts that were written with a reduced scheme and must be re-encoded (narrow parts).
+// pass is one pass of a Healer over part records: either all records, or only those that are known to need work.
+// It finds three kinds of work:
+//
+//   - Chunks to heal, which it collects in toHeal.
+//   - Strays, which are chunks that have moved to other drives and can be deleted here. arrivals collects them,
+//     and also tracks the slots that are moving to this drive.
+//   - Narrow parts, which were written with fewer shards than usual and must be re-encoded. narrowParts collects
+//     them.
 type pass struct {
 	*Healer
 	arrivals    *arrivals
 	narrowParts *narrowParts
 	discards    *DiscardFilter
-	factor      time.Duration // the pass sleeps this many times as long as it reads
+	factor      time.Duration // after each full page, the pass sleeps this many times as long as the page took
 
 	toHeal []healItem
 	healed Healed
@@ -54,7 +59,7 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 		p.rows, p.worked = p.rows+len(page), p.worked+took
 		if max(len(p.toHeal), len(p.arrivals.strays)) >= maxHealItems {
 			err = p.work(ctx)
-		} else if len(page) == healPage { // new parts sort last, so sleeping after the last page would let more arrive forever
+		} else if len(page) == healPage { // do not sleep after a short page: parts written meanwhile could keep the pass from ending
 			err = tick.Sleep(ctx, p.factor*took)
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -63,8 +68,9 @@ func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([
 	}
 }
 
-// examinePart collects the work that a part needs, unless the part is garbage. To save time, it looks in the
-// garbage queue only for parts that need work, and then takes the work back if necessary.
+// examinePart collects the work that a part needs, unless the part is garbage. Checking for garbage costs a
+// lookup, and most parts need no work. examinePart therefore collects the work first, and makes the check only if
+// there was any. If the part is garbage, it undoes the additions.
 func (p *pass) examinePart(part metadata.OwnedPart) error {
 	a, w := p.arrivals, p.narrowParts
 	healed, toHeal, strays, narrow := p.healed, len(p.toHeal), len(a.strays), len(w.narrow)
@@ -97,9 +103,9 @@ func (p *pass) finish(ctx context.Context) error {
 	if err := p.work(ctx); err != nil {
 		return err
 	}
-	if len(p.arrivals.waiting) > 0 { // report unhealed chunks first, because a slot can settle although some chunks are lost
+	if len(p.arrivals.waiting) > 0 { // a slot can settle with lost chunks, so report those first, or the drive would look healthy
 		p.notes.setMissingAtLeast(p.healed.Left)
 	}
 	p.arrivals.settle(ctx, &p.healed)
-	return p.narrowParts.reencodeAll(ctx, &p.healed) // last, because a narrow part has all its chunks
+	return p.narrowParts.reencodeAll(ctx, &p.healed) // least urgent, because a narrow part is not missing any of its chunks
 }

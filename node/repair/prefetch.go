@@ -11,8 +11,8 @@ import (
 )
 
 // Chunks that are healed concurrently are requested from their source drives in no particular order, which costs a
-// spinning drive one seek for each. So the Healer announces the next batch of chunks in advance, and each source
-// drive reads its chunks into the page cache in on-disk order.
+// spinning drive one seek for each. The Healer therefore tells the source drives in advance which chunks the next
+// batch will read. Each source drive then reads those chunks into the page cache in on-disk order.
 
 const (
 	// MaxPrefetchChunks is the most chunks in a batch.
@@ -20,8 +20,8 @@ const (
 	// prefetchBytes is the total size of a batch. If several drives of a node are being healed, it is divided
 	// among them.
 	prefetchBytes = 32 << 20
-	// maxPrefetchSize is the size from which a chunk is not prefetched, because reading it takes much longer than
-	// the seek.
+	// Chunks of maxPrefetchSize bytes or more are not prefetched, because reading them takes much longer than the
+	// seek.
 	maxPrefetchSize = 8 << 20
 	prefetchTimeout = time.Second
 )
@@ -48,7 +48,9 @@ func (p *prefetcher) reach(ctx context.Context, position int) {
 	}
 }
 
-// unthrottled reports whether healing runs at full speed, so that it may keep the drives busy for a whole batch.
+// unthrottled reports whether healing runs at full speed: it has not slowed down for clients, and the bandwidth
+// limit is absent or high. Only then is prefetching allowed, because it keeps the source drives busy for a whole
+// batch.
 func (p *prefetcher) unthrottled() bool {
 	bandwidth, pacer := p.bandwidth(), p.cfg.Pacer
 	pacer.mu.Lock()

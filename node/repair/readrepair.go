@@ -28,14 +28,14 @@ type Suspects struct {
 
 	mu    sync.Mutex
 	queue []Suspect
-	// known maps each chunk that is queued or being checked to the zero time, and each checked chunk to the time
-	// from which it may be queued again.
+	// known has an entry for each chunk that is queued, is being checked, or was checked recently. For a checked
+	// chunk, the value is the time from which the chunk may be queued again. For the others, it is the zero time.
 	known map[Suspect]time.Time
 }
 
-// NewSuspects returns an empty queue for up to limit chunks. After a chunk has been checked, it cannot be queued
-// until the time given by the parameter named again has passed. Otherwise every read of a chunk that cannot be
-// healed now would cause the whole chunk to be read once more.
+// NewSuspects returns an empty queue for up to limit chunks. The duration again is how long a chunk cannot be
+// queued after it has been checked. Without that delay, every client read of a chunk that cannot be healed now
+// would trigger another check, which reads the whole chunk.
 func NewSuspects(limit int, again time.Duration) *Suspects {
 	return &Suspects{limit: limit, again: again, now: time.Now, wake: make(chan struct{}, 1), known: map[Suspect]time.Time{}}
 }

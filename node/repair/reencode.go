@@ -20,9 +20,12 @@ import (
 )
 
 // When the cluster changes its erasure coding scheme, new parts go to placement groups with the new scheme, and
-// the other groups become "old". The Reencoder moves the parts out of old groups by re-encoding them. Each part is
-// handled by the first writable drive that has one of its chunks (see layout.View.Rewriter). Parts that were
-// written with reduced redundancy do not wait for this, because the Healer's next pass re-encodes them.
+// the other groups become "old". The Reencoder moves the parts out of old groups by re-encoding them. Once an old
+// group is empty, the leader ends it, which takes it out of use.
+//
+// Each drive has a Reencoder. A part is handled by the first writable drive, in chunk order, that has one of its
+// chunks (see layout.View.Rewriter). A part that was written with fewer shards than its group's scheme has does
+// not wait for the Reencoder, because the Healer's next pass re-encodes it.
 
 // ReencoderConfig configures a Reencoder. All fields are required.
 type ReencoderConfig struct {
@@ -86,7 +89,7 @@ func (r *Reencoder) Run(ctx context.Context) error {
 		if len(last) == 0 || time.Now().Before(due) {
 			continue
 		}
-		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass always reads the records, without trusting the index
+		if !due.IsZero() && r.areEmpty(ctx, last) { // the first pass always runs, in case the index that areEmpty uses is wrong
 			due, pause = time.Now().Add(pause), min(2*pause, r.cfg.Healer.cfg.Interval)
 			continue
 		}
@@ -99,7 +102,8 @@ func (r *Reencoder) Run(ctx context.Context) error {
 	return nil
 }
 
-// talliedRecords is implemented by PartRecords that can count parts using the registry's index.
+// talliedRecords is implemented by PartRecords that can count the parts in each group without reading their
+// records. The counts come from the registry's index, which is incomplete while it is being built.
 type talliedRecords interface {
 	IndexStatus() (metadata.IndexStatus, error)
 	PartTallies(context.Context) ([]layout.Tally, error)
@@ -108,8 +112,8 @@ type talliedRecords interface {
 var _ talliedRecords = (*metadata.Raft)(nil)
 
 // areEmpty reports whether the registry's index shows no parts in the given groups, which must be in ascending
-// order. A wrong result can only skip a pass, because the leader reads the part records themselves before it ends
-// a group.
+// order. If the index wrongly shows a group as empty, Run skips a pass, but no data is lost: the leader reads the
+// part records themselves before it ends a group.
 func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool {
 	records, ok := r.cfg.Healer.cfg.Records.(talliedRecords)
 	if !ok {
@@ -132,9 +136,10 @@ func (r *Reencoder) areEmpty(ctx context.Context, groups []layout.GroupID) bool 
 // balancePolls limits how many times awaitBalance polls.
 const balancePolls = 10
 
-// awaitBalance waits briefly until the topology stops changing. When a scheme change is reverted, the groups that
-// accept new parts again are rebalanced first. A part re-encoded into them meanwhile would be refused, or would
-// have to move again.
+// awaitBalance waits briefly until the topology stops changing. This matters when a scheme change is reverted. The
+// formerly old groups then accept parts again, and the controller first reassigns some of their slots to balance
+// the drives. A part that is re-encoded into such a group during that time would be refused by the registry, or
+// would have to be moved again.
 func (r *Reencoder) awaitBalance(ctx context.Context) {
 	for range balancePolls {
 		before := r.cfg.Healer.cfg.View().Topology
@@ -171,7 +176,7 @@ func (r *Reencoder) Sweep(ctx context.Context) (left int, err error) {
 		if err != nil {
 			return left, err
 		}
-		if len(page) < healPage { // new parts sort last, so another read could always find more
+		if len(page) < healPage { // stop at a short page, because newly written parts could keep the pass from ending
 			r.saveProgress(layout.UploadID{}, 0)
 			return left, nil
 		}

@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// causes counts the chunks that a healing pass wrote, by the reason why the drive lacked them. Only lost chunks
-// indicate a fault of the drive.
+// causes counts the chunks that a healing pass wrote, by the reason why the drive lacked them. The field lost
+// counts chunks that the drive once had, and that went missing or were damaged. Only those indicate a fault of the
+// drive.
 type causes struct {
 	moved     int // the chunk's slot was reassigned to this drive
 	unwritten int // the upload was acknowledged without the chunk
@@ -46,8 +47,9 @@ func (c causes) String() string {
 	return strings.Join(texts, "; ")
 }
 
-// levelOf returns the log level for a failure of background work that will be retried. An offline
-// node or a missing leader is logged where it is detected, not again by each task that it delays.
+// levelOf returns the log level for a failure of background work that will be retried. The level is Warn, except
+// for an unreachable drive, an unavailable registry or a canceled context. An outage is logged where it is
+// detected, so each task that it delays logs only at level Info.
 func levelOf(err error) slog.Level {
 	for _, delay := range []error{metadata.ErrUnavailable, chunkstore.ErrUnavailable, context.Canceled} {
 		if errors.Is(err, delay) {

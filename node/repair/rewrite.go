@@ -18,8 +18,9 @@ var (
 	errDataMismatch    = errors.New("the data does not match the part's metadata")
 )
 
-// rewriter re-encodes parts. It reads a part, writes it as a new upload attempt with the scheme that new parts
-// get, and switches the part's record to the new chunks. It is not safe for concurrent use.
+// rewriter re-encodes parts. It reads a part, and writes it under a new attempt ID with the scheme that new parts
+// get. It then proposes a switch: a registry command that changes the part's record to the new layout, which
+// describes the new chunks. A rewriter is not safe for concurrent use.
 type rewriter struct {
 	*Healer
 	// swap proposes the registry command that switches a record to a new layout, whose chunks must be durable.
@@ -51,7 +52,9 @@ func (h *Healer) schemeNow(l layout.Layout) layout.Scheme {
 }
 
 // store re-encodes a part and switches its record to the result. It returns the number of bytes read and written.
-// If the outcome of an earlier switch is still unknown, store proposes that switch again first.
+//
+// If the outcome of an earlier switch is still unknown, store first proposes that switch again. It does nothing
+// more if the outcome stays unknown, or if that switch was for the same part.
 func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSource) (moved int64, err error) {
 	if x := w.unrecorded; x != nil {
 		if err := w.commit(ctx, *x); outcomeUnknown(err) || x.Attempt == p.Layout.Attempt {
@@ -62,14 +65,14 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSou
 	if err != nil {
 		return 0, err
 	}
-	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // after creating the ID, so that the registry can detect a slot that moves later
+	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // the ID comes first: the registry compares its time with that of later slot moves
 	if !ok {
 		return 0, errNoWritableGroup
 	}
 	target := layout.Layout{Attempt: id, Scheme: place.Scheme, Size: p.Layout.Size, Group: place.Group.ID, Slots: place.Slots}
 	moved = movedByReencoding(target.Size, target.Scheme)
 	if target.Durable, err = w.encode(ctx, p, from, target); err != nil {
-		w.drop(ctx, target) // safe, because the layout was never proposed
+		w.drop(ctx, target) // safe, because no switch to this layout was proposed
 		return moved, err
 	}
 	return moved, w.commit(ctx, metadata.WidenedPart{
@@ -139,7 +142,7 @@ func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 	}
 	w.unrecorded = nil
 	if errors.Is(err, metadata.ErrPartChanged) || errors.Is(err, metadata.ErrSlotsMoved) {
-		w.drop(ctx, x.Layout) // the layout is not recorded and never will be
+		w.drop(ctx, x.Layout) // the registry has refused the switch permanently, so the new chunks are unused
 	}
 	return err
 }
@@ -153,8 +156,8 @@ func outcomeUnknown(err error) bool {
 // dropTime is the timeout for drop. Any chunks that remain are later deleted as orphans.
 const dropTime = 10 * time.Second
 
-// drop deletes the chunks of an attempt that no record can reference. It misses chunks that a drive is still
-// writing, and those are later deleted as orphans.
+// drop deletes the chunks of an attempt that no record can reference. It may miss a chunk that a drive is still
+// writing. Such a chunk is later deleted as an orphan.
 func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 	ctx, cancel := context.WithTimeout(ctx, dropTime)
 	defer cancel()
@@ -169,9 +172,10 @@ func (h *Healer) drop(ctx context.Context, l layout.Layout) {
 	}
 }
 
-// Reinforce re-encodes one part immediately, on behalf of a waiting client. The part gets the scheme of new parts,
-// with every chunk durable. Like a client's write, Reinforce ignores the repair bandwidth limit and a pause of
-// healing. It uses only these fields of cfg: Records, Engine, View, Stores, Attempt, Relabel and Logger.
+// Reinforce re-encodes one part immediately, on behalf of a client that waits until the part has more redundancy.
+// The part gets the scheme of new parts, with every chunk durable. Like a client's write, Reinforce ignores the
+// repair bandwidth limit and a pause of healing. It uses only these fields of cfg: Records, Engine, View, Stores,
+// Attempt, Relabel and Logger.
 func Reinforce(ctx context.Context, cfg HealerConfig, p metadata.OwnedPart) error {
 	w := rewriter{Healer: NewHealer(cfg), swap: cfg.Records.Reencode}
 	_, err := w.store(ctx, p, w.recorded(p.Layout))

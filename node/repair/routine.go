@@ -12,11 +12,17 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// A Healer that has a Walker does not scan all part records periodically. Its routine pass reads only the parts
-// that the registry's index lists as needing work in the drive's slots (its positions in placement groups), and
-// those in its in-memory notes (see notes.go). Such a pass never declares a moved slot complete (settled). Only a
-// Sweep, which reads all records, can prove that no chunk is missing. See "Finding work on the drives" in
-// DESIGN.md.
+// A Sweep is a healing pass that reads all part records. A Healer does not need periodic Sweeps if the node has a
+// Walker, which compares the records with all drives of the node in one scan. The Healer then performs routine
+// passes, which read only the parts from two sources:
+//
+//   - The registry's index lists, for each slot, the parts whose records show that they need work. The index is
+//     incomplete while it is being built.
+//   - The Healer's notes (see notes.go) are an in-memory list of the parts that the Walker or an earlier pass
+//     found to need work.
+//
+// A routine pass never settles a slot that is moving to the drive, because only a Sweep can prove that no chunk of
+// the slot is missing. See "Finding work on the drives" in DESIGN.md.
 
 var errNoIndex = errors.New("the registry's index is incomplete")
 
@@ -24,7 +30,7 @@ var errNoIndex = errors.New("the registry's index is incomplete")
 type routine struct {
 	*Healer
 	held     map[slotID]bool       // slots that the drive holds, or that are still moving off it
-	released []layout.RegistryTime // for each slot that has moved away: when its chunks may be deleted
+	released []layout.RegistryTime // for each slot that has moved away, the time from which its chunks may be deleted here
 
 	blockedUntil time.Time    // end of the back-off after a pass that made no progress
 	blockedIn    *layout.View // the view during that pass
@@ -127,8 +133,9 @@ func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err
 	if err := p.finish(ctx); err != nil {
 		return p, err
 	}
-	// Some unhealed chunks did not fit in the notes. Treat the noted parts as a sample: once they can be healed,
-	// request a Sweep to find the others.
+	// taken.unlisted counts unhealed chunks that did not fit in the notes, and that only a Sweep can find. If this
+	// pass healed some of the noted parts, or left none unhealed, the other chunks can probably be healed now too.
+	// Request a Sweep for them.
 	if taken.unlisted > 0 && (p.healed.Rebuilt > 0 || p.healed.Left == 0) {
 		h.notes.wantSweep(true)
 	}
@@ -141,8 +148,10 @@ func (h *Healer) healKnown(ctx context.Context, view *layout.View) (_ *pass, err
 	return p, nil
 }
 
-// notedParts returns the parts in the notes. For each chunk that the Walker found no record for on this drive, it
-// adds the part that the chunk's label refers to, because the chunk may have moved to another drive.
+// notedParts returns the parts in the notes. The notes also list unmarked chunks: those that are on this drive
+// although the Walker found no record that places them here. Such a chunk may have moved to another drive, so that
+// the copy here can be deleted. notedParts reads the label (the stored metadata) of each such chunk, and adds the
+// part that it names.
 func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, error) {
 	parts := map[partID]bool{}
 	maps.Copy(parts, n.parts)
@@ -164,8 +173,9 @@ func (h *Healer) notedParts(ctx context.Context, n noted) (map[partID]bool, erro
 	return parts, nil
 }
 
-// recordedSlots returns the slots under which the index lists this drive's work. Records keep the group that they
-// were written with, so the result includes slots of groups that were later split into this drive's groups.
+// recordedSlots returns the slots under which the index lists this drive's work. The index uses the group ID in
+// the part record, and that ID does not change when the group is split. The result therefore also includes slots
+// of split groups, if this drive holds the same slot in one of the resulting groups.
 func (h *Healer) recordedSlots(view *layout.View) (slots []slotID) {
 	for _, recorded := range view.Groups {
 		from := len(slots)

@@ -17,8 +17,10 @@ import (
 // This file recovers parts after the registry was restored from a backup. If a part was re-encoded after the
 // backup was taken, its restored record references chunks that no longer exist. The chunks that replaced them are
 // orphans: no record references them, and only their labels (the metadata stored with each chunk) say which part
-// they belong to. An orphan is therefore kept while that part has too few of its recorded chunks. If the part is
-// unreadable, it is re-encoded from the orphans.
+// they belong to.
+//
+// An orphan is therefore kept while too few of the chunks in its part's record exist. If the part is unreadable,
+// it is re-encoded from the orphans.
 
 // SalvageConfig configures a Salvage. All fields are required.
 type SalvageConfig struct {
@@ -49,11 +51,13 @@ func NewSalvage(cfg SalvageConfig) *Salvage {
 	return &Salvage{rewriter: rewriter{Healer: h, swap: h.cfg.Records.Reencode}, SalvageConfig: cfg, lastFoundOn: map[slotID]layout.StoreID{}}
 }
 
-// Needs reports whether an orphan must be kept. It must if the registry has the part that its label refers to, and
-// fewer than a write quorum of that part's recorded chunks exist.
+// Needs reports whether an orphan must be kept. It looks up the part that the orphan's label names, and counts how
+// many of the chunks in that part's record exist. If the part does not exist, or has a write quorum of chunks, the
+// orphan is not needed. If the part has fewer chunks but is readable, the orphan is kept.
 //
-// If the part is unreadable, Needs also recovers it from this orphan and the others of the same upload attempt.
-// Only the drive with the lowest-numbered of those chunks does so.
+// If the part is unreadable, the orphan is kept as long as the orphans of its attempt may be enough to read the
+// part. Needs then also recovers the part from those orphans. To avoid duplicate work, only the drive whose orphan
+// has the lowest chunk index does the recovery.
 func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error) {
 	orphan, err := s.PartOf(info)
 	if err != nil {
@@ -85,9 +89,9 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	return s.rescue(ctx, p, l, info.Label)
 }
 
-// rescue re-encodes part p from the orphans with layout from. It reports that they are still needed even if it
-// succeeds, and leaves it to a later call of Needs to see that the part is intact. It returns false only if their
-// data does not match the record.
+// rescue re-encodes part p from the orphans that the layout from describes. It returns false only if their data
+// does not match the part's record. Even after a success, it reports that the orphans are still needed. They are
+// released by a later call of Needs, which finds that the part is intact.
 func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.Layout, label []byte) (needed bool, err error) {
 	policy, err := s.cfg.Records.RepairPolicy()
 	if err != nil || policy.Paused || !s.cfg.Records.Knows(metadata.Version3) {
@@ -120,12 +124,12 @@ func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.
 	return true, s.waitForBandwidth(ctx, began, moved)
 }
 
-// discardsAge is how long the list of discarded uploads is cached. A stale list can cause a discarded part to be
-// recovered, which only wastes work.
+// discardsAge is how long Salvage reuses its DiscardFilter, which may cache the list of deleted uploads. A stale
+// list can cause a deleted part to be recovered, which only wastes work.
 const discardsAge = time.Minute
 
-// part returns the part that an orphan's label refers to. found is false if the registry lacks that part, has
-// discarded it, or records the orphan's own attempt for it.
+// part returns the part that an orphan's label names. found is false if the registry has no such part, if the part
+// is in the garbage queue, or if its record references the orphan's own attempt.
 func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found bool, err error) {
 	rows, err := s.cfg.Records.PartRows(orphan.Upload, int(orphan.Number)-1, 1)
 	if err != nil || len(rows) == 0 || rows[0].Number != orphan.Number || rows[0].Layout.Attempt == orphan.Layout.Attempt {
@@ -139,8 +143,8 @@ func (s *Salvage) part(orphan metadata.OwnedPart) (p metadata.OwnedPart, found b
 	return p, err == nil && !discarded, err
 }
 
-// count returns how many chunks of a layout readers would find. It stops counting at enough, or as soon as the
-// part is certain to be unreadable.
+// count returns how many chunks of a layout exist on the current or former holders of their slots. It stops once
+// it has found enough chunks, or once the part is certain to be unreadable.
 func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here int) {
 	for i := range l.Slots {
 		if here == enough || here+len(l.Slots)-i < int(l.Scheme.Data) {
@@ -160,8 +164,8 @@ func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here 
 	return here
 }
 
-// survey searches for the chunks of an unrecorded layout. It returns the lowest index found, the number of chunks
-// found, and the number that may be on unreachable drives.
+// survey searches all drives for the chunks of a layout that no record references. It returns the lowest chunk
+// index found, the number of chunks found, and the number of chunks that may be on unreachable drives.
 func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, unreachable int) {
 	first = -1
 	for i := range l.Slots {

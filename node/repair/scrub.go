@@ -16,14 +16,16 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Scrub reads every chunk of one drive in full once per period, and has the Healer repair any damage. After a
-// restart it resumes where it stopped, and catches up with its schedule.
+// Scrub reads every chunk of one drive in full once per period, and has the Healer repair any damage. Reading all
+// chunks once is called a pass. A pass is spread over the period (see scrubschedule.go), and takes the chunks in
+// batches in the order of their IDs. After a restart, the Scrub resumes where it stopped, and catches up with its
+// schedule.
 type Scrub struct {
 	cfg ScrubConfig
 
-	told     int           // the value of now.Damaged at the last event; used only by Run
+	told     int           // the value of now.Damaged when the last event was recorded; used only by Run
 	saved    ScrubState    // the last state saved; used only by Run
-	worked   time.Duration // reading time since the last rest; used only by Run
+	worked   time.Duration // reading time since the last pause for clients; used only by Run
 	verified atomic.Int64  // bytes found intact
 
 	mu        sync.Mutex
@@ -39,8 +41,8 @@ type ScrubConfig struct {
 	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner  func(label []byte) (layout.UploadID, layout.PartNumber, error)
 	Healer *Healer
-	// Period is the time between the starts of two passes, including downtime. If it is zero, DefaultScrubPeriod
-	// is used.
+	// Period is the time between the starts of two passes. Time during which the node is down counts too. If
+	// Period is zero, DefaultScrubPeriod is used.
 	Period time.Duration
 	// Capacity returns the size of the drive, for the default period.
 	Capacity func() int64
@@ -53,8 +55,8 @@ type ScrubConfig struct {
 	// Pick returns a random number below n. It chooses the chunk at which a pass starts, so that the drives of a
 	// cluster do not read the same parts at the same time.
 	Pick func(n int) int
-	// Save persists the progress, so that a pass can resume after a restart. If progress is lost, some chunks are
-	// only scrubbed twice.
+	// Save persists the progress, so that a pass can resume after a restart. Losing progress is harmless: some
+	// chunks are then scrubbed twice.
 	Save func(ScrubState) error
 	// Finished is called after each complete pass.
 	Finished func()
@@ -63,24 +65,27 @@ type ScrubConfig struct {
 	Logger *slog.Logger
 }
 
-// ScrubState is the progress of a scrub. Its times are wall-clock times.
+// ScrubState is the progress of a scrub. Position is the ID after which the next batch of chunks starts. All times
+// are wall-clock times.
 type ScrubState struct {
 	Position layout.ChunkID `json:"-"`
 	After    string         `json:"after"` // Position as text; "" at the start of a pass
-	// From is the position at which the pass started. After the last chunk, the pass sets Wrapped, continues with
-	// the first chunk, and ends at From.
+	// From is the random position at which the pass started, as text. After the drive's last chunk, the pass sets
+	// Wrapped, continues with the drive's first chunk, and ends at From.
 	From    string    `json:"from,omitempty"`
 	Wrapped bool      `json:"wrapped,omitempty"`
 	Hurried bool      `json:"hurried,omitempty"` // the pass is not spread over the period; see Scrub.Hurry
 	Began   time.Time `json:"began"`             // when the current or last pass began
-	// Read is how many chunks the current or last pass has read, and Total is the approximate number of chunks.
+	// Read is how many chunks the current or last pass has read. Total is the approximate number of chunks on the
+	// drive.
 	Read  int `json:"read,omitempty"`
 	Total int `json:"total,omitempty"`
-	// Verified is when the last complete pass began, or zero if none has completed. Every older chunk has been
-	// read since then.
+	// Verified is when the last complete pass began, or zero if none has completed. Every chunk that was on the
+	// drive at that time has been read or deleted since.
 	Verified time.Time `json:"verified"`
 	Damaged  int       `json:"damaged"` // damaged chunks found since the drive's first scrub
-	// BatchRead is how many chunks of the batch after Position were read, and BatchSum the checksum of their IDs.
+	// BatchRead is how many chunks of the current batch have been read, and BatchSum is a checksum of their IDs.
+	// After a restart, those chunks are skipped if the checksum still matches.
 	BatchRead int    `json:"batch_read,omitempty"`
 	BatchSum  uint64 `json:"batch_sum,omitempty,string"`
 }
@@ -236,8 +241,8 @@ func (s *Scrub) save() {
 	}
 }
 
-// scrub verifies one chunk and has it healed if it is damaged. A chunk that has disappeared, or cannot be healed
-// now, is left to the Healer and the next pass.
+// scrub verifies one chunk and has it healed if it is damaged. It is not an error if the chunk has disappeared or
+// cannot be healed now. The Healer's own passes and the next scrub pass deal with such chunks.
 func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	err := Verify(ctx, s.cfg.Store, info.ID, info.Size)
 	if ctx.Err() != nil {

@@ -10,15 +10,17 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// A scrub pass takes batches of chunks in the order of their IDs, and reads each batch in on-disk order to avoid
-// seeks. At most one batch is read again after a restart.
+// A scrub pass reads every chunk of a drive once. It takes batches of chunks in the order of their IDs, and reads
+// each batch in on-disk order to avoid seeks. The position in ScrubState is the last chunk ID of the previous
+// batch. At most one batch is read again after a restart. These constants limit the size of a batch.
 const (
 	batchChunks = 16_384
 	batchBytes  = 8 << 30
 )
 
-// nextBatch returns the chunks that follow the current position. It returns none after the drive's last chunk, or
-// at the end of the pass.
+// nextBatch returns the chunks that follow the current position. A pass starts at a random chunk, and wraps around
+// after the drive's last chunk. nextBatch returns no chunks when the pass has to wrap around, and when it has
+// reached its starting point again.
 func (s *Scrub) nextBatch() []chunkstore.Info {
 	state := s.State()
 	batch, end := s.cfg.Store.Index(state.Position, batchChunks), from(state)
@@ -62,7 +64,8 @@ func (s *Scrub) readBatch(ctx context.Context, batch []chunkstore.Info) error {
 	return nil
 }
 
-// scrubBurst is how long the scrub reads without a rest. Each rest may cost it a seek.
+// scrubBurst is how long the scrub reads before it pauses for clients. Pauses should not be more frequent, because
+// each one may cost a seek.
 const scrubBurst = 100 * time.Millisecond
 
 // rest pauses the scrub in proportion to the client load, once it has read for scrubBurst.
@@ -75,9 +78,10 @@ func (s *Scrub) rest(ctx context.Context, worked time.Duration) error {
 	return tick.Sleep(ctx, min(pause, maxYield))
 }
 
-// unread returns the chunks of a batch that the pass has not read yet. It skips the first BatchRead chunks if
-// their IDs match the saved checksum. Otherwise chunks have been moved or deleted since, and the batch starts
-// over.
+// unread returns the chunks of a batch that the pass has not read yet. If the batch was interrupted, the saved
+// state has the number of chunks read (BatchRead) and a checksum of their IDs (BatchSum). If the first BatchRead
+// elements of ids have that checksum, unread skips them. A different checksum means that the batch or its on-disk
+// order has changed, and the whole batch is then read again.
 func (s *Scrub) unread(ids []layout.ChunkID) []layout.ChunkID {
 	state := s.State()
 	if n := state.BatchRead; n >= 0 && n <= len(ids) && sumIDs(0, ids[:n]...) == state.BatchSum {

@@ -10,29 +10,35 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
+// This file decides when the scrub reads. A pass reads every chunk of a drive once, and one pass starts in each
+// period. ScrubState.Began is when the current or last pass began, and ScrubState.Verified is when the last
+// complete pass began.
+
 const (
 	day = 24 * time.Hour
-	// A scrub pass is spread over its period in steps: one step a day, but at least minScrubSteps in total. The
-	// disk can spin down between steps.
+	// A pass is divided into steps, which are spread evenly over the period. There is one step a day, but at least
+	// minScrubSteps in total. The disk can spin down between steps.
 	minScrubSteps = 7
-	// overduePeriods is the age, in periods, at which the last complete pass counts as overdue. On schedule, its
-	// age stays below two periods.
+	// The scrub is overdue if the last complete pass began more than overduePeriods periods ago. On schedule, that
+	// time stays below two periods.
 	overduePeriods = 3
-	// scrubStartDelay delays the scrub after a start, because healing what it finds needs an up-to-date registry.
+	// scrubStartDelay delays the scrub after the node starts, because healing a damaged chunk needs an up-to-date
+	// registry.
 	scrubStartDelay = 10 * time.Second
-	// clockPoll limits the length of each sleep, because timers notice neither a suspend nor a change of the
-	// clock.
+	// clockPoll limits the length of each sleep, because timers do not notice when the machine is suspended or the
+	// wall clock is changed.
 	clockPoll = time.Minute
-	// clockGrace is how long the scrub waits for a clock that is behind the saved state before it starts over. A
-	// clock is often behind just after a boot.
+	// clockGrace applies if the times in the saved state are in the future. The scrub waits this long for the wall
+	// clock to be corrected, and then discards its progress. A clock is often behind just after a boot.
 	clockGrace = 10 * time.Minute
 )
 
 var errClockSetBack = errors.New("the saved progress is dated in the future, so the scrub starts over")
 
-// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, from 7 to 60 days.
-// The scrub then reads at most 250 TB a year from a drive of up to 40 TB. Such drives are rated for a workload of
-// 550 TB a year. Larger volumes are arrays, whose reads are spread over many drives.
+// DefaultScrubPeriod returns the period for a drive of the given size: a day and a half per TB, but from 7 to 60
+// days. For a drive of up to 40 TB, the scrub then reads at most 250 TB a year, which is well below the 550 TB a
+// year that such drives are rated for. A larger volume is assumed to be an array, whose reads are spread over many
+// drives.
 func DefaultScrubPeriod(capacity int64) time.Duration {
 	return day * time.Duration(min(max(math.Ceil(1.5*float64(capacity/1e11)/10), 7), 60))
 }
@@ -48,8 +54,8 @@ func (s *Scrub) Period() time.Duration {
 // underWay reports whether a pass has begun and not ended.
 func (s ScrubState) underWay() bool { return s.After != "" || s.Wrapped || s.BatchRead > 0 }
 
-// due returns when the next chunk should be read. The steps are timed from when the pass was due to start, so a
-// late pass catches up.
+// due returns when the next chunk should be read. The steps are timed from when the pass was due to start, or from
+// when it actually began if that was earlier. A pass that began late therefore catches up.
 func (s ScrubState) due(period time.Duration) time.Time {
 	start := s.Verified.Add(period)
 	if !s.underWay() {
@@ -63,7 +69,8 @@ func (s ScrubState) due(period time.Duration) time.Time {
 	return start.Add(period / time.Duration(steps) * time.Duration(step))
 }
 
-// clock returns the time without its monotonic reading.
+// clock returns the wall-clock time. Converting it to UTC removes the monotonic reading, so that comparisons also
+// use the wall clock.
 func (s *Scrub) clock() time.Time { return s.cfg.Now().UTC() }
 
 // Overdue reports whether data has gone unverified for much longer than the period.

@@ -27,8 +27,9 @@ type slotID struct {
 // arrivalCheck is the minimum interval between two checks for slots that are moving to this drive.
 const arrivalCheck = 250 * time.Millisecond
 
-// await blocks until the next pass is due, which is normally after wait. It returns earlier, but not before pause
-// has passed, if a slot is moving to this drive or new work has been added to h.notes.
+// await blocks until the next healing pass is due, which is normally after the time wait. It returns earlier if a
+// slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. It does not
+// return early until at least the time pause has passed.
 func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	due, done := context.WithTimeout(ctx, wait)
 	defer done()
@@ -47,7 +48,8 @@ func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	return ctx.Err()
 }
 
-// unsettled returns the slots that are moving to this drive, each with the group's epoch at which it was assigned.
+// unsettled returns the slots that are moving to this drive. Each slot is mapped to the epoch of its move. The
+// epoch is a counter of the group that increases with each reassignment, so it tells this move from a later one.
 func (h *Healer) unsettled() map[slotID]uint32 {
 	var slots map[slotID]uint32
 	for _, g := range h.cfg.View().Groups {
@@ -63,8 +65,8 @@ func (h *Healer) unsettled() map[slotID]uint32 {
 	return slots
 }
 
-// arrivals is the state that one healing pass keeps about moved slots: those that it may settle, and the chunks on
-// this drive that now belong on other drives (strays).
+// arrivals is the state that one healing pass keeps about moved slots. It holds the slots that the pass may
+// settle, and the strays: the chunks on this drive that now belong on other drives.
 type arrivals struct {
 	*Healer
 	waiting map[slotID]uint32 // slots that were unsettled when the pass began, and may still be settled by it
@@ -79,7 +81,7 @@ func (a *arrivals) incomplete(id slotID) { delete(a.waiting, id) }
 
 // needsFormers reports whether a chunk that could not be healed must keep its slot unsettled. It returns false if
 // all former holders confirm that they lack the chunk, or if the only copy is on a dead drive. Waiting would not
-// help then, and a lost part would keep its slots unsettled forever.
+// help in those cases. Without these exceptions, a lost part would keep its slots unsettled forever.
 func (a *arrivals) needsFormers(ctx context.Context, s healItem) bool {
 	if a.onlyCopyIsDead(ctx, s.part.Layout) {
 		return false
@@ -91,8 +93,12 @@ func (a *arrivals) needsFormers(ctx context.Context, s healItem) bool {
 	})
 }
 
-// onlyCopyIsDead reports whether a part's only copy was on drives that are offline and that an operator has marked
-// dead. If such a drive returns after all, its Healer reports the chunks that it finds to the registry.
+// onlyCopyIsDead reports whether a part was stored without redundancy, and its only copy is lost with a dead
+// drive. That requires a group with one data shard that uses only its first slot. All former holders of that slot
+// must be offline and marked dead by an operator.
+//
+// If such a drive returns after all, its Healer reports its chunks to the registry, and the slot becomes unsettled
+// again (see reportStray).
 func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	view := a.cfg.View()
 	g, known := view.GroupOf(l)
@@ -110,9 +116,9 @@ func (a *arrivals) onlyCopyIsDead(ctx context.Context, l layout.Layout) bool {
 	})
 }
 
-// settle records the slots in a.waiting as settled. This is safe because the pass has seen every record that
-// existed when they moved, and the registry accepts no later record that references a chunk written to a former
-// holder.
+// settle records the slots in a.waiting as settled. This is safe for two reasons. The pass began after the slots
+// were reassigned, so it has seen every record that existed at that time. And since the reassignment, the registry
+// has accepted no record that references a chunk on a former holder.
 func (a *arrivals) settle(ctx context.Context, healed *Healed) {
 	for id, epoch := range a.waiting {
 		err := a.cfg.Records.SettleSlot(ctx, metadata.SettledSlot{Group: id.group, Slot: id.slot, Epoch: epoch})
@@ -135,7 +141,7 @@ func (h *Healer) copy(ctx context.Context, t *turn, l layout.Layout, i int, from
 		return err
 	}
 	defer r.Close()
-	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, whose read-ahead saves a seek for the chunk's label
+	info, err := from.Stat(ctx, l.Chunk(i)) // after Open, when the drive's read-ahead may have cached the chunk's metadata
 	if err != nil {
 		return err
 	}

@@ -7,8 +7,9 @@ import (
 )
 
 // A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait behind all of that.
-// When healing has slowed down for clients, so that fewer than steppedWindow chunks may be healed at a time (see
-// window.go), it therefore requests only stepBlocks blocks at a time.
+// While healing has slowed down for clients, it therefore requests only stepBlocks blocks of a chunk at a time,
+// which limits the read-ahead. Healing counts as slowed down if its window, the number of chunks that it may work
+// on at a time (see window.go), is below steppedWindow.
 const (
 	steppedWindow = 8
 	stepBlocks    = 8
@@ -22,7 +23,7 @@ type openRange func(first, count int64) (chunkstore.Reader, error)
 func (h *Healer) open(open openRange, first, count int64) (chunkstore.Reader, error) {
 	p := h.cfg.Pacer
 	p.mu.Lock()
-	stepped := p.making > 0 && p.currentWindow() < steppedWindow // making can be 0 for Reinforce, which is not throttled
+	stepped := p.making > 0 && p.currentWindow() < steppedWindow // if no healing is in progress, the caller is Reinforce, which is not throttled
 	p.mu.Unlock()
 	if !stepped || count >= 0 && count <= stepBlocks {
 		return open(first, count)
@@ -42,7 +43,7 @@ type steppedReader struct {
 	left              int64 // blocks left to read; negative means up to the end of the chunk
 }
 
-// step opens the next step. If that fails, the previous one stays open.
+// step opens the next step. If that fails, the reader of the previous step stays open.
 func (r *steppedReader) step() error {
 	count := int64(stepBlocks)
 	if r.left >= 0 {

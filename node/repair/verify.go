@@ -20,9 +20,9 @@ func (h *Healer) verify(ctx context.Context, l layout.Layout, i int) error {
 // of a spinning drive.
 const readBackEvery = 64
 
-// readBack selects the rebuilt chunks that are read back. It selects a sample at first, and every chunk once the
-// drive has returned a corrupt one. The other chunks are trusted once they are synced, like the chunks of an
-// upload.
+// readBack selects the rebuilt chunks that are read back from the drive and verified. It normally selects one in
+// readBackEvery. Once a chunk that was read back has turned out to be corrupt, it selects every chunk. A chunk
+// that is not selected is trusted once it is synced, like the chunks of an upload.
 type readBack struct {
 	chunks atomic.Int64
 	failed atomic.Bool
@@ -48,7 +48,7 @@ func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int
 	if err := errors.Join(readWhole(r, id, want, func([]byte) error { return nil }), r.Close()); err != nil {
 		return err
 	}
-	_, err = s.Stat(ctx, id) // last, because the label follows the blocks on the drive
+	_, err = s.Stat(ctx, id) // Stat verifies the label; do that last, because the label follows the blocks on the drive
 	return err
 }
 

@@ -10,16 +10,18 @@ import (
 )
 
 const (
-	walkPage = 4096 // records or chunks between two rests
-	// maxAttemptsPerCall is the most attempt IDs in one call of Collectable. It is large because each call may
-	// scan all parts.
+	walkPage = 4096 // records or chunks that a walk reads between two sleeps
+	// maxAttemptsPerCall is the most attempt IDs in one call of Records.Collectable, which asks the registry
+	// whether their chunks may be deleted. The limit is high because each call may scan all parts.
 	maxAttemptsPerCall = 1 << 20
 )
 
-// walk is one scan of all part records by a Walker. It marks the chunks that the records place on each local
-// drive, and reports the missing ones to the drive's Healer. A chunk on a drive that stays unmarked is an orphan
-// (no record references it), has moved to another drive, or belongs to an upload in progress. See "Walk" in
-// DESIGN.md.
+// walk is one scan of all part records by a Walker. It marks, in memory, the chunks that the records place on each
+// local drive, and reports the missing ones to the drive's Healer. It then lists the chunks on each drive. A chunk
+// that is not marked is an orphan, has moved to another drive, or belongs to an upload in progress.
+//
+// A drive's orphan scan can make an orphan request. The walk then also asks the registry which of that drive's
+// unmarked chunks may be deleted. See "Walk" in DESIGN.md.
 type walk struct {
 	*Walker
 	heals    bool // whether the findings are passed to the healers
@@ -84,8 +86,10 @@ func (k *walk) run(ctx context.Context) error {
 	return err
 }
 
-// rest adds the time since began to k.worked, and sleeps. An urgent walk sleeps as long as it worked, and any
-// other walk restFactor times as long.
+// rest adds the time since began to k.worked, and sleeps. A walk normally sleeps restFactor times as long as it
+// worked. It sleeps only as long as it worked if an orphan request is urgent, or if a drive has come back and has
+// not been checked yet. rows is the number of records or chunks just read, which caps the working time that
+// counts.
 func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 	took := time.Since(began)
 	k.worked += took
@@ -170,8 +174,12 @@ func (k *walk) check(view *layout.View, p *metadata.OwnedPart) error {
 	return nil
 }
 
-// checkChunk adds a part to the drive's findings if its chunk i needs the Healer. This includes work that the
-// registry's index should already list, so that a missing index row only delays the work.
+// checkChunk adds a part to the drive's findings if chunk i needs the Healer. The part is listed as lost if the
+// chunk is recorded as durable, but is missing or has the wrong size. It is listed as pending if the chunk is not
+// recorded as durable, or if the part has too few shards and must be re-encoded.
+//
+// The Healer also finds pending parts in an index that the registry keeps. The walk lists them anyway, so that an
+// error in that index only delays the work.
 func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group layout.Purpose) error {
 	l := &p.Layout
 	size, there := c.healer.cfg.Store.Size(l.Chunk(i))
@@ -192,7 +200,7 @@ func (k *walk) checkChunk(c *driveCheck, p *metadata.OwnedPart, i int, group lay
 	return err
 }
 
-// readIndex lists a drive's in-memory index to find its unmarked chunks.
+// readIndex goes through the drive's in-memory list of its chunks to find the unmarked ones.
 func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 	for after := (layout.ChunkID{}); ; {
 		began := time.Now()
@@ -208,7 +216,8 @@ func (k *walk) readIndex(ctx context.Context, c *driveCheck) error {
 			if c.request != nil {
 				c.unmarked = append(c.unmarked, info.ID)
 			}
-			// Skip chunks that are newer than the walk, which has probably just missed their records.
+			// Do not report a chunk to the Healer if its attempt began after the walk did. Its record was probably
+			// committed too late for the walk to see it.
 			if info.ID.Attempt.Began() <= k.began && len(c.found.unmarked) <= maxNotes {
 				c.found.unmarked = append(c.found.unmarked, info.ID)
 			}

@@ -25,8 +25,8 @@ type WalkerConfig struct {
 	Garbage GarbageLister
 	View    func() *layout.View
 	Now     func() layout.RegistryTime
-	// CatchUp returns nil once Records has everything that was committed before the call. Without it,
-	// Records must always be current.
+	// CatchUp returns nil once Records has everything that was committed before the call. If CatchUp is nil,
+	// Records must always be up to date.
 	CatchUp func(context.Context) error
 	// Owner parses a chunk's label, the metadata stored with it, and returns the part that it was written for.
 	Owner func(label []byte) (layout.UploadID, layout.PartNumber, error)
@@ -36,10 +36,10 @@ type WalkerConfig struct {
 }
 
 // Walker compares all drives of a node with the part records in a single scan, called a walk. A walk finds missing
-// chunks for each drive's Healer, and unreferenced chunks for each drive's Orphans.
+// chunks for each drive's Healer, and unreferenced chunks for each drive's Orphans, the worker that deletes them.
 //
-// The Walker reads only the registry and the drives' in-memory indexes, and changes nothing. The Healer and
-// Orphans of each drive act on the findings, so a slow drive does not delay the others. A Walker is safe for
+// The Walker reads only the registry and each drive's in-memory list of chunks, and changes nothing. The Healer
+// and Orphans of each drive act on the findings, so a slow drive does not delay the others. A Walker is safe for
 // concurrent use.
 type Walker struct {
 	cfg  WalkerConfig
@@ -75,11 +75,12 @@ type orphanRequest struct {
 }
 
 const (
-	// idleFactor paces routine scans: the time between the starts of two scans is at least idleFactor
+	// idleFactor limits the rate of routine scans: the time between the starts of two scans is at least idleFactor
 	// times the working time of the first.
 	idleFactor = 200
-	// maxRowTime bounds the working time that counts for a row or chunk. Without it, a stall of the
-	// machine during a short scan would delay the next by 200 times the stall.
+	// maxRowTime caps the working time that is counted for each record or chunk. Without the cap, a stall of the
+	// machine during a short scan would count as work, and would delay the next scan by idleFactor times the
+	// stall.
 	maxRowTime = 20 * time.Microsecond
 	// catchUpRetry is the pause between attempts to catch up with the registry.
 	catchUpRetry = 100 * time.Millisecond
@@ -87,7 +88,8 @@ const (
 	walkRetry = 10 * time.Second
 )
 
-// counted returns the working time to use for pacing a scan of the given number of rows.
+// counted returns the working time to use for limiting the rate of scans: worked, but at most maxRowTime for each
+// of the rows that were read.
 func counted(worked time.Duration, rows int) time.Duration {
 	return min(worked, time.Duration(rows)*maxRowTime)
 }
@@ -128,12 +130,17 @@ func (w *Walker) Last() Walked {
 	return w.last
 }
 
-// Run performs walks until ctx is done: once per interval, when a drive has come back and is unchecked (see
-// Healer.Recheck), and when a drive asks for its orphans. Walks for unchecked drives and for urgent requests are
-// not delayed by idleFactor.
+// Run performs walks until ctx is done. A walk starts for one of three reasons:
+//
+//   - Interval has passed since the last walk that looked for missing chunks.
+//   - A drive is unchecked: it has been added or has come back, and no walk has covered it since (see
+//     Healer.Recheck).
+//   - A drive has asked for its orphans.
+//
+// The rate limit of idleFactor does not apply to walks for unchecked drives and for urgent requests.
 func (w *Walker) Run(ctx context.Context) error {
 	healAt := time.Now()
-	var pacedAt, checkAt time.Time // the earliest times for the next paced walk and for the next check of a drive
+	var pacedAt, checkAt time.Time // the earliest times for a rate-limited walk, and for a walk for an unchecked drive
 	for w.await(ctx, healAt, pacedAt, checkAt) == nil {
 		checks := w.unchecked()
 		if checks && w.catchUp(ctx) != nil {
@@ -173,7 +180,9 @@ func (w *Walker) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// await blocks until the next walk is due.
+// await blocks until the next walk is due. healAt is when the next routine walk for missing chunks is due. pacedAt
+// is the earliest time that the rate limit allows, and checkAt is the earliest time for a walk for an unchecked
+// drive.
 func (w *Walker) await(ctx context.Context, healAt, pacedAt, checkAt time.Time) error {
 	if healAt.Before(pacedAt) {
 		healAt = pacedAt

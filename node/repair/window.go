@@ -7,30 +7,33 @@ import (
 
 // The window is how many chunks a node heals, moves or re-encodes at a time. A window below 1 is the fraction of
 // the time in which the node works on a single chunk. Once a second, the window shrinks if client requests are
-// being slowed down, and grows otherwise. See "Pace" in DESIGN.md.
+// being slowed down, and grows if they are not. The Healers of a node share one window, which is stored in their
+// Pacer. See "Pace" in DESIGN.md.
 
 const (
 	maxWindow      = 256
 	adjustInterval = time.Second
-	// After windowLifetime without work, the window restarts at its minimum, or at its maximum if there are almost
-	// no clients.
+	// After windowLifetime without work, the old window is discarded. The window restarts at its maximum if there
+	// are almost no clients, and near its minimum if there are more.
 	windowLifetime = 30 * time.Second
 
 	// Clients count as slowed if more than lateShare of their requests are late, and as badly slowed if more than
 	// veryLateShare are.
 	lateShare, veryLateShare = 0.01, 0.1
 
-	// Healing ignores a trickle of requests: those that would normally keep the cluster busy for less than
-	// trickleLoad of the time. Their actual load must also be below busyLoad. A client that waits for each
-	// response sends few requests once it is slowed down, and would otherwise be mistaken for a trickle.
+	// Healing does not slow down for a trickle of requests. Requests count as a trickle if Clients.UsualLoad is
+	// below trickleLoad, and Clients.Load is below busyLoad. The second test is needed for a client that waits for
+	// each response. Such a client sends few requests once healing has slowed it down, so its UsualLoad is low.
+	// But it nearly always has a request in progress, so its Load is high.
 	trickleLoad, busyLoad = 0.1, 0.8
 )
 
-// Clients describes the client requests of about the last second. The values of several nodes add up.
+// Clients describes the client requests of about the last second. Use Add to combine the values of several nodes.
 type Clients struct {
 	Requests float64 `json:"requests"` // a large request counts once per MiB
 	Late     float64 `json:"late"`     // requests that took clearly longer than they do without healing
-	// Load is the average number of requests in progress, and UsualLoad what it would be without healing.
+	// Load is the average number of requests in progress. UsualLoad is what that number would be if the same
+	// requests had taken as long as they do without healing.
 	Load      float64 `json:"load"`
 	UsualLoad float64 `json:"usual_load"`
 }
@@ -40,8 +43,8 @@ func (c Clients) Add(o Clients) Clients {
 	return Clients{c.Requests + o.Requests, c.Late + o.Late, c.Load + o.Load, c.UsualLoad + o.UsualLoad}
 }
 
-// ClientsAt returns a Clients value for the case that only the load, from 0 to 1, is known. All requests count as
-// late if the load is 0.4 or more.
+// ClientsAt estimates a Clients value from the load alone, which ranges from 0 to 1. From a load of 0.4, all
+// requests count as late. A lower load counts as a trickle.
 func ClientsAt(load float64) Clients {
 	if load < busyLoad/2 {
 		return Clients{Load: load}
@@ -54,8 +57,9 @@ func (c Clients) trickle() bool { return c.UsualLoad < trickleLoad && c.Load < b
 // exceeds reports whether more than the given share of the requests, rounded to whole requests, were late.
 func (c Clients) exceeds(share float64) bool { return c.Late > share*c.Requests+0.5 }
 
-// nextWindow returns the new window after a second in which at most peak chunks were in progress. It adjusts the
-// part of the window that was actually used, because changing an unused part would have no effect.
+// nextWindow returns the new window after a second in which at most peak chunks were in progress. When it shrinks
+// the window, it starts from peak if that is smaller than the window. Shrinking the window to a value that is
+// still above peak would not relieve the clients.
 func nextWindow(window float64, peak int, c Clients) float64 {
 	used := min(window, float64(max(peak, 1)))
 	switch {
@@ -73,8 +77,8 @@ func nextWindow(window float64, peak int, c Clients) float64 {
 type urgency int
 
 const (
-	reencoding urgency = iota // restores no redundancy, and loads all drives of two groups
-	moving                    // restores no redundancy
+	reencoding urgency = iota // re-encoding for a scheme change: restores no redundancy, and loads all drives of two groups
+	moving                    // copying a chunk to its slot's new drive: restores no redundancy
 	reduced                   // the part can survive two or more further failures
 	degraded                  // the part can survive one further failure
 	critical                  // the part cannot survive a further failure
@@ -100,8 +104,9 @@ func (p *Pacer) minWindow() float64 {
 // currentWindow returns the window that applies now. The caller must hold p.mu.
 func (p *Pacer) currentWindow() float64 { return max(p.window, p.minWindow()) }
 
-// adjustWindow updates the window if adjustInterval has passed. The work itself calls it, so an idle node needs no
-// timer.
+// adjustWindow updates the window if adjustInterval has passed since the last update. It is called by the
+// goroutines that heal chunks or wait to do so, so an idle node needs no timer. If the operator has given repair
+// priority over clients (RepairPolicy.Hurries), the window stays at its maximum.
 func (h *Healer) adjustWindow(ctx context.Context) {
 	p := h.cfg.Pacer
 	p.mu.Lock()

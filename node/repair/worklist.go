@@ -27,8 +27,9 @@ type healItem struct {
 	moved bool // the chunk's slot is still moving to this drive
 }
 
-// newHealItem describes chunk i of a part. Another chunk counts as good if it is recorded as durable and its drive
-// is alive. If its slot is moving, the drive that the slot came from must be alive too.
+// newHealItem describes chunk i of a part. It counts another chunk of the part in healItem.good if that chunk is
+// recorded as durable and its drive is alive. If that chunk's slot is moving, the drive that the slot came from
+// must be alive too.
 func newHealItem(view *layout.View, group layout.Group, p metadata.OwnedPart, i int) healItem {
 	l := p.Layout
 	s := healItem{part: p, index: i, group: group.ID, epoch: group.Epoch, moved: group.Unsettled(l.Slots[i])}
@@ -67,8 +68,12 @@ func (h *Healer) examine(list []healItem, p metadata.OwnedPart, healed *Healed) 
 	return list
 }
 
-// healAll heals the listed chunks, starting with the parts that have the least redundancy left. Among equals, it
-// follows the order in which the parts were written, which is also their order on the drives.
+// healAll heals the listed chunks, and adds the results to healed. It starts with the parts that have the least
+// redundancy left. Parts with equal redundancy are healed in the order in which they were written, which is
+// usually also their order on the drives.
+//
+// If a chunk cannot be healed but a former holder may still have it, healAll records in a that the chunk's slot
+// must not be settled.
 func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
@@ -133,8 +138,9 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 // largeChunkWeight is the semaphore weight of a large chunk. The semaphore admits HealerConfig.AtOnce such chunks.
 const largeChunkWeight = 16
 
-// weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, up to largeChunkWeight. More small
-// chunks thus run concurrently, so that one sync of a spinning drive still covers many megabytes.
+// weightOf returns the semaphore weight of a part's chunk: 1 per 256 KiB, from 1 to largeChunkWeight. More small
+// chunks than large ones can thus be healed at once. Chunks that are written concurrently share a sync of the
+// drive, so each sync still covers many megabytes, which matters on a spinning drive.
 func weightOf(l layout.Layout) int64 {
 	return min(max(1, l.Scheme.ChunkSize(l.Size)>>18), largeChunkWeight)
 }
