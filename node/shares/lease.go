@@ -5,21 +5,26 @@ import (
 	"time"
 )
 
+// A Pool shares a resource, such as memory, among clients, and each request holds its amount as a Lease. A request
+// that cannot get its amount immediately becomes a waiter in the pool's queue. The last free quarter of the pool is
+// reserved mainly for clients that hold little. One lease at a time, Pool.growing, may also use that quarter to add
+// to what it already holds.
+
 // Patience is the default queue timeout, which New uses. Lease.Queue fails when the queue has made no progress for
 // this long.
 const Patience = 2 * time.Second
 
-// stuckAfter is how long the first waiter in the queue must be stalled before the pool disconnects slow clients to
-// free capacity for it.
+// stuckAfter is how long the queue must make no progress before the pool disconnects slow clients, to free
+// capacity for the first waiter.
 const stuckAfter = 100 * time.Millisecond
 
-// growthPause is how long the lease in Pool.growing may go without growing before another lease may take over its
-// right to use the pool's last quarter.
+// growthPause is how long the lease in Pool.growing keeps its right to use the last quarter if it asks for nothing
+// more. After that, another lease may take over the right.
 const growthPause = time.Second
 
-// ownCutDivisor protects a client's slow requests from being disconnected in favor of a waiter of the same client.
-// That happens only after the queue has stalled for the pool's timeout divided by ownCutDivisor. The requests may
-// be slow only because they share the client's network link.
+// ownCutDivisor delays the disconnection of a client's slow requests for the benefit of a waiter of the same
+// client. Those requests may be slow only because they share the client's network link. They are disconnected only
+// after the queue has stalled for the pool's timeout divided by ownCutDivisor.
 const ownCutDivisor = 3
 
 // Lease is the amount of a Pool that one request holds. A nil Lease is unlimited: every request for more succeeds
@@ -32,17 +37,19 @@ type Lease struct {
 	ended  bool  // set by Release; guarded by pool.mu
 }
 
-// Lease returns an empty Lease for the client that was attached to ctx by With.
+// Lease returns an empty Lease with the Use General. It belongs to the client that the function With attached to
+// ctx.
 func (p *Pool) Lease(ctx context.Context) *Lease { return p.LeaseFor(ctx, General) }
 
-// LeaseFor is like Lease, but for a particular Use.
+// LeaseFor is like Lease, but for a particular Use, such as Reading or Writing. The pool counts a client's leases
+// separately for each Use.
 func (p *Pool) LeaseFor(ctx context.Context, use Use) *Lease {
 	from, _ := ctx.Value(requesterKey{}).(requester)
 	return &Lease{pool: p, client: account{from.client, use}, line: from.line}
 }
 
 // Try adds n to the lease without waiting, and reports whether it did. It fails if the pool cannot grant n to this
-// client now, or if a waiter in the queue has priority.
+// client now. It also fails if there is a waiter whose client holds no more than this client.
 func (l *Lease) Try(n int64) bool {
 	if l == nil {
 		return true

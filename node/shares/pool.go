@@ -15,17 +15,17 @@ import (
 // ErrBusy reports that a request was refused because too much of the pool is in use.
 var ErrBusy = errors.New("the node is busy")
 
-// Client identifies a client by its user and its network address. The amount that a client counts as holding is
-// the smaller of two totals: that of its user and that of its address. A client that shares only a user or only an
-// address with a greedy client is therefore not penalized.
+// Client identifies a client by its user and its network address. The pool keeps one total for each user and one
+// for each address. A client counts as holding the smaller of its user's total and its address's total. A client
+// that shares only a user or only an address with a greedy client is therefore not penalized.
 type Client struct {
 	User    string     // empty if the request has no authenticated user
 	Address netip.Addr // zero for work that the node does for itself
 }
 
-// Use is the purpose of a lease. A client has a separate share and a separate queue position for each Use. A
-// download therefore does not wait behind the same client's uploads, and General memory, such as that for parsing
-// a request's form, does not count against the upload that follows.
+// Use is the purpose of a lease. The pool counts what a client holds separately for each Use, and gives the client
+// a separate queue for each Use. A download therefore does not wait behind the same client's uploads. Likewise,
+// General memory, such as that for parsing a request's form, does not count against the upload that follows.
 type Use uint8
 
 // The values of Use.
@@ -48,8 +48,8 @@ func (a account) address() account { return account{Client{Address: a.Address}, 
 // Line is a client's network connection. A client with a slow connection holds its leases for a long time, so a
 // Pool may disconnect it when other requests are waiting.
 type Line interface {
-	// Slow reports whether the node is waiting for the client, and the client transfers data more slowly than is
-	// acceptable while other requests are waiting.
+	// Slow reports whether the connection may be cut for being slow. That is the case if the node is waiting for
+	// the client to send or receive data, and the client is below the minimum transfer rate.
 	Slow() bool
 	// Cut closes the connection, so that the request releases its leases.
 	Cut()
@@ -79,23 +79,24 @@ func WithoutLine(ctx context.Context) context.Context {
 }
 
 // Pool shares a fixed amount of a resource, such as bytes of memory, among clients. Requests hold parts of it as
-// Leases. A Pool is safe for concurrent use.
+// Leases. A request that cannot get its amount immediately becomes a waiter in a queue. A Pool is safe for
+// concurrent use.
 //
 // Any client may take from the pool as long as a quarter of it stays free. The last quarter is only for clients
-// that hold nothing yet, or that would hold at most a quarter of the free amount. This keeps capacity available
-// for the next client.
+// that hold nothing yet, or that would afterwards hold at most a quarter of what is free now. This keeps capacity
+// available for the next client.
 //
-// Among the waiters, the one whose client holds the least is served first. Smaller requests do not overtake it, so
-// a large request does not starve. If the queue stalls, the pool disconnects slow clients that hold at least as
-// much as the first waiter's client. It starts with the client that holds the most, and stops when enough will be
-// freed for that waiter.
+// Among the waiters, the one whose client holds the least is served first. If that waiter's request does not fit
+// yet, smaller requests behind it wait too, so that a large request does not starve. If the queue stalls, the pool
+// disconnects slow clients that hold at least as much as the first waiter's client. It starts with the client that
+// holds the most, and stops when enough will be freed for the first waiter.
 //
 // A lease grows when it asks for more while already holding some. Growing leases could deadlock, each waiting for
-// another to finish. They are therefore served before new leases of the same client, and one of them at a time may
-// use the last quarter.
+// another to finish and release its amount. Two rules prevent that. Growing leases are served before new leases of
+// the same client. And one growing lease at a time may use the last quarter, so that it can finish.
 type Pool struct {
 	total   int64
-	timeout time.Duration // see Lease.Queue
+	timeout time.Duration // how long the queue may stall before Lease.Queue fails
 
 	mu             sync.Mutex
 	free           int64
@@ -106,11 +107,11 @@ type Pool struct {
 	grown          time.Time             // when that lease last grew
 	general        int64                 // total held by leases with Use General
 	moved          [uses]time.Time       // for each Use, when a waiter was last served
-	totals         QueueStats            // Longest is not maintained here; Stats computes it
+	totals         QueueStats            // the queue's statistics, except for Longest, which Stats computes
 	arrivals       int64                 // number of waiters so far, used to order them by arrival
 	lines          map[*Lease]bool       // non-empty leases that have a Line; true once Cut has been called
 	checkScheduled bool                  // a timer will call checkQueue
-	closed         bool                  // see CloseQueue
+	closed         bool                  // set by CloseQueue; requests then fail instead of waiting
 }
 
 // waiter is a request in the queue for n more units. Its fields are guarded by Pool.mu.
@@ -157,9 +158,9 @@ func (p *Pool) allows(c account, n int64) bool {
 	return n <= p.free && (held == 0 || p.free-n >= p.total/4 || held+n <= p.free/4)
 }
 
-// admits is like allows, but is stricter for a lease that already holds something: an eighth of the pool must stay
-// free, and General leases plus n must fit into half of it. This leaves enough for the lease that nextGrowing
-// picks to finish.
+// admits is like allows, but has two more conditions for a lease that is growing. An eighth of the pool must stay
+// free, and the total of all General leases plus n must not exceed half of the pool. The conditions keep capacity
+// in reserve, so that the one lease that nextGrowing exempts from them can finish.
 func (p *Pool) admits(l *Lease, n int64) bool {
 	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8 && p.general+n <= p.total/2)
 }
@@ -225,9 +226,13 @@ func (p *Pool) serve() {
 	}
 }
 
-// nextGrowing returns the waiter whose lease may grow beyond the limits of admits, or nil. That is the waiter of
-// p.growing. If there is no such lease, or it has paused for growthPause while a quarter of the pool is free, it
-// is the longest-waiting lease that can grow.
+// nextGrowing returns a waiter whose lease may grow although admits refuses it, or nil. It considers the first
+// waiter of each account, if that waiter's lease already holds something and its request fits into the free
+// amount. A lease may grow beyond half of the pool only if the method allows permits that.
+//
+// If the lease p.growing is among these candidates, it is chosen. Another lease is chosen only if p.growing is
+// nil, or if p.growing has not grown for growthPause and a quarter of the pool is free. The choice is then the
+// candidate that has waited longest.
 func (p *Pool) nextGrowing() (next *waiter) {
 	vacant := p.growing == nil || time.Since(p.grown) >= growthPause && p.free >= p.total/4
 	for _, queue := range p.waiting {
@@ -280,7 +285,7 @@ func (p *Pool) scheduleCheck() {
 	}
 	p.checkScheduled = true
 	due := stuckAfter - time.Since(next.since)
-	if due <= 0 { // the waiter was just checked, or has only now reached the front of the queue
+	if due <= 0 { // the waiter is already overdue, so wait a full interval instead of checking in a loop
 		due = stuckAfter
 	}
 	time.AfterFunc(due, p.checkQueue)
@@ -299,8 +304,8 @@ func (p *Pool) checkQueue() {
 	}
 }
 
-// stalledFor returns how long w has waited since it arrived or since a waiter with the same Use was last served,
-// whichever is later.
+// stalledFor returns how long the queue has made no progress for w. It measures from w's arrival, or from when a
+// waiter with the same Use was last served if that is later.
 func (p *Pool) stalledFor(w *waiter) time.Duration {
 	return min(time.Since(w.since), time.Since(p.moved[w.lease.client.use]))
 }

@@ -8,8 +8,13 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// MaxQueued limits a wait even if the queue is making progress. The limit is needed because the server cannot
-// notice that a client has disconnected while part of its request is still unread.
+// A Pool shares a resource among clients, and each request holds its amount as a Lease. This file lets a request
+// wait in the pool's queue for more. Each lease has a Use, such as Reading or Writing. The queue counts as making
+// progress for a waiter whenever another waiter with the same Use is served.
+
+// MaxQueued limits a wait even if the queue is making progress. The HTTP server cannot notice that a client has
+// disconnected while part of its request is still unread. Without this limit, the request of such a client could
+// stay in the queue indefinitely.
 const MaxQueued = 15 * time.Minute
 
 // NewQueue is like New, but sets the queue timeout: Lease.Queue fails when the queue has made no progress for that
@@ -23,14 +28,14 @@ func NewQueue(total int64, timeout time.Duration) *Pool {
 type noTimeoutKey struct{}
 
 // Patient returns a context that disables the queue timeout, so that Lease.Queue waits for up to MaxQueued even if
-// the queue stalls. Use it for a request that would lose work if it failed now, or whose client is being kept from
-// timing out.
+// the queue stalls. Use it for a request that would lose work if it failed now. It also suits a request for which
+// the node sends keep-alive bytes, so that the client does not time out.
 func Patient(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noTimeoutKey{}, true)
 }
 
-// Queue is like Wait, but waits for as long as the queue makes progress, up to MaxQueued. The pool's timeout
-// restarts each time that a waiting lease with the same Use is served.
+// Queue is like Wait, but waits for as long as the queue makes progress, up to MaxQueued. It fails if the queue
+// makes no progress for the pool's timeout.
 func (l *Lease) Queue(ctx context.Context, n int64) error {
 	if l == nil || ctx.Value(noTimeoutKey{}) != nil {
 		return l.Wait(ctx, n, MaxQueued)
@@ -58,7 +63,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 	if n = min(n, p.total); p.admits(l, n) && l.try(n) {
 		return nil
 	}
-	if l.held > 0 && l.held+n > p.total-p.total/4 { // the lease is so large that its own share would block the request
+	if l.held > 0 && l.held+n > p.total-p.total/4 { // the lease would exceed three quarters of the pool, which waiting cannot make possible
 		return p.refuse(n)
 	}
 	w := p.enqueue(l, n)
@@ -81,7 +86,7 @@ func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Durat
 		return nil
 	}
 	p.dequeue(w)
-	defer p.serve() // this waiter may have blocked others in the queue
+	defer p.serve() // the waiters behind this one may be servable now that it has left
 	if err := ctx.Err(); err != nil {
 		return err
 	}

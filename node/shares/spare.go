@@ -1,6 +1,7 @@
 package shares
 
-// Spare lends the part of a pool that no client needs at the moment. It is safe for concurrent use.
+// Spare lends capacity that no client needs at the moment from a Pool, such as the node's memory for requests. It
+// is safe for concurrent use.
 type Spare struct{ lease Lease }
 
 // Spare returns a Spare that lends from p. Use it for optional buffers that only improve speed.
@@ -8,7 +9,7 @@ func (p *Pool) Spare() *Spare {
 	return &Spare{Lease{pool: p, client: account{Client: Client{User: "(spare)"}, use: Writing}}}
 }
 
-// Borrow takes n from the pool if the queue is empty and a third of the pool stays free. It reports whether it
+// Borrow takes n from the pool if no request is waiting and a third of the pool stays free. It reports whether it
 // did.
 func (s *Spare) Borrow(n int64) bool {
 	p := s.lease.pool
@@ -24,8 +25,9 @@ func (s *Spare) Borrow(n int64) bool {
 // Return gives n back.
 func (s *Spare) Return(n int64) { s.lease.Return(n) }
 
-// Short reports whether borrowers should return what they have. That is the case if clients are waiting, or if
-// little more than a quarter of the pool is free, at which point clients may have to wait.
+// Short reports whether borrowers should return what they have. That is the case if requests are waiting. It is
+// also the case if less than 9/32 of the pool is free, because the pool starts to make requests wait when only a
+// quarter is free.
 func (s *Spare) Short() bool {
 	p := s.lease.pool
 	p.mu.Lock()
