@@ -97,7 +97,7 @@ func (s *Service) describe(ctx context.Context, stub metadata.Object) (metadata.
 		return stub, cmp.Or(err, metadata.ErrStub)
 	}
 	now, err := r.DescribeStub(ctx, stub, d)
-	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // any other error means that the registry refused the source's metadata, such as too many tags
+	if !errors.Is(err, metadata.ErrStubGone) && !errors.Is(err, metadata.ErrUnavailable) { // the registry refused the metadata, such as too many tags
 		err = s.sourceError(ctx, &stub, err)
 	}
 	return now, err

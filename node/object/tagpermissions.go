@@ -11,8 +11,9 @@ import (
 )
 
 // If a policy tests an object tag, setting that tag changes which users have access. A write that sets such a tag
-// therefore needs the permission s3:PutObjectTagging, as in Amazon S3. A write that sets only other tags is not
-// refused for lacking that permission here, because many clients send tags without having it.
+// therefore needs an Allow for s3:PutObjectTagging, as in Amazon S3. For a write that sets only other tags, it is
+// enough that no policy explicitly denies that action, because many clients send tags without having the
+// permission.
 //
 // The checks are methods of Judge, which authorizes one request. A key's scope is a policy that is attached to an
 // access key and limits what the key may do.
