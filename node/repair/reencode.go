@@ -24,8 +24,8 @@ import (
 // group is empty, the leader ends it, which takes it out of use.
 //
 // Each drive has a Reencoder. A part is handled by the first writable drive, in chunk order, that has one of its
-// chunks (see layout.View.Rewriter). A part that was written with fewer shards than its group's scheme has does
-// not wait for the Reencoder, because the Healer's next pass re-encodes it.
+// chunks (see layout.View.Rewriter). A part that was written with fewer shards because drives were offline does
+// not wait for the Reencoder: the Healer's next pass re-encodes it.
 
 // ReencoderConfig configures a Reencoder. All fields are required.
 type ReencoderConfig struct {
