@@ -22,7 +22,7 @@ import (
 // of the other nodes. The machine then starts like a node that has those values in its configuration.
 //
 // This file creates tokens and serves the requests that present them. The joining machine's side is in
-// jointoken.go.
+// tokenclient.go.
 
 // InvitationLifetime is the lifetime of the join token that a node prints when it starts a new cluster.
 const InvitationLifetime = 24 * time.Hour

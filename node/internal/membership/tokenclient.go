@@ -19,7 +19,7 @@ import (
 )
 
 // Accept runs on a machine that joins a cluster with a join token, a temporary secret that an operator has created
-// for that purpose. invite.go has the cluster's side. Accept presents token to the member at address, which may be
+// for that purpose. tokenserver.go has the cluster's side. Accept presents token to the member at address, which may be
 // a URL. It returns the cluster's secrets and seeds (the addresses of its nodes), for use as
 // node.Config.Invitation.
 //
