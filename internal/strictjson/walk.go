@@ -30,7 +30,7 @@ type Value struct {
 // A struct field is found only by the name in its json tag. Like encoding/json, Walk ignores letter
 // case in the names of fields, but not in the keys of maps.
 func Walk(text []byte, t reflect.Type, visit func(Value) (descend bool, err error)) error {
-	w := walker{json.NewDecoder(bytes.NewReader(text)), visit}
+	w := walker{json.NewDecoder(bytes.NewReader(text)), visit, map[reflect.Type][]reflect.StructField{}}
 	w.decoder.UseNumber() // a number may be too large for a float64
 	return w.value(Value{Type: t})
 }
@@ -38,6 +38,7 @@ func Walk(text []byte, t reflect.Type, visit func(Value) (descend bool, err erro
 type walker struct {
 	decoder *json.Decoder
 	visit   func(Value) (bool, error)
+	fields  map[reflect.Type][]reflect.StructField // caches reflect.VisibleFields, which allocates
 }
 
 // value reads the next value of the document. The caller has set all fields of v but Token.
@@ -65,7 +66,7 @@ func (w walker) value(v Value) (err error) {
 				return err
 			}
 			name, _ := key.(string)
-			inner.Name, inner.Type = member(t, name)
+			inner.Name, inner.Type = w.member(t, name)
 			inner.Repeated, seen[inner.Name] = seen[inner.Name], true
 		} else if t.Kind() == reflect.Slice {
 			inner.Type = t.Elem()
@@ -84,14 +85,17 @@ func (w walker) value(v Value) (err error) {
 }
 
 // member returns Value.Name and Value.Type for a member of an object that would be decoded into t.
-func member(t reflect.Type, name string) (string, reflect.Type) {
+func (w walker) member(t reflect.Type, name string) (string, reflect.Type) {
 	if t.Kind() == reflect.Map {
 		return name, t.Elem()
 	}
 	if t.Kind() != reflect.Struct {
 		return name, reflect.TypeFor[any]()
 	}
-	for _, f := range reflect.VisibleFields(t) {
+	if w.fields[t] == nil {
+		w.fields[t] = reflect.VisibleFields(t)
+	}
+	for _, f := range w.fields[t] {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); strings.EqualFold(tag, name) {
 			return tag, f.Type
 		}
