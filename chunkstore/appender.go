@@ -10,8 +10,8 @@ import (
 // is a stream of appends that fills one segment at a time. Each appended buffer is either a piece (eight blocks of
 // a chunk) or a record (the last blocks of a chunk, and its header). doc.go describes the format.
 
-// run is a series of buffers that are adjacent in one segment, and are written with one system call. The run
-// starts at the offset unit and ends before the offset end.
+// run is a series of buffers that are adjacent in one segment, and are written with one system call. The fields
+// `unit` and `end` are the offsets at which the run starts and ends.
 type run struct {
 	segment   *segment
 	unit, end uint32
@@ -58,11 +58,11 @@ var zeros = sync.OnceValue(func() []byte { return vfs.AlignedBuffer(16 * unitSiz
 
 // zeroAhead makes later syncs cheaper by writing zeros to the space that later runs will use. Segments are
 // preallocated, and the first write to preallocated space makes the next sync commit the file system's journal.
-// That costs a second flush and two seeks. Overwriting zeros has no such cost.
+// That costs a second flush and two seeks. Writing data over zeros that were written earlier has no such cost.
 //
 // zeroAhead appends the zeros to the last run, if that run is short and extends beyond the space that was zeroed
-// before. The zeros cover space that add has not reserved, so no other goroutine may append to the lane until
-// write returns.
+// before. The zeros cover space that appender.add has not reserved, so no other goroutine may append to the lane
+// until appender.write returns.
 func (a *appender) zeroAhead() {
 	last := a.runs[len(a.runs)-1]
 	s := last.segment

@@ -9,8 +9,8 @@ import (
 // batch runs the operation for the whole batch, and the others wait for it. A batch accepts items until it is
 // closed; later items go to the next batch.
 type batcher[T any] struct {
-	// do processes a batch. It may collect items early with the batch's take method. Before it returns nil, do
-	// must call the batch's close method and also process the items that close returns.
+	// do processes a batch. It may collect items early with batch.take. Before it reports success, it must call
+	// batch.close and also process the items that batch.close returns.
 	do func(*batch[T]) error
 
 	running sync.Mutex // held while do runs

@@ -68,7 +68,7 @@ func (s Seal) Verify(n int64, payload, checksum []byte) error {
 	return nil
 }
 
-// verify is like Verify, but for data other than a block, such as a label. The argument what describes the data in
+// verify is like Verify, but for data other than a block, such as a label. The argument `what` names the data in
 // the error message.
 func (s Seal) verify(what string, number int64, data, checksum []byte) error {
 	if binary.LittleEndian.Uint32(checksum) != s.sum(number, data) {

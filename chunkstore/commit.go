@@ -13,9 +13,9 @@ import (
 // its pieces, and a header. The chunk is committed once its pieces and its record are synced.
 
 const (
-	// measureEvery makes gather skip its wait for one batch in 16. A batch that waits takes as long as the
-	// estimated write rate predicts, so only a batch that does not wait can show that the drive is faster than
-	// estimated.
+	// measureEvery makes gather skip its wait for one batch in 16, in order to measure the drive's write rate.
+	// gather derives its wait from the estimated rate, so a batch that waits merely confirms the estimate. Only a
+	// batch that does not wait can show that the drive is faster.
 	measureEvery = 16
 	// maxGather limits how long gather keeps a batch open for more records.
 	maxGather = 250 * time.Millisecond

@@ -85,8 +85,8 @@ func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 }
 
 // chunksWithDataIn returns the chunks in ids that have live data in s, and reports whether they account for all
-// live data in s. It also sets s.compaction.outside to the total size of those chunks' records in other segments,
-// which compaction must rewrite too.
+// live data in s. Some of those chunks have their record in another segment, and compaction must rewrite that
+// record too. The function stores the total size of such records in s.compaction.outside.
 func (d *Disk) chunksWithDataIn(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
 	var inside, outside int64
 	for page := range slices.Chunk(ids, scanPage) {

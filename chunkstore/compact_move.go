@@ -60,9 +60,10 @@ func newMover(d *Disk, yield func() error) *mover {
 	return &mover{disk: d, yield: yield, pieces: vfs.AlignedBuffer(size), records: vfs.AlignedBuffer(size)[:0:size], out: appender{lane: &d.moves}}
 }
 
-// empty moves the given chunks out of a segment. stuck reports whether any chunk had to stay because it is damaged
-// or unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set damagedToo
-// only on a second attempt to empty the segment, so that a transient read error does not become permanent damage.
+// empty moves the given chunks out of a segment. The result `stuck` is true if any chunk had to stay because it is
+// damaged or unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set
+// damagedToo only after an earlier attempt to empty the segment got stuck, so that a transient read error does not
+// become permanent damage.
 func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stuck bool, _ error) {
 	defer m.reset()
 	m.from = from
@@ -294,9 +295,9 @@ func (m *mover) writeDurably(s *segment, buffers [][]byte, unit uint32, runs []*
 	return m.disk.syncAll(c.segments)
 }
 
-// freeOld deletes the old records of moved chunks, and any segments that become empty. It does not free the old
-// positions in other segments by punching holes, because open readers may still use those positions. Instead it
-// adds them to compactor.stale, and Disk.punchStale punches the holes later.
+// freeOld deletes the old records of moved chunks, and any segments that become empty. In the segments that
+// remain, the space of the old data is freed by punching holes in the file. Open readers may still use that data,
+// so freeOld only adds its positions to compactor.stale, and Disk.punchStale punches the holes later.
 func (m *mover) freeOld(moved []*move, records []*record) {
 	d := m.disk
 	dead := make([]tombstone, len(moved))

@@ -36,12 +36,12 @@ type round struct {
 	yields   bool // the round pauses while clients use the drive
 	asIfFull bool // compact as aggressively as on a full drive
 
-	share   float64                     // fraction of a segment that must be unused before it is compacted; see deadShare
+	share   float64                     // a segment is compacted if at least this fraction of it is unused; see deadShare
 	left    []candidate                 // segments still to compact, starting with the current one
 	found   map[uint32][]layout.ChunkID // by segment number, the chunks with data in that segment; nil until scanIndex runs
 	mover   *mover
 	resumed time.Time // when yield last checked for clients
-	written int64     // units that clients had written (compactor.written) at that check
+	written int64     // the value of compactor.written (total units written by clients) at that check
 
 	progress   bool // a segment was deleted, or was closed for appends so that the next round can compact it
 	unfinished bool // work remains for a later round
@@ -99,8 +99,8 @@ func (r *round) compactAll() error {
 func (r *round) urgent() bool { return r.share < maxShare }
 
 // space returns the file system's free space, and sets r.share from it: the less space is free, the lower the
-// share. A copy-on-write file system frees deleted data only after a delay. If space is short on such a file
-// system, space makes it free that data now, and measures again.
+// share. A copy-on-write file system frees deleted data only after a delay. If such a file system is nearly full,
+// this method makes it free that data now, and measures again.
 func (r *round) space() (vfs.Space, error) {
 	d := r.disk
 	space, err := d.fs.Space(d.cfg.Dir)
@@ -181,8 +181,10 @@ func (r *round) worthwhile(c candidate, space vfs.Space) bool {
 }
 
 // checkGain suspends compaction if compaction has been consuming space instead of freeing it. That happens while
-// file system snapshots retain the deleted segments, and continuing would fill the drive with copies. before and
-// written are the free space and the value of compactor.written from before the last segment was compacted.
+// file system snapshots retain the deleted segments, and continuing would fill the drive with copies.
+//
+// checkGain is called after a segment has been compacted. Its arguments are the free space and the value of
+// compactor.written, both from just before that segment was compacted.
 func (r *round) checkGain(before vfs.Space, written int64) error {
 	d, c := r.disk, &r.disk.compactor
 	for end := time.Now().Add(gainTime); ; {

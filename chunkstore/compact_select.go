@@ -48,8 +48,9 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 
 // copyUnits estimates how many units compacting s would copy. That is the live data of s plus
 // s.compaction.outside. A long chunk can span segments, and ends with a record that lists where its other blocks
-// are. Moving those blocks means rewriting the record, and outside is the size of such records in other segments.
-// The estimate caps outside at twice the live data. The caller holds Disk.mu.
+// are. Moving those blocks means rewriting the record, even if it is in another segment. s.compaction.outside is
+// the total size of such records outside s, which the estimate caps at twice the live data. The caller holds
+// Disk.mu.
 func (s *segment) copyUnits() int64 { return s.live + min(s.compaction.outside, 2*s.live) }
 
 // sparse reports whether a sealed segment has enough dead space to be compacted. The caller holds Disk.mu.

@@ -38,7 +38,7 @@ type compactor struct {
 	due     time.Time
 	rested  time.Time // no round is scheduled to start before this time
 
-	// Guarded by running.
+	// The following fields may be used only while the semaphore `running` is held.
 	stale       []extent      // old locations of moved chunks, where no hole has been punched yet
 	loss        int64         // bytes of free space that compaction has consumed and not regained; see round.checkGain
 	pause       time.Duration // how long compaction was last suspended because of such a loss; 0 once it frees space again

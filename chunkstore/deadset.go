@@ -2,9 +2,10 @@ package chunkstore
 
 import "github.com/partstore/partstore/internal/vfs"
 
-// A record is one stored copy of a chunk. It is kept in a data file called a segment, and has a sequence number
-// that is unique within the drive. A record is deleted by appending a tombstone, an entry with that sequence
-// number, to the drive's tombstones file. The code below summarizes the tombstones file when a drive is opened.
+// A drive writes a record each time that it stores, moves or replaces a chunk. (These are not the registry's part
+// records.) A record is kept in a data file called a segment, and has a sequence number that is unique within the
+// drive. A record is deleted by appending a tombstone, an entry with that sequence number, to the drive's
+// tombstones file. The code below summarizes the tombstones file when a drive is opened.
 
 // deadSet is the set of sequence numbers of deleted records. The set is built from the tombstones file when a
 // drive is opened.
@@ -29,9 +30,9 @@ func (d deadSet) has(sequence uint64) bool {
 	return block != nil && block[sequence%deadBlock/64]>>(sequence%64)&1 == 1
 }
 
-// maxRewritten is the largest number of tombstones for which the tombstones file is rewritten, without its
-// obsolete entries, when a drive is opened. The rewrite holds all tombstones in memory, so a longer file is kept
-// as it is.
+// maxRewritten limits the cleanup of the tombstones file when a drive is opened. A file with at most this many
+// tombstones is rewritten without the entries that are no longer needed. The rewrite holds all tombstones in
+// memory, so a longer file is kept as it is.
 const maxRewritten = 1 << 16
 
 // tombstoneSummary is the information from the tombstones file that is needed to open a drive.

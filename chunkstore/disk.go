@@ -64,7 +64,8 @@ type DiskConfig struct {
 	// ID is the ID of the store that is expected in Dir. OpenDisk returns ErrWrongStore if Dir holds another
 	// store. It also returns ErrWrongStore if Dir holds no store, unless Make is set.
 	//
-	// If ID is zero, OpenDisk accepts any store, and creates a store with a new ID if Dir is empty.
+	// If ID is zero, OpenDisk accepts any store that belongs to Cluster, and creates a store with a new ID if Dir
+	// is empty.
 	ID layout.StoreID
 
 	// Make tells OpenDisk to create a store with the given ID if Dir is empty.
@@ -101,8 +102,8 @@ type DiskConfig struct {
 	// OnDamage, if set, is called with each chunk that compaction finds damaged. It must not block.
 	OnDamage func(layout.ChunkID)
 
-	// Observe, if set, is called with the duration of each read of blocks (do is "read") and each sync of new
-	// chunks (do is "sync"). It must not block.
+	// Observe, if set, is called with the duration of each read of blocks and each sync of new chunks. Its first
+	// argument is "read" or "sync". It must not block.
 	Observe func(do string, took time.Duration)
 
 	// Logger receives all logs of the store. Default: discard.
@@ -161,13 +162,13 @@ type Disk struct {
 	borrowed atomic.Int64  // bytes that writers whose data arrives slowly have borrowed from cfg.Budget
 
 	segmentUnits uint32        // maximum length of a segment's data, in 4 KiB units
-	sequence     atomic.Uint64 // the last sequence number assigned; each stored copy of a chunk gets a new one
+	sequence     atomic.Uint64 // the latest sequence number; a chunk gets a new one whenever it is written, moved or replaced
 	fence        fence
 	free         spaceCache
 
-	short, long      lane // where chunks are appended: short for those of up to 512 KiB, long for the others
+	short, long      lane // streams of appends: `short` takes chunks of up to 512 KiB, and `long` takes the others
 	tombstoneFile    tombstoneFile
-	pruneChecked     atomic.Bool          // pruneTombstones has checked for obsolete tombstones since the last segment was removed
+	pruneChecked     atomic.Bool          // set when pruneTombstones looks for obsolete tombstones; cleared whenever a segment is removed
 	tombstoneBatches batcher[[]tombstone] // lets concurrent deletes share one sync; tombstoneBatches.running guards tombstoneFile
 	files            openFiles
 	ahead            readAhead
@@ -290,7 +291,7 @@ func (d *Disk) Missing() error {
 	return nil
 }
 
-// observe calls cfg.Observe for an operation that started at began and has just ended. It also tells compaction
+// observe calls cfg.Observe for an operation that has just ended, given its start time. It also tells compaction
 // about reads, so that compaction can pause while clients use the drive.
 func (d *Disk) observe(do string, began time.Time) {
 	if do == "read" {

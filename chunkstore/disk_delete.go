@@ -45,7 +45,7 @@ func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
 // space that the tombstones file reserves for use on a full drive.
 const maxDeletes = 512
 
-// deleteBatch deletes the chunks in ids, which must be sorted, and records any errors in failed.
+// deleteBatch deletes the chunks in ids, which must be sorted, and adds any errors to the map `failed`.
 func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map[layout.ChunkID]error) {
 	var entries []entry
 	var dead []tombstone
@@ -140,9 +140,9 @@ func (d *Disk) removeDeleted(entries ...entry) {
 	d.freeRecords(entries, pieces, emptied)
 }
 
-// freeRecords frees the space of the records in entries and of their chunks' pieces. It also deletes the segments
-// in emptied, which hold no chunks any more. The records must have durable tombstones and must no longer be in the
-// index.
+// freeRecords frees the space of the given records (entries) and of their chunks' pieces. It also deletes the
+// given segments, which hold no chunks any more. The records must have durable tombstones and must no longer be in
+// the index.
 func (d *Disk) freeRecords(entries []entry, pieces []place, emptied []*segment) {
 	for _, s := range emptied {
 		d.drop(s)

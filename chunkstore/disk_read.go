@@ -178,8 +178,8 @@ func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) 
 
 var _ RunReader = (*diskReader)(nil)
 
-// diskReader reads a range of blocks of a chunk. next is the number of the next block, and the range ends before
-// block number end.
+// diskReader reads a range of blocks of a chunk. The field `next` is the number of the next block to read, and
+// `end` is the number of the first block after the range.
 type diskReader struct {
 	disk      *Disk
 	ctx       context.Context // limits the lifetime of the reader; see Store.Open
@@ -258,7 +258,7 @@ func (r *diskReader) NextFrame(buf []byte) (int, error) {
 	})
 }
 
-// read locates the next block, calls the function block to read and verify it, and advances the reader.
+// read locates the next block, calls the given function to read and verify it, and advances the reader.
 func (r *diskReader) read(block func(s *segment, offset int64, size int) (int, error)) (int, error) {
 	if r.closed {
 		return 0, fmt.Errorf("read chunk %s: %w", r.chunk.id, fs.ErrClosed)

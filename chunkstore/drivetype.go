@@ -22,8 +22,8 @@ const (
 func (t DriveType) Valid() bool { return t == "" || t == DriveAuto || t == DriveSSD || t == DriveHDD }
 
 const (
-	// A drive that was slow when it was opened is classified again each time that reviewTime has passed and at
-	// least reviewSyncs syncs have been measured.
+	// A drive that was slow when it was opened is classified again periodically. Each such review waits until
+	// reviewTime has passed and at least reviewSyncs syncs have been measured.
 	reviewTime, reviewSyncs = 30 * time.Second, 16
 
 	// diskUnitTime is how long a good spinning drive takes to write a unit (4 KiB), at 250 MB/s.
@@ -41,7 +41,8 @@ type medium struct {
 
 	mu sync.Mutex
 	// measured is the classification that was measured when the drive was opened. If it is Fast, the drive is
-	// never classified again. It is also Fast if the configured type is not DriveAuto.
+	// never classified again. If the configured type is not DriveAuto, this field keeps its zero value, Fast,
+	// which only serves to turn the reviews off.
 	measured    vfs.Medium
 	since       time.Time
 	syncs, fast int

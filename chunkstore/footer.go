@@ -36,8 +36,8 @@ func encodeFooter(chunks []foundChunk, s segmentHeader, unit uint32) []byte {
 	return encodeIndex(footerMagic, chunks, s, 0, unit)
 }
 
-// encodeInterim returns an interim footer that lists the records between start and unit. It must be written at
-// unit.
+// encodeInterim returns an interim footer that lists the records between the offsets `start` and `unit`. The
+// footer must be written at the offset `unit`.
 func encodeInterim(chunks []foundChunk, s segmentHeader, start, unit uint32) []byte {
 	return encodeIndex(interimMagic, chunks, s, start, unit)
 }
@@ -86,8 +86,8 @@ type footerEnd struct {
 	start  uint32 // for an interim footer, the first unit of the range that it lists
 }
 
-// parseFooterEnd parses and verifies b, the last headerSize bytes of a footer. units is the position in the
-// segment at which the footer ends. For a final footer, that is the length of the file.
+// parseFooterEnd parses and verifies b, the last headerSize bytes of a footer. The argument `units` is the
+// position in the segment at which the footer ends. For a final footer, that is the length of the file.
 func parseFooterEnd(magic string, b []byte, s segmentHeader, units uint32) (footerEnd, error) {
 	if len(b) != headerSize || string(b[:4]) != magic {
 		return footerEnd{}, fmt.Errorf("no footer: %w", ErrCorrupt)

@@ -87,8 +87,8 @@ func (h header) encode(b []byte, salt uint64, unit uint32) {
 	binary.LittleEndian.PutUint32(b[60:], placedSum(b[:60], salt, unit))
 }
 
-// parseHeader parses and verifies b, the header of a record whose last unit is last. It also returns the first
-// unit of the record.
+// parseHeader parses and verifies b, the header of a record. It takes the position of the record's last unit, and
+// also returns the position of the record's first unit.
 func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, err error) {
 	if len(b) != headerSize || string(b[:4]) != headerMagic {
 		return header{}, 0, fmt.Errorf("no chunk header: %w", ErrCorrupt)

@@ -90,9 +90,10 @@ func Identify(fsys vfs.FS, dir string) (layout.StoreID, layout.ClusterID, error)
 	return id.store, id.cluster, err
 }
 
-// Relabel moves the store in dir from the cluster from to the cluster to, by changing the cluster ID in its
-// identity file. The store must not be open. It keeps its own ID and its chunks. A store that already has the new
-// cluster ID is left unchanged, and a store of any other cluster causes ErrWrongStore.
+// Relabel moves the store in dir to another cluster, by changing the cluster ID in its identity file. `from` is
+// the old cluster ID and `to` is the new one. The store must not be open. It keeps its own ID and its chunks. A
+// store that already has the new cluster ID is left unchanged, and a store that has neither ID causes
+// ErrWrongStore.
 //
 // The change is durable when Relabel returns. After a crash during the call, the store has either the old or the
 // new cluster ID.

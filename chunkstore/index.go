@@ -164,8 +164,8 @@ func (x *index) all(f func(e entry, table []place)) {
 	}
 }
 
-// copyAfter finds the first row whose key is greater than last, and copies that row and the rest of its page into
-// p. It reports whether there is such a row. If last is nil, it copies the whole first page.
+// copyAfter finds the first row whose key is greater than the given key, and copies that row and the rest of its
+// page into p. It reports whether there is such a row. If the given key is nil, it copies the whole first page.
 func (x *index) copyAfter(last *key, p *page) bool {
 	n, i := 0, 0
 	if last != nil {

@@ -9,9 +9,9 @@ import (
 // This file builds the in-memory index of chunks while a drive is being opened. The index is a sorted list of
 // compressed pages, in which each chunk is one row and the chunk ID is the row's key (see indexpage.go).
 //
-// The input is the records found on the drive. A record is one stored copy of a chunk. A crash while a chunk was
-// being moved or replaced can leave two records of the chunk, and the one with the higher sequence number is the
-// newer.
+// The input is the records found on the drive. A record is the on-disk structure that commits a chunk, and is not
+// a part record of the registry. Moving or replacing a chunk writes a new record and then deletes the old one, so
+// a crash can leave two records of a chunk. The one with the higher sequence number is the newer.
 
 // sortBatchRows is how many records an indexBuilder sorts at a time.
 const sortBatchRows = 16 << 10

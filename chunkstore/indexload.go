@@ -27,8 +27,9 @@ func stampOf(info vfs.Info, live int64) fileStamp {
 	return fileStamp{info.Size, info.Modified, info.Allocated, live}
 }
 
-// matches reports whether the file described by now is unchanged, except for holes that were punched to free
-// deleted chunks. freed is how many of the s.Live units have been deleted since the stamp was taken.
+// matches reports whether a segment's file is unchanged, except for holes that were punched to free deleted
+// chunks. `now` describes the file's current state, and `freed` is how many of the s.Live units have been deleted
+// since the stamp was taken.
 //
 // Punching a hole changes the modification time. So a different time is accepted if there is a sign of punching,
 // and the file still has enough space allocated for its remaining chunks.
@@ -118,8 +119,8 @@ func (s *scan) restore(saved savedSegment, freed int64) {
 	}
 }
 
-// withoutRows removes rows from pages, and returns the remaining pages. A row is removed if drop returns true for
-// the row's value in the given column. withoutRows calls dropped for each removed row.
+// withoutRows removes rows from pages, and returns the remaining pages. A row is removed if the callback `drop`
+// returns true for the row's value in the given column. Each removed row is passed to the callback `dropped`.
 func withoutRows(pages []*page, column int, drop func(uint64) bool, dropped func(entry, []place)) []*page {
 	var rows []row
 	for n, p := range pages {

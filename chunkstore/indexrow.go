@@ -87,13 +87,15 @@ func (r *row) entry() entry {
 // number for that size (see header.valid), so the index does not need to store the number.
 func piecesOf(size int64) int { return int(max(size-1, 0) / (pieceBlocks * layout.BlockSize)) }
 
-// encodeTable encodes each gap as one to three varints. These flags are the low bits of the first varint. The
-// remaining bits of that varint are the length of the gap in units, unless gapJumps is set.
+// encodeTable (see below) encodes each gap between a chunk's pieces as one to three varints. These flags are the
+// low bits of the first varint. The remaining bits of that varint are the length of the gap in units, unless
+// gapJumps is set.
 const (
-	gapAfterRun = 1 << iota // a varint follows that counts the pieces without a gap that were skipped since the previous gap
-	// gapJumps means that the piece is in another segment than its successor, or at a higher offset. The remaining
-	// bits are then the piece's own offset, and a last varint holds the difference between the two segment
-	// numbers.
+	// another varint follows: the number of contiguous pieces between the previously encoded gap and this one
+	gapAfterRun = 1 << iota
+	// gapJumps means that the piece is in another segment than the chunk's next piece (or its record), or lies
+	// after it. The remaining bits are then the piece's own offset, and a last varint holds the difference between
+	// the two segment numbers.
 	gapJumps
 	gapFlagBits = iota
 )

@@ -13,19 +13,19 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// A drive's chunks are appended to files called segments. Each stored copy of a chunk is a record, and a record is
-// deleted by writing a marker called a tombstone. A segment that has stopped growing is sealed: it ends with a
-// footer that lists its records. The index file is a saved copy of the in-memory index of chunks, which lets a
-// drive open without reading every footer. See "The index file" in DESIGN.md.
+// A drive's chunks are appended to files called segments. Writing, moving or replacing a chunk adds a record to a
+// segment, and a record is deleted by writing a marker called a tombstone. A segment that has stopped growing is
+// sealed: it ends with a footer that lists its records. The index file is a saved copy of the in-memory index of
+// chunks, which lets a drive open without reading every footer. See "The index file" in DESIGN.md.
 //
 // Each segment that is added or deleted counts as one change. The index file is rewritten when the number of
 // changes reaches
 //
 //	minChanges + chunks/chunksPerChange + segments/segmentsPerChange
 //
-// where chunks and segments are the totals of the drive. At that rate, rewriting adds about 1% to the data
-// written. Opening a drive reads the footers of the segments added since the last rewrite, which is at most about
-// 650 for 60,000 segments and 100 million chunks.
+// where `chunks` and `segments` are the totals of the drive. At that rate, rewriting adds about 1% to the data
+// written. Opening a drive reads the footers of the segments added since the last rewrite. On a drive with 60,000
+// segments and 100 million chunks, that is at most about 650 footers.
 const (
 	minChanges        = 32
 	chunksPerChange   = 200_000
@@ -171,9 +171,9 @@ func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 }
 
 // restamp updates the stamp of a sealed segment, and reports whether the segment's header and footer are intact.
-// The stamp (see fileStamp) holds the size and modification time that the file had when they were last known to be
-// intact. restamp reads the header and footer only if there is no stamp yet, or the file no longer matches it.
-// Holes that were punched to free deleted chunks do not count as a mismatch.
+// The stamp (see fileStamp) holds the file's size and modification time from when the header and footer were last
+// known to be intact. restamp reads the header and footer only if there is no stamp yet, or the file no longer
+// matches it. Holes that were punched to free deleted chunks do not count as a mismatch.
 func (d *Disk) restamp(s *segment) bool {
 	info, err := d.fs.Stat(s.path)
 	if err != nil {

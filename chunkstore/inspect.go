@@ -43,8 +43,8 @@ type InspectedChunk struct {
 	Err       error // why verification failed; nil if the chunk is intact or was not verified
 }
 
-// Inspect examines name, which is either the directory of a store or one of its segment files, and calls f for
-// each segment. If verify is set, it reads and verifies every chunk that has not been deleted.
+// Inspect examines the given path, which is either the directory of a store or one of its segment files, and calls
+// f for each segment. If verify is set, it reads and verifies every chunk that has not been deleted.
 //
 // Inspect takes no lock and changes nothing. If another process is writing to the store, the newest chunks may
 // appear incomplete.
@@ -113,8 +113,8 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	return found, nil
 }
 
-// inspectChunk verifies a whole chunk and returns its label. found may come from the segment's footer instead of
-// the record itself, so inspectChunk also checks that the record's header agrees with found.
+// inspectChunk verifies a whole chunk and returns its label. The argument may come from the segment's footer
+// instead of the record itself, so inspectChunk also checks that the record's header agrees with the argument.
 func (d *Disk) inspectChunk(found foundChunk) ([]byte, error) {
 	c := chunk{entry: found.entry}
 	defer c.release()

@@ -28,7 +28,7 @@ type lane struct {
 	turn     sync.Mutex                // see takeTurn
 	turned   atomic.Pointer[time.Time] // when the last turn (see takeTurn) ended
 	shared   time.Time                 // when a commit last overlapped with another writer; guarded by commits.running
-	gathers  int                       // number of batches that qualified for waiting in commit.gather; guarded by commits.running
+	gathers  int                       // counts the batches that commit.gather could hold open for more records; guarded by commits.running
 
 	mu      sync.Mutex // guards the fields below
 	segment *segment   // the growing segment; nil until reserve needs one
@@ -42,8 +42,8 @@ type lane struct {
 type record struct {
 	header
 	label []byte
-	// body wrote the chunk's pieces, and has been stopped. Any pieces that are still in its memory are written
-	// together with the record.
+	// body is the writer of the chunk's pieces. It has been stopped, and any pieces that are still in its memory
+	// are written together with the record.
 	body *pieceWriter
 	// buf holds the record's bytes, in whole units. The metadata after the blocks is filled in once the record's
 	// position is known.
@@ -115,8 +115,8 @@ const (
 	aheadShare = 1024
 )
 
-// allocate preallocates s up to at least the unit end. It does nothing on file systems where preallocation does
-// not help.
+// allocate preallocates s up to at least the given offset. It does nothing on file systems where preallocation
+// does not help.
 func (d *Disk) allocate(s *segment, end uint32) error {
 	if !d.can.allocate || end <= s.allocated {
 		return nil
@@ -136,8 +136,8 @@ func (d *Disk) allocate(s *segment, end uint32) error {
 }
 
 // interimUnits is the distance between interim footers. An interim footer is written into a growing segment, and
-// lists the records since the previous interim footer. After a crash, only the data after the last one has to be
-// scanned.
+// lists the records since the previous interim footer. After a crash, only the data after the newest interim
+// footer has to be scanned.
 const interimUnits = 16 << 20 / unitSize
 
 // interim reserves space for an interim footer in the lane's segment and returns the footer, or nil if none is

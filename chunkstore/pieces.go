@@ -23,9 +23,9 @@ type Budget interface {
 }
 
 const (
-	// maxCollected is the largest number of a chunk's pieces that are written together. On a spinning drive, a
-	// seek takes only about a sixth of the time needed to read that many pieces, so collecting more would gain
-	// little.
+	// maxCollected is the largest number of a chunk's pieces that are written together. On a spinning drive,
+	// reading that many pieces already takes about six times as long as the seek before them, so writing more
+	// together would gain little.
 	maxCollected = 16
 	// holdCheck is how often a writer that holds borrowed memory checks whether it may keep it.
 	holdCheck = 100 * time.Millisecond

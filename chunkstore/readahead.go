@@ -17,9 +17,9 @@ import (
 // but consecutive pieces need not be.
 const (
 	maxWindowBlocks = maxCollected * pieceBlocks
-	// driveWindowBlocks is divided among the readers of a drive to get the size of each window, although a window
-	// is never smaller than a piece. It limits the readers' use of the page cache, and how long other I/O waits
-	// behind their requests.
+	// driveWindowBlocks is the total size of the windows of all readers of a drive. Each reader gets an equal
+	// share, but at least one piece and at most maxWindowBlocks. The total limits the readers' use of the page
+	// cache, and how long other I/O waits behind their requests.
 	driveWindowBlocks = 96 << 20 / layout.BlockSize
 	// maxTurnWait limits the wait for readAhead.turn, whose holder may be blocked because the drive's request
 	// queue is full.

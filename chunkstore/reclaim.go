@@ -57,9 +57,9 @@ func (d *Disk) reclaim() {
 	d.reclaimLater(nil, wasteful[now:])
 }
 
-// reclaimLater punches holes in the background. It starts with the segments in ready, whose used units are already
-// known, and continues with the segments in rest. Each segment is a separate task, so that other tasks in the
-// queue are not held up.
+// reclaimLater punches holes in the background. It starts with the segments in `ready`, whose used units are
+// already known, and continues with the segments in `rest`. Each segment is a separate task, so that other tasks
+// in the queue are not held up.
 func (d *Disk) reclaimLater(ready []unitMap, rest []*segment) {
 	if len(ready)+len(rest) == 0 || d.closing.Err() != nil || d.Fenced() != nil {
 		return

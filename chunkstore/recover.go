@@ -168,9 +168,9 @@ func (d *Disk) prepareForWrites(scans []*scan, tombstones *tombstoneSummary, sup
 	return nil
 }
 
-// openTombstones opens the tombstones file for writing, appends the tombstones in more, and syncs the file. If the
-// file has at most maxRewritten tombstones, it is rewritten without damaged entries and without the tombstones of
-// segments that no longer exist.
+// openTombstones opens the tombstones file for writing, appends the tombstones in `more`, and syncs the file. If
+// the file has at most maxRewritten tombstones, it is rewritten without damaged entries and without the tombstones
+// of segments that no longer exist.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
 		if err := d.syncDir(d.cfg.Dir); err != nil { // the previous process may have renamed the file without syncing the directory
@@ -234,8 +234,8 @@ func (s *scan) known(yield func(foundChunk) bool) {
 	}
 }
 
-// gather adds the chunks that the footers list to found, and frees the memory of the footers. It skips the records
-// in dead, which have been deleted, and also removes such records from s.unverified.
+// gather passes the chunks that the footers list to the index builder, and frees the memory of the footers. It
+// skips deleted records (those in the set `dead`), and also removes such records from s.unverified.
 func (s *scan) gather(dead deadSet, found *indexBuilder) {
 	for c := range s.known {
 		if dead.has(c.sequence) {
@@ -254,8 +254,8 @@ func (s *scan) gather(dead deadSet, found *indexBuilder) {
 }
 
 // scanSegments fills d.segments from the segment directory. It loads the index file, and then reads the segments
-// that the index file does not cover, several in parallel. found receives the chunks that the index file and the
-// footers list.
+// that the index file does not cover, several in parallel. It passes the chunks that the index file and the
+// footers list to the index builder.
 func (d *Disk) scanSegments(tombstones *tombstoneSummary, found *indexBuilder) ([]*scan, error) {
 	entries, err := d.fs.ReadDir(d.segmentsDir())
 	if err != nil {
@@ -422,8 +422,8 @@ func (s *scan) readRecords() error {
 	return err
 }
 
-// readWindow scans up to scanWindow bytes backwards from the offset end. It returns the offset that the next call
-// must use as end.
+// readWindow scans up to scanWindow bytes backwards from the given offset. It returns the offset from which the
+// next call must continue.
 func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	start = max(1, end-min(end, scanWindow/unitSize))
 	type unitEnd struct {

@@ -7,8 +7,9 @@ import (
 	"github.com/partstore/partstore/internal/layout"
 )
 
-// Each stored copy of a chunk is called a record. A record has a sequence number, and later records have higher
-// numbers. A record is deleted by durably writing a tombstone, a marker with the record's sequence number.
+// A drive writes a record each time that it stores, moves or replaces a chunk. (These are not the registry's part
+// records.) A record has a sequence number, and later records have higher numbers. A record is deleted by durably
+// writing a tombstone, a marker with the record's sequence number.
 
 // Replace implements Replacer. It writes a second record with the same chunk ID and a higher sequence number, and
 // then deletes the old record. If a crash leaves both records, the one with the higher sequence number is used.
@@ -49,9 +50,10 @@ func (w *replaceWriter) Commit() error {
 	return nil
 }
 
-// freeReplaced deletes an old record whose replacement is durable, and frees its space. table has the positions of
-// the old copy's blocks that are stored outside the record, and emptied lists the data files (segments) that now
-// hold no chunks. If the tombstone cannot be written, the space stays allocated until the store is next opened.
+// freeReplaced deletes an old record whose replacement is durable, and frees its space. A long chunk stores most
+// of its blocks outside its record, and `table` has the positions of those blocks for the old record. `emptied`
+// lists the data files (segments) that now hold no chunks. If the tombstone cannot be written, the space stays
+// allocated until the store is next opened.
 func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 	t := tombstone{old.id, old.at.segment, old.sequence}
 	if err := d.addTombstones(t); err != nil {

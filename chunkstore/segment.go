@@ -113,8 +113,8 @@ type segment struct {
 
 	mu     sync.Mutex
 	reader vfs.File // opened for buffered reads on first use; nil while closed
-	// readers is the number of acquire calls without a release. While it is positive, the reader field stays open
-	// even if the file is deleted.
+	// readers is the number of acquire calls without a release. While it is positive, the file handle above stays
+	// open, even if the file is deleted.
 	readers int
 	gone    bool // remove has been called
 }

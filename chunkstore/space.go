@@ -50,9 +50,9 @@ type spaceCache struct {
 	reserve  atomic.Pointer[int64] // overrides DiskConfig.ReserveBytes; nil until SetReserve is called
 }
 
-// KeepFree reserves free space for healing, which rebuilds lost chunks. Once the free space is at most bytes,
-// Create and Replace return ErrFull unless their context comes from ForHealing. Each call replaces the previous
-// amount.
+// KeepFree reserves free space for healing, which rebuilds lost chunks. Once the free space has fallen to the
+// given amount, Create and Replace return ErrFull unless their context comes from ForHealing. Each call replaces
+// the previous amount.
 func (d *Disk) KeepFree(bytes int64) { d.free.kept.Store(bytes) }
 
 // KeptFree returns the amount that was last passed to KeepFree.

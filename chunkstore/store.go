@@ -53,10 +53,10 @@ type Store interface {
 	// not exist.
 	Delete(ctx context.Context, id layout.ChunkID) error
 
-	// List returns up to limit committed chunks whose IDs are greater than after, in the order of ChunkID.Compare.
-	// No chunk has the zero ChunkID, so that value lists from the beginning. Only an empty result marks the end; a
-	// result shorter than limit does not. A chunk whose header or label is damaged is listed with Size -1 and no
-	// label.
+	// List returns up to limit committed chunks whose IDs are greater than `after`, in the order of
+	// ChunkID.Compare. No chunk has the zero ChunkID, so that value lists from the beginning. Only an empty result
+	// marks the end; a result shorter than limit does not. A chunk whose header or label is damaged is listed with
+	// Size -1 and no label.
 	List(ctx context.Context, after layout.ChunkID, limit int) ([]Info, error)
 }
 

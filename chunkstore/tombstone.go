@@ -19,10 +19,10 @@ const (
 	tombstoneSize  = 40
 )
 
-// tombstone marks a record as deleted. A record is one stored copy of a chunk, and is kept in a data file called a
-// segment. A record gets a tombstone when the chunk is deleted, replaced or moved. The tombstone identifies the
-// record by its sequence number, which is unique within the store, so it does not affect a later record with the
-// same chunk ID.
+// tombstone marks a record as deleted. A record is the structure that commits a chunk to a data file called a
+// segment; it is not a part record of the registry. A record gets a tombstone when the chunk is deleted, replaced
+// or moved. The tombstone identifies the record by its sequence number, which is unique within the store, so it
+// does not affect a later record with the same chunk ID.
 type tombstone struct {
 	id       layout.ChunkID
 	segment  uint32 // number of the segment that holds the record
@@ -75,9 +75,9 @@ const (
 	minObsolete = 4096
 )
 
-// eachTombstone calls found for each valid tombstone in the file, and returns the number of damaged entries.
-// Invalid entries after the last valid one are reserved space or an interrupted write, and do not count as
-// damaged.
+// eachTombstone passes each valid tombstone in the file to the callback, and returns the number of damaged
+// entries. Invalid entries after the last valid one are reserved space or an interrupted write, and do not count
+// as damaged.
 func eachTombstone(fsys vfs.FS, dir string, found func(tombstone)) (damaged int, err error) {
 	f, err := fsys.Open(path.Join(dir, tombstonesName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -119,7 +119,7 @@ func (g *tombstoneFile) rewrite(tombstones []tombstone) error {
 	return g.replace(func(fresh *tombstoneFile) error { return fresh.write(tombstones) })
 }
 
-// dropSegments replaces the file with a new one that omits the tombstones of the segments in gone. It copies the
+// dropSegments replaces the file with a new one that omits the tombstones of the given segments. It copies the
 // other tombstones through a fixed-size buffer, so its memory use does not depend on their number.
 func (g *tombstoneFile) dropSegments(gone map[uint32]bool) error {
 	return g.replace(func(fresh *tombstoneFile) error {
@@ -176,8 +176,8 @@ func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 	return nil
 }
 
-// keep opens the existing file instead of rewriting it, and appends the tombstones in more. bySegment is the
-// number of tombstones that the file already has for each segment.
+// keep opens the existing file instead of rewriting it, and appends the given tombstones. bySegment is the number
+// of tombstones that the file already has for each segment.
 func (g *tombstoneFile) keep(bySegment map[uint32]int, more []tombstone) (err error) {
 	if g.file, err = g.fs.OpenWrite(path.Join(g.dir, tombstonesName)); err != nil {
 		return err

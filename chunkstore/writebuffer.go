@@ -36,8 +36,8 @@ func newStaging(size int) *staging {
 	return &staging{vfs.AlignedBuffer(stagingSizes[class]), &stagingPools[class]}
 }
 
-// grow returns a buffer of at least size bytes, which begins with the first keep bytes of s. If s is too small,
-// grow frees it.
+// grow returns a buffer of at least `size` bytes, which begins with the first `keep` bytes of s. If s is too
+// small, grow frees it.
 func (s *staging) grow(size, keep int) *staging {
 	if size <= len(s.bytes) {
 		return s
