@@ -27,12 +27,12 @@ func AutoScheme(candidates []Candidate) Scheme {
 // given drives. The result may be s itself, and never has a lower fault tolerance than s.
 func (s Scheme) Raised(candidates []Candidate) Scheme { return widestScheme(candidates, s, LevelZone) }
 
-// widestScheme returns the widest of autoSchemes that is at least as wide as from, and for which there are enough
-// candidates. It skips a scheme whose fault tolerance is lower than that of a narrower scheme that it has
-// accepted. If no scheme qualifies, it returns from.
+// widestScheme returns the widest of autoSchemes that is at least as wide as the scheme `from`, and for which
+// there are enough candidates. It skips a scheme whose fault tolerance is lower than that of a narrower scheme
+// that it has accepted. If no scheme qualifies, the result is `from`.
 //
 // Fault tolerance is compared as a Level: the largest failure domain (drive, node, rack or zone) whose loss the
-// data survives. The comparison ignores differences above the level most.
+// data survives. Levels above the argument `most` count as equal to `most`.
 func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
 	best, level := from, LevelNone
 	for _, next := range autoSchemes {

@@ -43,11 +43,12 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 
 // Rescue returns the next slot move towards making one group accept new parts again. Call it when Blocked is true.
 // It chooses the group with the most writable slots. Among groups that tie, it chooses the move that transfers the
-// least data. A slot may leave a drive that is down in any case, but may leave a full drive only if the group
-// keeps its fault tolerance.
+// least data. A slot on a drive that is down may move even if that lowers the group's fault tolerance. A slot on a
+// full drive may move only if the group keeps its fault tolerance.
 //
-// ok is false if no group can be made writable. It is also false if the chosen move would lower the group's fault
-// tolerance while an earlier move in that group is unfinished. Fleet.Bytes, the size of each slot, must be set.
+// ok is false if no group can be made writable. It is also false if the chosen slot is on a full drive, and moving
+// it would lower the group's fault tolerance while an earlier move in that group is unfinished. Fleet.Bytes, the
+// size of each slot, must be set.
 func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 	open := map[int32]int{} // by node: the number of takers that accept chunks
 	for i, c := range p.takers {
@@ -70,7 +71,7 @@ func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
 }
 
 // mayOpen is a cheap test of whether g could get enough writable drives. It rules out most groups of a full
-// cluster. open has, for each node, the number of takers that accept chunks.
+// cluster. The map `open` holds, for each node, the number of takers that accept chunks.
 //
 // To keep the group's fault tolerance, a node may normally hold only as many slots as the group has parity shards.
 // mayOpen drops that limit if a drive of the group is down, or if some node already exceeds the limit.
@@ -88,8 +89,8 @@ func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) 
 }
 
 // rescue looks for a series of moves that each take a slot of g to a writable drive, and returns the first move.
-// changes is the number of moves that g needs. ok is true only if all of them are possible. A partial series would
-// leave the group blocked, and would only delay other moves that free space.
+// The argument `changes` is the number of moves that g needs. ok is true only if all of them are possible. A
+// partial series would leave the group blocked, and would only delay other moves that free space.
 func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
 	holders := p.slots[g.ID]
 	p.slots[g.ID] = slices.Clone(holders)

@@ -37,8 +37,8 @@ func (p Purpose) coded(size int64) Scheme {
 // Purpose.ForPart.
 func (s Scheme) ForPart(size int64) Scheme { return Purpose{Scheme: s}.ForPart(size) }
 
-// IsFull reports whether the scheme part gives full redundancy to a part of size bytes, in a group that has scheme
-// s and no BySize. See Purpose.IsFull.
+// IsFull reports whether a part of the given size has full redundancy in a group that has scheme s and no BySize.
+// The argument `part` is the scheme with which the part is stored. See Purpose.IsFull.
 func (s Scheme) IsFull(part Scheme, size int64) bool { return Purpose{Scheme: s}.IsFull(part, size) }
 
 // Narrow reports whether the part has fewer shards than it should have in a group that has scheme s and no BySize.

@@ -27,8 +27,8 @@ type Usable struct {
 	Smallest StoreID
 }
 
-// Usable estimates how much data fits in new groups of scheme s on the drives. The function bytes returns how much
-// space uploads may use on a drive.
+// Usable estimates how much data fits in new groups of scheme s on the drives. The callback returns how many bytes
+// uploads may use on a drive.
 func (s Scheme) Usable(drives []Candidate, bytes func(Candidate) int64) Usable {
 	space := map[StoreID]int64{}
 	for _, c := range drives {
@@ -61,10 +61,9 @@ func (v Forecast) Remaining() Usable {
 // than the previous one, so further rounds matter little.
 const maxRescues = 64
 
-// usable estimates how much data fits. The argument space has the free bytes of each drive, and stored has the
-// bytes that each slot already holds. When full drives block every group, the controller moves slots off the full
-// drives so that one group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those
-// moves add.
+// usable estimates how much data fits, given the free bytes of each drive (`space`) and the bytes that each slot
+// already holds (`stored`). When full drives block every group, the controller moves slots off the full drives so
+// that one group accepts uploads again (see Plan.Rescue). The estimate includes the capacity that those moves add.
 func (v Forecast) usable(space map[StoreID]int64, stored SlotBytes) Usable {
 	filled := fillGroups(v.Groups, space, v.shared, unlimited)
 	u, groups, f := filled.Usable, v.Groups, Fleet{Places: v.fleet.Places, Bytes: NewSlotBytes(v.Groups)}

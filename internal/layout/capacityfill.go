@@ -19,7 +19,7 @@ type filling struct {
 	Usable
 	bytes SlotBytes // bytes that the simulation has added to each slot
 	index map[StoreID]int32
-	left  []float64 // free bytes of each drive, at the position that the index field gives
+	left  []float64 // free bytes of each drive; the map above gives each drive's position in this slice
 
 	stores []StoreID
 	groups []fillingGroup // the groups that accept new parts
@@ -38,8 +38,8 @@ const fillPrecision = 500
 // unlimited is the limit with which fillGroups continues until the drives are full.
 const unlimited = math.MaxFloat64
 
-// fillGroups simulates uploading up to limit bytes of objects to the groups. space holds the free bytes of each
-// drive. shared says which drives are on the same file system; those drives draw on the same free space.
+// fillGroups simulates uploading up to `limit` bytes of objects to the groups. `space` holds the free bytes of
+// each drive. `shared` says which drives are on the same file system; those drives draw on the same free space.
 func fillGroups(groups []Group, space map[StoreID]int64, shared sharedSpaces, limit float64) *filling {
 	f := newFilling(groups, space, shared)
 	for payload := 0.0; payload < limit; {

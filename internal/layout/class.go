@@ -6,7 +6,7 @@ import "fmt"
 const StandardClass = "STANDARD"
 
 // Class is a storage class. It selects the placement groups for new parts: they go to the groups that have the
-// class's scheme.
+// class's scheme. It is not the S3 storage class that a client can set on an object, which is only a label.
 //
 // When the scheme changes, the cluster creates groups with the new scheme, and re-encodes the existing parts into
 // them in the background. For a limited time after the change, the registry still accepts parts for the old

@@ -222,9 +222,9 @@ func drawLeastUsed(of []drawn, hash func(int) uint64) int {
 	})
 }
 
-// drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. Calling of(i) gives the
-// hash and weight of item i. The item's score is exponential(hash)/weight, and the lowest score wins. An item of
-// weight 0 never wins. The result is -1 if all weights are 0.
+// drawWeighted picks one of n items by weighted rendezvous hashing, and returns its index. The callback returns
+// the hash and weight of item i. The item's score is exponential(hash)/weight, and the lowest score wins. An item
+// of weight 0 never wins. The result is -1 if all weights are 0.
 func drawWeighted(n int, of func(int) (hash uint64, weight float64)) int {
 	first, least := -1, math.Inf(1)
 	for i := range n {

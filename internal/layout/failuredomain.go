@@ -6,7 +6,7 @@ import "strings"
 // rack and zone. Data has a given level if it survives the loss of any one domain of that kind. A placement group
 // has one drive in each of its slots, and can lose as many slots as its scheme has parity shards.
 
-// place is the location of a drive: the numbers of its node, rack and zone, as assigned by the type places. A
+// place is the location of a drive: the numbers that identify its node, rack and zone (see `places` below). A
 // node's zone setting may be a path, such as eu1/r12. The first element of the path names the zone, and the whole
 // path names the rack.
 type place struct{ node, rack, zone int32 }
@@ -37,7 +37,7 @@ func zoneOf(path string) string {
 // group share a node, a rack or a zone.
 type domainCounts struct{ node, rack, zone int }
 
-// add increments the count for each domain (zone, rack, node) that the places at and other have in common.
+// add increments the count for each domain (zone, rack, node) that the two places have in common.
 func (c *domainCounts) add(at, other place) {
 	if at.zone != other.zone {
 		return
@@ -85,7 +85,7 @@ func (c domainCounts) level(mayLose int) Level {
 
 // Level returns the highest level at which the group survives the loss of one failure domain. The level that the
 // registry records for the group (g.Survives) may not be set higher than this. The result is LevelNone if a slot
-// is empty or its data is still moving to a new drive. The function where returns the node and zone of a drive.
+// is empty or its data is still moving to a new drive. The callback returns the node and zone of a drive.
 //
 // The registry's state machine calls Level, so its results must never change.
 func (g Group) Level(where func(StoreID) Candidate) Level {

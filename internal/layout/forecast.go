@@ -38,7 +38,7 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	for _, c := range f.Takers {
 		v.Free[c.Store] = c.FreeBytes - pending[c.Store]
 	}
-	var begun []Step // moves in progress; the space that they free is available from the second round
+	var begun []Step // moves in progress; the second and later rounds may use the space that they free
 	for i, g := range groups {
 		for slot := range uint8(len(g.Moves)) {
 			if origin := g.Origin(slot); origin != g.Slots[slot] {

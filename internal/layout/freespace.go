@@ -118,11 +118,11 @@ func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
 }
 
 // fitsReplacement reports whether a taker is a replacement for a slot's holder, and has enough space for the slot.
-// The holder must be marked out or dead. A taker counts as its replacement if the taker held no slots that it got
-// before the holder was marked, which suggests that it was newly installed.
+// The holder must be marked out or dead. A taker counts as its replacement if none of the taker's slots was
+// assigned to it before the holder was marked, which suggests that the taker was newly installed.
 //
-// Unlike in fits, the slot may use the taker's ClientShare; only half the HealReserve must stay free. The lost
-// drive may have been full, and its replacement must be able to hold just as much.
+// Unlike Plan.fits, this check lets the slot use the taker's ClientShare; only half the HealReserve must stay
+// free. The lost drive may have been full, and its replacement must be able to hold just as much.
 func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	c, lost := p.takers[taker], p.fleet.Departures[p.Groups[group].Slots[slot]]
 	if !lost.Lost || c.Refuses || p.bytes == nil {
@@ -149,7 +149,7 @@ func (p *Plan) findFirstSlots() {
 
 // MayReturn reports whether an unsettled slot can move back to its origin. The origin must be a taker that holds
 // no slot of the group. It must also have enough free space for the data that was written to the slot since the
-// slot moved, which is estimated with missed.
+// slot moved. That amount is estimated from Plan.missed.
 func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	origin := p.Groups[group].Origin(slot)
 	at := p.index[origin]
@@ -175,8 +175,8 @@ func (p *Plan) Lacks(s StoreID) bool {
 // missed estimates how many bytes a taker lacks. It considers the slots of which the taker is the holder or the
 // origin, and subtracts the taker's used space from their total size.
 //
-// It also returns two totals. moving is the size of the considered slots that are unsettled. arriving is the size
-// of the unsettled slots of which the taker is the holder.
+// It also returns two totals. `moving` is the size of the considered slots that are unsettled. `arriving` is the
+// size of the unsettled slots of which the taker is the holder.
 func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	c, all := p.takers[taker], int64(0)
 	for _, g := range p.Groups {

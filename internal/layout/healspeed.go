@@ -59,7 +59,7 @@ func (c cost) add(other cost, factor float64) {
 
 func (c cost) longest() float64 { return c.longestOf(c) }
 
-// longestOf returns the longest time in c among the resources that appear in other.
+// longestOf returns the longest time in c, considering only the resources that also appear in the argument.
 func (c cost) longestOf(other cost) (seconds float64) {
 	for r := range other {
 		seconds = max(seconds, c[r])
@@ -67,9 +67,9 @@ func (c cost) longestOf(other cost) (seconds float64) {
 	return seconds
 }
 
-// addTransfer adds to c the cost of transferring some bytes of a slot of g. The argument to is the receiving
-// drive, and from is the drive that had the data. If from is online, the bytes are copied from there. If it is
-// offline or zero, they are rebuilt from the other slots of the group.
+// addTransfer adds to c the cost of transferring some bytes of a slot of g. `from` is the source, the drive that
+// had the data, and `to` is the receiving drive. If the source is online, the bytes are copied from it. If the
+// source is offline or the zero ID, they are rebuilt from the other slots of the group.
 func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
 	node := w.fleet.Places[to].Node
 	read := func(source StoreID, bytes float64) {

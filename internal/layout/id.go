@@ -174,7 +174,8 @@ type Incarnation uint32
 // restored from the same backup can assign the same incarnation, and their IDs should still differ.
 type AttemptID id
 
-// NewAttemptID builds an AttemptID from its three components. Only the low 48 bits of began and sequence are kept.
+// NewAttemptID builds an AttemptID from its three components. Only the low 48 bits of the time and of the sequence
+// number are kept.
 func NewAttemptID(inc Incarnation, began RegistryTime, sequence uint64) AttemptID {
 	var d AttemptID
 	binary.BigEndian.PutUint64(d[0:8], uint64(inc)<<32|uint64(began)>>16&0xffffffff)

@@ -53,7 +53,7 @@ func (t tolerance) covers(other tolerance) bool {
 	return t.level >= other.level && t.nodes >= other.nodes
 }
 
-// tolerance returns the tolerance that a group would have if the given slot were on the drive holder and all slots
+// tolerance returns the tolerance that a group would have if the given slot were on the given drive and all slots
 // were settled.
 func (p *Plan) tolerance(group GroupID, slot uint8, holder int32) tolerance {
 	places, byNode := p.placesWith(make([]place, 0, 16), group, slot, holder), make([]int, 0, 16)
@@ -77,13 +77,13 @@ func (p *Plan) keepsTolerance(group GroupID, slot uint8, to int32) bool {
 // level returns the largest failure domain whose loss a group survives once its slots are settled.
 func (p *Plan) level(group GroupID) Level { return p.levelWith(group, 0, p.slots[group][0]) }
 
-// levelWith is like level, but assumes that slot is on the drive holder.
+// levelWith is like Plan.level, but assumes that the given slot is on the given drive.
 func (p *Plan) levelWith(group GroupID, slot uint8, holder int32) Level {
 	return level(p.placesWith(make([]place, 0, 16), group, slot, holder), int(p.Groups[group].Scheme.Parity))
 }
 
-// placesWith appends the node, rack and zone of each non-empty slot of a group to places, assuming that slot is on
-// the drive holder.
+// placesWith appends the node, rack and zone of each non-empty slot of a group to places. It assumes that the
+// given slot is on the given drive.
 func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int32) []place {
 	for i, s := range p.slots[group] {
 		if s == emptySlot {
@@ -103,9 +103,9 @@ type slotAt struct {
 	at   place
 }
 
-// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. The argument all has
-// one entry for each drive that has chunks of a slot, so a moving slot has several entries. A slot is affected if
-// the place of any of its entries is lost.
+// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. The list has one
+// entry for each drive that has chunks of a slot, so a moving slot has several entries. A slot is affected if the
+// place of any of its entries is lost.
 func levelInTransit(all []slotAt, mayLose int) Level {
 	var most domainCounts
 	for _, one := range all {

@@ -14,12 +14,12 @@ import (
 // drive until that drive has all its chunks. A slot is "lost" if its drive is marked out or dead, so that its
 // chunks must be rebuilt.
 
-// LeastMoves is how many slots may be moving at the same time in a small cluster. It is the usual value of the
-// argument least of MaxMoves.
+// LeastMoves is how many slots may be moving at the same time in a small cluster. Callers usually pass it to
+// MaxMoves as the lower bound.
 const LeastMoves = 16
 
 // MaxMoves returns how many slots may be moving off working drives at the same time: one for every four drives,
-// but no fewer than least.
+// but no fewer than the lower bound `least`.
 func MaxMoves(least, drives int) int { return max(least, drives/4) }
 
 // Seconds estimates how long all moves and rebuilds of the forecast take. The result is the time at which the
@@ -48,11 +48,11 @@ type workload struct {
 // addRound adds the steps of one round, and returns the time at which all work added so far ends. All times are
 // seconds from now. A step starts at the latest of these times:
 //
-//   - after, the end of the previous round;
-//   - ready[group], the end of the previous move in the step's group, which addRound keeps up to date;
-//   - rebuilt (see addRebuilds), if the step only spreads a group or balances the drives.
+//   - `after`, the end of the previous round;
+//   - `ready[group]`, the end of the previous move in the step's group, which addRound keeps up to date;
+//   - `rebuilt` (see addRebuilds), if the step only spreads a group or balances the drives.
 //
-// If first is true, addRound skips the steps for lost slots, because addRebuilds has already added them.
+// In the first round, addRound skips the steps for lost slots, because addRebuilds has already added them.
 func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
 	type job struct {
 		start float64
@@ -160,9 +160,9 @@ func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
 	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
 }
 
-// rebuildProgress estimates, for each temporary drive (see rebuiltBy), what fraction of the slots that it has
-// handed over it had already rebuilt. The rebuilt bytes are estimated as the drive's used space minus the data
-// that it has for the slots that it still holds.
+// rebuildProgress estimates how far each temporary drive (see rebuiltBy) got with the slots that then moved on to
+// other drives. The result is the fraction of those slots' data that the drive had rebuilt. The rebuilt bytes are
+// estimated as the drive's used space minus the data that it has for the slots that it still holds.
 func (w *workload) rebuildProgress() map[StoreID]float64 {
 	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
 	for _, g := range w.before {
@@ -182,10 +182,10 @@ func (w *workload) rebuildProgress() map[StoreID]float64 {
 	return progress
 }
 
-// addRebuilds adds the first round's steps for lost slots, which all start immediately. ready has, for each group,
-// the time at which its last unsettled slot is settled. rebuilt is the time at which the slots of all drives that
-// are marked out, but not dead, have been rebuilt. Such a drive may still return, so moves that only spread or
-// balance wait until then.
+// addRebuilds adds the first round's steps for lost slots, which all start immediately. The result `ready` holds,
+// for each group, the time at which all its unsettled slots are settled. The result `rebuilt` is the time at which
+// the slots of all drives that are marked out, but not dead, have been rebuilt. Such a drive may still return, so
+// moves that only spread or balance wait until then.
 func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	var begun []Step
 	for _, s := range w.rounds[0] {

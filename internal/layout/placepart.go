@@ -70,9 +70,9 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 }
 
 // chooseGroup returns a group for a new part, and the group's usable slots: those that are empty or whose drive
-// satisfies fit. It searches the groups that accept new parts, starting at a position that seed determines. It
-// returns the first group in which every slot has a drive that satisfies fit. If there is none, it returns the
-// first of the groups with the most usable slots.
+// the callback accepts. It searches the groups that accept new parts, starting at a position that seed determines.
+// It returns the first group in which every slot has an accepted drive. If there is none, it returns the first of
+// the groups with the most usable slots.
 //
 // A group without empty slots is thus preferred. That matters when a cluster with one drive gets a second drive,
 // which is assigned to the empty slots one group at a time. In the meantime, new parts go to the groups that
@@ -114,9 +114,9 @@ func (v *View) startAt(seed uint64) uint64 {
 	return seed
 }
 
-// schemeFor returns the scheme for a part in a group whose own scheme is full. stores is the group's number of
-// usable slots, and copies says whether the part is to be stored as full copies. ok is false if there are too few
-// usable slots.
+// schemeFor returns the scheme for a part. `full` is the group's own scheme, `stores` is the group's number of
+// usable slots, and `copies` says whether the part is to be stored as full copies. ok is false if there are too
+// few usable slots.
 func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if stores < int(full.Data) {
 		return Scheme{}, false
@@ -124,9 +124,10 @@ func schemeFor(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	return narrow(full, stores, copies)
 }
 
-// narrow reduces the scheme full to at most stores shards. It drops data shards first, and drops parity shards
-// only when a single data shard is left. If copies is true, the result always has one data shard. ok is false if
-// no parity would be left, unless full is SingleCopy (1+0), which has no parity to begin with.
+// narrow reduces the given scheme so that it fits on the given number of drives (`stores`). It drops data shards
+// first, and drops parity shards only when a single data shard is left. If `copies` is true, the result always has
+// one data shard. ok is false if no parity would be left, unless the given scheme is SingleCopy (1+0), which has
+// no parity to begin with.
 func narrow(full Scheme, stores int, copies bool) (s Scheme, ok bool) {
 	if full == SingleCopy {
 		return full, stores >= 1

@@ -179,7 +179,7 @@ func (p *Plan) nextHolderOf(group GroupID, slot uint8) (to int32, ok bool) {
 	return p.bestTaker(group, slot, func(i int32) bool { return p.fits(group, slot, i) })
 }
 
-// bestTaker is like NextHolder, but instead of checking each taker's free space, it asks accept whether the taker
+// bestTaker is like NextHolder, but does not check free space. Instead, the callback decides whether a taker
 // qualifies.
 func (p *Plan) bestTaker(group GroupID, slot uint8, accept func(int32) bool) (to int32, ok bool) {
 	if p.byLoad.order == nil {
@@ -240,9 +240,9 @@ func (p *Plan) usage(group GroupID, slot uint8) usage {
 	return u
 }
 
-// counts returns the distinct values of the given map, in ascending order. The map has the number of slots in
-// each node, rack or zone that has any, and places is the total number of nodes, racks or zones. If some of them
-// are not in the map, the result includes 0.
+// counts returns the distinct values of the given map, in ascending order. The map has the number of slots in each
+// node, rack or zone that has any, and `places` is the total number of nodes, racks or zones. If some of them are
+// not in the map, the result includes 0.
 func counts(of map[int32]int, places int) (all []int) {
 	if len(of) < places {
 		all = append(all, 0)
@@ -254,7 +254,8 @@ func counts(of map[int32]int, places int) (all []int) {
 	return slices.Compact(all)
 }
 
-// others counts the slots of a group, except slot, that are in the same node, rack and zone as the given drive.
+// others counts how many of a group's slots are in the same node, rack and zone as the given drive. It leaves out
+// the given slot.
 func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 	for i, s := range p.slots[group] {
 		if i != slot && s != emptySlot {
@@ -419,8 +420,8 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// mayEnterZone reports whether any slot could move from the drive from into the zone of the drive to. A slot can
-// move there unless that zone has more of the group's other slots than the slot's present zone.
+// mayEnterZone reports whether any slot of the first drive could move into the zone of the second drive. A slot
+// can move there unless that zone has more of the group's other slots than the slot's present zone.
 //
 // Balance uses the result to skip whole zones. Zones of different sizes stay unequally loaded forever, so without
 // this check Balance would try all pairs of their drives on every call.

@@ -42,9 +42,9 @@ func (r *ranking) set(i int32, key float64) {
 	r.order[from+to] = i
 }
 
-// first returns an integer that accept approves and that has the lowest key among all such integers. It ignores
-// integers whose key is +Inf, and returns false if no integer qualifies. Among integers with equal keys, seed
-// determines where the search starts.
+// first returns the integer with the lowest key among those that the callback accepts. It ignores integers whose
+// key is +Inf, and returns false if no integer qualifies. Among integers with equal keys, seed determines where
+// the search starts.
 func (r *ranking) first(seed uint64, accept func(int32) bool) (int32, bool) {
 	for low := 0; low < len(r.order) && !math.IsInf(r.key[r.order[low]], 1); {
 		key := r.key[r.order[low]]

@@ -103,9 +103,8 @@ func (p *Plan) ScheduleDepartures() (s Schedule) {
 	return s
 }
 
-// departing lists the slots of departing drives. Lost slots come first, and the most endangered groups come first
-// among them: each slot belongs to the group that has the most lost slots left once the slots before it have
-// moved.
+// departing lists the slots of departing drives. Lost slots come before draining ones. The lost slots are ordered
+// by urgency: the next slot is always taken from the group that has the most lost slots not yet listed.
 func (p *Plan) departing() (steps []Step) {
 	lacks := map[Step]int{}
 	stays := func(s StoreID) bool { _, departs := p.fleet.Departures[s]; return !departs }
@@ -197,10 +196,10 @@ func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	return 0
 }
 
-// Redirects reports whether a slot's rebuild can be redirected to the drive to. That is the case if the slot comes
-// from a dead drive, and the drive that is rebuilding it is on the same node as to. The same node then continues
-// the work, so the slot can move immediately without delaying the rebuild. Typically, to is the replacement for
-// the dead drive.
+// Redirects reports whether a slot's rebuild can be redirected to the given drive. That is the case if the slot
+// comes from a dead drive, and the drive that is rebuilding it is on the same node as the given drive. The same
+// node then continues the work, so the slot can move immediately without delaying the rebuild. Typically, the
+// given drive is the replacement for the dead drive.
 func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	if !g.Unsettled(slot) {
 		return false

@@ -67,8 +67,8 @@ func (f *Fleet) FreeBytes() (bytes int64) {
 	return bytes
 }
 
-// UsableAfter estimates how much data would fit in the groups if each drive gained the free bytes given in freed.
-// It does not count the 5% of each drive (ClientShare) that slot moves leave free.
+// UsableAfter estimates how much data would fit in the groups if each drive gained the number of free bytes that
+// the map gives for it. It does not count the 5% of each drive (ClientShare) that slot moves leave free.
 func (f *Fleet) UsableAfter(groups []Group, freed map[StoreID]int64) Usable {
 	spaces, space := spacesOf(f.Takers), map[StoreID]int64{}
 	freed = spaces.totals(freed)

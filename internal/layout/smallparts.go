@@ -24,8 +24,8 @@ func (v *View) SchemeIn(p Purpose, size int64) Scheme {
 	return full
 }
 
-// IsFull reports whether a part of size bytes has full redundancy in a group with the properties p. The argument
-// part is the scheme with which the part is stored. For a small part, IsFull accepts both copies and erasure
+// IsFull reports whether a part of the given size has full redundancy in a group with the properties p. The first
+// argument is the scheme with which the part is stored. For a small part, IsFull accepts both copies and erasure
 // coding.
 func (p Purpose) IsFull(part Scheme, size int64) bool {
 	return part == p.coded(size) || part == p.ForPart(size)

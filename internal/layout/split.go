@@ -57,10 +57,10 @@ func yieldCurrentGroups(groups []Group, id GroupID, splits int, yield func(Group
 	return g.Ended || yield(*g, splits)
 }
 
-// Halve splits g. It returns g in its ended state, and the two halves, whose IDs are first and first+1. The halves
-// inherit g's slots and unfinished moves. They also continue from g's Epoch, the counter of changes to a group, so
-// an epoch that a drive noted before the split can still be compared with later ones. The registry's state machine
-// calls Halve, so the result must never change.
+// Halve splits g. It returns g in its ended state, and the two halves, whose IDs are `first` and `first+1`. The
+// halves inherit g's slots and unfinished moves. They also continue from g's Epoch, the counter of changes to a
+// group, so an epoch that a drive noted before the split can still be compared with later ones. The registry's
+// state machine calls Halve, so the result must never change.
 func (g Group) Halve(first GroupID) (ended, a, b Group) {
 	g.Epoch++
 	a, b = g, g

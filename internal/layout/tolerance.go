@@ -57,8 +57,8 @@ func (v *View) completeSlots(g Group) (slots [][]StoreID) {
 
 func (g Group) storesOf(slot uint8) []StoreID { return append(g.Formers(slot), g.Slots[slot]) }
 
-// slotsBy returns, in no particular order, how many slots the failure of each domain would affect. The function
-// domain maps a drive to its failure domain.
+// slotsBy returns, in no particular order, how many slots the failure of each domain would affect. The callback
+// maps a drive to its failure domain.
 func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
 	counts := map[K]int{}
 	for _, stores := range slots {
@@ -71,8 +71,9 @@ func slotsBy[K comparable](slots [][]StoreID, domain func(StoreID) K) []int {
 	return slices.Collect(maps.Values(counts))
 }
 
-// FailuresTolerated returns how many failure domains can be lost in the worst case. held has the number of copies
-// or chunks in each domain, and spare is how many copies or chunks may be lost in total. It sorts held in place.
+// FailuresTolerated returns how many failure domains can be lost in the worst case. `held` is the number of copies
+// or chunks in each domain, and `spare` is how many copies or chunks may be lost in total. The slice is sorted in
+// place.
 func FailuresTolerated(held []int, spare int) (domains int) {
 	slices.Sort(held)
 	for _, n := range slices.Backward(held) {
@@ -84,9 +85,9 @@ func FailuresTolerated(held []int, spare int) (domains int) {
 	return domains
 }
 
-// levelOfSlots returns the largest kind of failure domain (drive, node, rack or zone) such that, after the failure
-// of any one domain of that kind, the number of intact slots is at least needed. Each element of slots lists the
-// drives that one slot depends on.
+// levelOfSlots returns the largest kind of failure domain (drive, node, rack or zone) such that enough slots stay
+// intact after the failure of any one domain of that kind. `needed` is the number of slots that must stay intact.
+// Each element of `slots` lists the drives that one slot depends on.
 func levelOfSlots(slots [][]StoreID, needed int, where func(StoreID) Candidate) Level {
 	spare := len(slots) - needed
 	if spare < 1 || slices.Max(slotsBy(slots, func(s StoreID) StoreID { return s })) > spare {

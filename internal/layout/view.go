@@ -28,7 +28,7 @@ type View struct {
 	Stores map[StoreID]StoreState
 	Groups []Group // indexed by group ID
 
-	Topology uint64 // version of the registry's nodes, drives and groups from which the view was built
+	Topology uint64 // the version of the registry data (nodes, drives and groups) that the view was built from
 
 	// CopyLimit is the size, in bytes, of the largest new part that is stored as full copies instead of being
 	// erasure-coded. Zero means SmallPartSize, which is also the maximum.
