@@ -33,7 +33,7 @@ type adaptiveTimeout struct {
 
 	mu        sync.Mutex
 	lastAwake time.Time     // when this process was last seen running
-	own       time.Duration // the own time at lastAwake
+	own       time.Duration // the reading of the "own time" clock at lastAwake
 	last      map[raft.ServerID]lastMessage
 	delays    longest
 	stalls    [slowStalls]stall // the most recent long stalls (see slowTimeouts), in a ring
@@ -132,8 +132,8 @@ func (p *adaptiveTimeout) hear(from raft.ServerID, term uint64) {
 	}
 }
 
-// silent returns how long ago the last message from a server arrived, measured in own time. ever reports whether
-// there was such a message in the given term.
+// silent returns how long ago the last message from a server arrived, measured in own time. The second result
+// reports whether there was such a message in the given term.
 func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Duration, ever bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,8 +143,9 @@ func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Durati
 
 // tolerates reports whether this node, as the leader, should still treat a silent member as responsive. The Raft
 // library has its own fixed timer, the leader lease, which is about one base timeout long. Once too many members
-// count as unresponsive, the library waits for that lease before the leader steps down. tolerates therefore gives
-// up one base timeout early, so that the total wait equals the adaptive timeout.
+// count as unresponsive, the library waits for that lease before the leader steps down. A member is therefore
+// tolerated only for the adaptive timeout minus one base timeout, so that the total wait equals the adaptive
+// timeout.
 func (p *adaptiveTimeout) tolerates(member raft.ServerID, term uint64) bool {
 	silent, ever := p.silent(member, term)
 	return ever && silent < p.now()-p.base
@@ -160,8 +161,8 @@ func (p *adaptiveTimeout) at(now time.Time) time.Duration {
 	return min(p.base+delayFactor*p.delays.now(now), maxTimeoutFactor*p.base)
 }
 
-// slow returns 0 unless this node is too slow to lead (see slowStalls). If it is too slow, slow returns the
-// duration of the shortest of its last slowStalls long stalls.
+// slow returns 0 unless this node is too slow to lead (see slowStalls). For a node that is too slow, it looks at
+// the latest slowStalls long stalls, and returns the duration of the shortest one.
 func (p *adaptiveTimeout) slow() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

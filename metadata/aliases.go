@@ -402,9 +402,9 @@ func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, er
 // CreateBucket, the context remembers (pins) that bucket. Later commands and queries with the context return
 // ErrBucketReplaced if the name then belongs to a different bucket.
 //
-// began is the time at which the request began. This node's copy of the registry may lag, so the pinned bucket may
-// already have been replaced by then. A replacement is therefore accepted if it has the same owner and was created
-// before began.
+// There is one exception. This node's copy of the registry may lag, so the lookup can pin a bucket that had
+// already been replaced when the request started. The newer bucket is therefore accepted if it has the same owner
+// and was created before `began`, the start time of the request.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return txn.PinBuckets(ctx, began)
 }

@@ -40,8 +40,8 @@ func NewLinkSource(o Object, dataKey []byte, remove bool) (LinkSource, error) {
 	return transfer.NewLinkSource(o, dataKey, remove)
 }
 
-// AppendedETag returns the ETag of an object after an append. before is the object's previous ETag, part is the
-// ETag of the appended part, and parts is the number of parts after the append.
+// AppendedETag returns the ETag of an object after an append. `before` is the object's previous ETag, `part` is
+// the ETag of the appended part, and `parts` is the number of parts after the append.
 func AppendedETag(before string, part ETag, parts int) string {
 	return objects.AppendedETag(before, part, parts)
 }

@@ -17,8 +17,9 @@ type appendLatency struct {
 }
 
 const (
-	latencySamples  = 16
-	latencyOutliers = 3 // the method now ignores this many of the slowest samples, so that occasional slow syncs do not count
+	latencySamples = 16
+	// appendLatency.now ignores this many of the slowest samples, so that occasional slow syncs do not count
+	latencyOutliers = 3
 )
 
 // measure calls append, and records the duration if append succeeds.
