@@ -51,7 +51,7 @@ const (
 	maxRecordData     = 16 << 20 // far larger than any log entry
 )
 
-// record is an applied log entry in the archive. before is the index of the entry that was applied before it,
+// record is an applied log entry in the archive. The field `before` is the index of the previously applied entry,
 // which lets a reader detect missing records.
 type record struct {
 	before uint64
@@ -146,8 +146,8 @@ func (a *archiveFile) lastRecord() (record, error) {
 	return readRecord(io.NewSectionReader(a.File, a.size-size, size), size)
 }
 
-// after calls visit for each entry after the given index. It stops without an error at the end of the file, at a
-// damaged record, and at a record whose predecessor is missing.
+// after calls visit for each entry whose index is higher than the given one. It stops without an error at the end
+// of the file, at a damaged record, and at a record whose predecessor is missing.
 func (a *archiveFile) after(index uint64, visit func(*raft.Log) error) error {
 	size := a.recordBytes()
 	records := bufio.NewReaderSize(io.NewSectionReader(a.File, a.size-size, size), 256<<10)

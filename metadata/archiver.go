@@ -98,8 +98,8 @@ func (r *Raft) hasEntry(index, term uint64) bool {
 	return r.journal.Log.Read(index, &l) == nil && l.Term == term
 }
 
-// add appends log entries that were just applied to the archive. before is the applied index before those entries.
-// add does nothing on a nil archiver.
+// add appends newly applied log entries to the archive. The parameter `before` is the index of the last entry that
+// was applied before them. add does nothing on a nil archiver.
 func (a *archiver) add(before uint64, logs []*raft.Log) {
 	if a == nil {
 		return
@@ -270,9 +270,9 @@ func (r *Raft) fillArchive(file *archiveFile) (last uint64, err error) {
 	return m.Index, errors.Join(errRecord, errHeader, file.Sync())
 }
 
-// replace switches to a new archive file, whose last record has the index last. It appends the pending records to
-// the new file, and then calls publish, which must rename the new file into place. If either step fails, the
-// archiver keeps using the old file.
+// replace switches to a new archive file. The parameter `last` is the index of that file's last record. replace
+// appends the pending records to the new file, and then calls publish, which must rename the new file into place.
+// If either step fails, the archiver keeps using the old file.
 func (a *archiver) replace(file *archiveFile, last uint64, publish func() error) error {
 	a.mu.Lock()
 	old, oldLast := a.file, a.last

@@ -67,8 +67,8 @@ func (a *audits) want(wanted bool) (before bool) {
 	return before
 }
 
-// or returns the audit a. If the recorded result has a higher log index than a, or is a failure at the same index,
-// it replaces the result in a.
+// The method `or` returns a with the more recent of two results: its own and the recorded one. The recorded result
+// wins if it has a higher log index, or is a failure at the same index.
 func (a Audit) or(recorded AuditResult) Audit {
 	if recorded.Index > a.Index || recorded.Index == a.Index && recorded.Failed() {
 		a.AuditResult = recorded
@@ -116,7 +116,7 @@ func (r *Raft) runAudits() {
 		})
 	})
 	proposed, first := time.Now(), true
-	var audited uint64 // what r.Changes returns if the command that started the last audit was the last change
+	var audited uint64 // the value that r.Changes has if nothing changes after the command that started the last audit
 	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
 		if err != nil || d.busy() {
@@ -144,9 +144,9 @@ func (r *Raft) runAudits() {
 	})
 }
 
-// recordAudit stores own, this node's result, in the rows. It does so only if own or the recorded result is a
-// failure, because a pass that follows a pass need not be stored. It does nothing if own is already recorded, or
-// is older than the recorded result.
+// recordAudit stores this node's result, `own`, in the rows. It does so only if that result or the recorded one is
+// a failure, because a success that follows a success need not be stored. It does nothing if this node's result is
+// already recorded, or is older than the recorded result.
 func (r *Raft) recordAudit(own, recorded AuditResult) {
 	news := own.Index > recorded.Index && (own.Failed() || recorded.Failed()) ||
 		own.Index == recorded.Index && own.Failed() != recorded.Failed()

@@ -40,8 +40,8 @@ func RestoreBackup(r io.Reader, cfg Config, progress func(rows int)) (BackupRepo
 	return restore(r, cfg, progress, func(*snapshot.State) error { return nil })
 }
 
-// restore is like RestoreBackup, but passes the loaded rows to the callback named then. The callback can apply
-// further log entries to them.
+// restore is like RestoreBackup, but passes the loaded rows to the callback `then`, which can apply further log
+// entries to them.
 func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapshot.State) error) (report BackupReport, err error) {
 	cfg = cfg.withDefaults()
 	if cfg.Dir == "" || cfg.Node.IsZero() || cfg.Cluster.IsZero() {
@@ -98,7 +98,7 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 	return report, journal.Format(cfg.journal())
 }
 
-// restoreRows loads and verifies the rows of a backup, and passes them to the callback named then.
+// restoreRows loads and verifies the rows of a backup, and passes them to the callback `then`.
 func restoreRows(r io.Reader, cfg Config, report *BackupReport, progress func(rows int), then func(*snapshot.State) error) (err error) {
 	fs := cfg.fs
 	s, err := snapshot.OpenState(cfg.rows(fs, func(error) {}))

@@ -55,8 +55,8 @@ type batcher struct {
 	wake  chan struct{}
 
 	serial func() bool // reports whether the batcher is in serial mode
-	// in serial mode, a worker takes the value to flush a batch, and then puts back the deadline for the next
-	// gather
+	// turn lets only one worker flush at a time in serial mode. The worker receives the channel's single value,
+	// which is the deadline for gather. After the flush, it sends the deadline for the next batch.
 	turn    chan time.Time
 	latency *appendLatency
 	arrived chan struct{} // tells gather that a command was queued

@@ -47,9 +47,9 @@ func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 func (r *Raft) Require(v Version) error { return txn.Require(r.Version(), v) }
 
 // Pledge calls save, which must durably raise this node's minimum version. During the call, Pledge holds the lock
-// for membership changes. A leader requires its own minimum version of each node that joins. Without the lock,
-// this node could check a joining node against the old minimum version, and add it after the minimum version had
-// risen.
+// for membership changes. The lock is needed because a leader makes each joining node adopt the leader's minimum
+// version. Without the lock, this node could check a joining node against the old minimum version, and add it
+// after the minimum version had risen.
 func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 	done, err := r.changeServers(ctx)
 	if err != nil {
@@ -63,17 +63,18 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 // must be called on the leader. If it fails partway, some members have a higher minimum version and the cluster
 // version is unchanged. It is safe to call again.
 //
-// The cluster version is raised by one log entry. If that entry takes effect, every member supports v, even if
-// nodes join concurrently:
+// The cluster version is raised by one log entry, called the version entry here. If that entry takes effect, every
+// member supports v, even if nodes join concurrently:
 //
-//   - If a node is added before the entry but was not asked, the entry has no effect. The state machine rejects
-//     it, because the membership differs from the one that RaiseVersion read.
-//   - If a node is added after the entry, the leader that adds it has the minimum version v, and requires v of the
-//     node.
-//   - A leader may have checked a joining node against its old minimum version. Because of the lock in Pledge,
-//     that leader appended the node before it raised its own minimum version, and so before the entry was
-//     proposed. Either the node precedes the entry in the log, and the first case applies. Or that leader had a
-//     later term than the entry, and the entry is never committed.
+//   - A node that was not asked may be added to the membership before the version entry. The state machine then
+//     rejects the version entry, because the membership differs from the one that RaiseVersion read.
+//   - A node may be added after the version entry. The leader that adds it has the minimum version v, and requires
+//     v of the node.
+//   - A leader may have checked a joining node while the leader's own minimum version was still below v. Because
+//     of the lock in Pledge, that leader logged the addition before it raised its minimum version, and so before
+//     the version entry was proposed. Usually the addition then precedes the version entry in the log, and the
+//     first case applies. The only alternative is that the addition has a later term than the version entry, which
+//     is then never committed.
 func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if v > Known {
 		return fmt.Errorf("%w: version %d requested, but this release supports only up to %d", ErrInvalid, v, Known)

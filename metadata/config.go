@@ -151,8 +151,9 @@ type Config struct {
 	// check immediately. Default 5s.
 	MirrorInterval time.Duration
 
-	// Observe, if set, is called with the duration of each operation. do is "commit" for a command, "read" for the
-	// wait before a linearizable read, or "log" for an append to this node's log. Observe must not block.
+	// Observe, if set, is called with the duration of each operation. Its first argument is "commit" for a
+	// command, "read" for the wait before a linearizable read, or "log" for an append to this node's log. Observe
+	// must not block.
 	Observe func(do string, took time.Duration)
 
 	// Displaced, if set, is called for each displaced chunk once this copy of the registry has applied the chunk's
@@ -211,7 +212,7 @@ func (c Config) journal() journal.Config {
 // rowsName is the subdirectory of Config.Dir that holds the rows, the key-value pairs of the state machine.
 const rowsName = "state"
 
-// observe reports the time since began to Config.Observe.
+// observe reports the duration of an operation to Config.Observe, given the operation's start time.
 func (r *Raft) observe(do string, began time.Time) {
 	if r.cfg.Observe != nil {
 		r.cfg.Observe(do, time.Since(began))

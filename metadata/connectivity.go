@@ -55,8 +55,8 @@ func (r *Raft) watchConnectivity() {
 }
 
 // connectionsOfVoters returns, for each other voter, the number of servers that the voter is connected to. The
-// parameter all lists every server, and lost lists the servers that this leader is not connected to. The result
-// omits voters that are not connected to any server in lost.
+// parameter `all` lists every server, and `lost` lists the servers that this leader is not connected to. The
+// result omits voters that are not connected to any server in `lost`.
 func (r *Raft) connectionsOfVoters(all, lost []codec.Server) map[raft.ServerID]int {
 	voters, _ := r.otherVoters()
 	counts := map[raft.ServerID]int{}
@@ -74,7 +74,8 @@ func (r *Raft) connectionsOfVoters(all, lost []codec.Server) map[raft.ServerID]i
 }
 
 // handOverToBetterConnected transfers leadership to the voter with the most connections, if that voter has more
-// than own, the leader's count. It reports whether it attempted a transfer.
+// connections than this leader. The parameter `own` is the leader's count. The function reports whether it
+// attempted a transfer.
 func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) bool {
 	done, err := r.changeServers(r.ctx)
 	if err != nil {

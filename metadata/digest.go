@@ -242,8 +242,9 @@ func (d *digests) verdict(found Digest) error {
 	return fmt.Errorf("%w: %w", ErrOtherHistory, err)
 }
 
-// tally compares this node's digest with the hashes in found, which the members have reported so far. wrong is
-// true if a majority of all members, not just of those that responded, agree on a different hash.
+// tally compares this node's digest with the hashes that the members have reported so far, which are in the map
+// `found`. The result `wrong` is true if a majority of all members, not just of those that responded, agree on a
+// different hash.
 func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeID, self layout.NodeID) (d Digest, wrong bool) {
 	d = Digest{Index: mine.Index, Sum: mine.Sum, Equal: 1, Asked: 1}
 	votes := map[[32]byte]int{}
@@ -268,9 +269,9 @@ func tally(mine Digest, found map[layout.NodeID][32]byte, members []layout.NodeI
 	return d, wrong
 }
 
-// askDigests asks the members that are not in found yet, adds their hashes to found, and returns all members. Each
-// request carries this node's digest. The receiver might otherwise never learn that digest, because this node may
-// go out of service before the receiver asks for it.
+// askDigests requests the hashes that the map `found` still lacks, adds them to the map, and returns all members.
+// Each request carries this node's digest. The receiver might otherwise never learn that digest, because this node
+// may go out of service before the receiver asks for it.
 func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (members []layout.NodeID) {
 	ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
 	defer cancel()

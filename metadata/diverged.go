@@ -60,9 +60,9 @@ func (f *fsm) catchUp(log *journal.Log) error {
 	return nil
 }
 
-// checkReadIndex returns ErrOtherHistory if the read index is lower than the parameter had, which is the index
-// that this node had applied before it requested the read index. DESIGN.md, "Why reads are linearizable", shows
-// that this cannot happen in a correct cluster.
+// checkReadIndex returns ErrOtherHistory if the read index is lower than the index that this node had already
+// applied when it made the request (the parameter `had`). DESIGN.md, "Why reads are linearizable", shows that this
+// cannot happen in a correct cluster.
 func checkReadIndex(index, had uint64) error {
 	if index >= had {
 		return nil
@@ -70,12 +70,13 @@ func checkReadIndex(index, had uint64) error {
 	return journal.Divergedf("the other members have committed entries up to %d, but this node had applied entry %d", index, had)
 }
 
-// checkSnapshotRows checks that a snapshot may replace the local rows. The parameter now holds the local rows,
-// next holds the snapshot's rows, and index is the log index that the snapshot claims to cover. The snapshot's
-// rows must include the entries up to that index.
+// checkSnapshotRows checks that a snapshot may replace the local rows. `now` holds the local rows, `next` holds
+// the snapshot's rows, and `index` is the log index that the snapshot claims to cover. The snapshot's rows must
+// include the entries up to that index.
 //
-// Recent commands also leave rows that are deleted only when they expire, such as their stored results. If the
-// snapshot lacks such a local row that has not expired, it comes from a different log.
+// Commands also leave temporary rows, such as their stored results, which are deleted only when they expire. If
+// the local rows contain an unexpired temporary row that the snapshot lacks, the snapshot comes from a different
+// log.
 func checkSnapshotRows(now, next pebble.Reader, index uint64) error {
 	at, err := txn.ReadPosition(next)
 	if err != nil {

@@ -111,12 +111,13 @@ func (r *Raft) campaignWhenDeposed() {
 	}
 }
 
-// campaignAgain starts an election if term, which this node led, has no leader any more. It reports whether it
-// started one. It first confirms that a majority is still in that term, so a partitioned node starts no election.
-// A node without free disk space starts none either.
+// campaignAgain starts an election if the given term, in which this node was the leader, has no leader any more.
+// It reports whether it started one. It first confirms that a majority is still in that term, so a partitioned
+// node starts no election. A node without free disk space starts none either.
 //
-// The other voters may still consider this node their leader, and would refuse a normal vote request. The election
-// is therefore started like a leadership transfer to this node, whose vote requests they accept.
+// The other voters may still consider this node their leader, and would refuse a normal vote request. They do
+// accept vote requests that result from a leadership transfer, so the election is started as if leadership had
+// been transferred to this node.
 //
 // This node may also have stepped down because it heard from a candidate with a later term. Until it has stored
 // that term, it still appears as a follower in the old term. The library's main loop stores the term, and handles

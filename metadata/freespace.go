@@ -100,13 +100,14 @@ func (s *space) refresh() (before spaceLevel) {
 	return before
 }
 
-// reserves returns stop, the free space below which the node stores no entries, and the size of the ballast. size
-// is the size of the registry, and low is the threshold for spaceLow.
+// reserves returns two amounts in bytes. `stop` is the free space below which the node stores no entries, and
+// `ballast` is the size of the ballast. They depend on `size`, the size of the registry, and on `low`, the
+// threshold for spaceLow.
 //
 // Pebble must rewrite the registry's rows (its key-value pairs) before deletes free any space. The ballast is
-// therefore twice the registry's size, but at least minBallast and at most half of low. stop is between a quarter
-// and a half of the ballast. Deleting the ballast therefore frees more than stop, even if the registry has grown
-// somewhat since the ballast was created.
+// therefore twice the registry's size, but at least minBallast and at most half of `low`. The `stop` threshold is
+// between a quarter and a half of the ballast. Deleting the ballast therefore lifts the free space above that
+// threshold, even if the registry has grown somewhat since the ballast was created.
 func reserves(size, low uint64) (stop, ballast uint64) {
 	return min(max(size/2, minBallast/2), low/4), min(max(2*size, minBallast), low/2)
 }

@@ -33,8 +33,8 @@ const (
 // idleness lets the only member of a registry stop ticking while nothing changes, so that its drive can sleep. See
 // DESIGN.md, "An idle single node".
 type idleness struct {
-	// the value of Raft.Changes when the last periodic tick was due, or 0 after a wake-up; Idle requires that it
-	// is still current
+	// the value of Raft.Changes when the last periodic tick was due, or 0 after recordIdleTime has requested a
+	// tick; the registry is idle only while Raft.Changes still returns this value
 	after  atomic.Uint64
 	wake   chan struct{}             // signals that a tick is needed now
 	waking atomic.Pointer[time.Time] // when a write began to wait for that tick, or nil

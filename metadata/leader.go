@@ -74,7 +74,8 @@ func (r *Raft) leads() (term uint64, ok bool) {
 	return term, r.raft.State() == raft.Leader && r.lead.readyTerm.Load() == term
 }
 
-// whileLeading calls pass once per interval while this node is a ready leader, until the registry closes.
+// whileLeading calls the given function once per interval while this node is a ready leader, until the registry
+// closes.
 func (r *Raft) whileLeading(interval time.Duration, pass func()) {
 	ready := func() bool {
 		_, ok := r.leads()

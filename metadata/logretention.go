@@ -51,9 +51,8 @@ func (s *resyncs) active() bool {
 	return s.sending > 0 || time.Now().Before(s.until)
 }
 
-// trailingEntries returns how many entries the next snapshot should leave in the log. The parameter current is the
-// number that Raft is configured with now. If disk space is low, no extra entries are kept, even if a follower
-// needs them.
+// trailingEntries returns how many entries the next snapshot should leave in the log, given the number that Raft
+// is currently configured with. If disk space is low, no extra entries are kept, even if a follower needs them.
 func (r *Raft) trailingEntries(current uint64) uint64 {
 	usual := r.cfg.TrailingEntries
 	switch {

@@ -24,7 +24,9 @@ const (
 	MembersPromote MembersVerb = 1 // Node becomes a voter
 	MembersDemote  MembersVerb = 2 // Node becomes a non-voter and is not promoted automatically
 	MembersRemove  MembersVerb = 3 // Node is removed and may not rejoin
-	MembersReplace MembersVerb = 4 // Node is removed, and By becomes a voter; if By is zero, any member that has caught up does
+	// Node is removed, and the node in MembersChange.By becomes a voter; if that field is zero, the leader chooses
+	// a member that has caught up
+	MembersReplace MembersVerb = 4
 	// the desired role of Node is cleared, so the leader chooses its role again; a removed node may then rejoin
 	MembersUnwish MembersVerb = 5
 )

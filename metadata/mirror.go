@@ -117,8 +117,8 @@ func (r *Raft) isMirror(dir string) bool {
 }
 
 // learnFromMirrors runs before Raft starts. A crash between the write to a mirror and the write to the registry
-// can leave entries or a vote that only the mirror has. learnFromMirrors copies those into the registry. It then
-// puts the first mirror into use that can be brought up to date from the registry's log.
+// can leave entries or a vote that only the mirror has. learnFromMirrors copies those into the registry. The first
+// mirror that can be brought up to date from the registry's log becomes the current mirror.
 func (r *Raft) learnFromMirrors() error {
 	for _, dir := range r.mirrorDirs() {
 		if !r.isMirror(dir) {
@@ -327,8 +327,8 @@ func (r *Raft) mirrorTo(dir string) error {
 		r.closeOrAbandon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
-	// a mirror that is behind the start of the log (ErrGap) needs a snapshot first, and the log may be compacted
-	// again meanwhile
+	// If the mirror ends before the start of the registry's log (ErrGap), copy a snapshot to it first. That may
+	// have to be repeated, because the log can be compacted again during the copy.
 	for range 3 {
 		if err = r.beginMirror(m); !errors.Is(err, journal.ErrGap) {
 			break

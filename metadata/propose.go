@@ -27,8 +27,8 @@ func (r *Raft) bound(ctx context.Context) (context.Context, context.CancelFunc) 
 	return context.WithTimeout(ctx, r.cfg.Timeout)
 }
 
-// pause waits before the next attempt. If ctx ends first, it returns ErrUnavailable, wrapping last, the error of
-// the previous attempt.
+// pause waits before the next attempt. If ctx ends first, it returns an error that wraps both ErrUnavailable and
+// `last`, the error of the previous attempt.
 func (r *Raft) pause(ctx context.Context, last error) error {
 	timer := time.NewTimer(r.cfg.Timeout / tries)
 	defer timer.Stop()

@@ -49,17 +49,19 @@ type SurvivorReport struct {
 	Node       layout.NodeID
 	Generation Generation
 	Committed  uint64              // the last log entry known to be committed
-	Last       uint64              // the last log entry; entries after Committed may never have been acknowledged
+	Last       uint64              // the last log entry; the entries after Committed were not necessarily acknowledged to a client
 	LastTerm   uint64              // the term of entry Last
 	Time       layout.RegistryTime // the registry time (the clock that log entries carry) of the entry Committed
 	Written    time.Time           // when the log was last changed, by the node's wall clock
 	Members    []RaftMember
 
 	// Only Salvage sets the following fields.
-	Source   string   // the database, snapshot, archive or backup that the rows come from
-	Damage   []string // what could not be read
-	Stored   uint64   // the last entry known to have been stored; those after Last are lost
-	Complete bool     // the copy provably has every entry that the node stored
+	Source string   // the database, snapshot, archive or backup that the rows come from
+	Damage []string // what could not be read
+	// the last entry known to have been stored; if it is higher than the field Last, the entries in between are
+	// lost
+	Stored   uint64
+	Complete bool // the copy provably has every entry that the node stored
 
 	DerivedProblems []string // wrong counters and other derived values, which Recover recomputes; see BackupReport
 }
@@ -196,7 +198,8 @@ func (s *Survivor) Recover(cfg Config, progress func(rows int)) (report BackupRe
 	return report, err
 }
 
-// piped connects the output of write to the input of read, and returns when both have finished.
+// piped connects the output of the function `write` to the input of the function `read`, and returns when both
+// have finished.
 func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan struct{})

@@ -64,7 +64,9 @@ type Raft struct {
 	admission  admission
 	callNumber atomic.Uint64
 	futures    futures
-	synced     atomic.Int64 // when the latest successful wait for a read index began, as cfg.elapsed plus 1; 0 if there was none
+	// the start of the latest successful wait for a read index, as measured by cfg.elapsed; 1 is added, so that 0
+	// can mean that there was no such wait
+	synced atomic.Int64
 
 	ctx     context.Context // ends when Close begins or the registry fails
 	cancel  context.CancelCauseFunc
@@ -206,7 +208,7 @@ func (r *Raft) checkConflictingEntries(entries []*raft.Log) error {
 	return err
 }
 
-// every calls do once per interval, until the registry closes or fails.
+// every calls the given function once per interval, until the registry closes or fails.
 func (r *Raft) every(interval time.Duration, do func()) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -269,8 +271,8 @@ func (r *Raft) work() {
 	r.workers.Go(r.replaceDamagedSnapshots)
 }
 
-// witnessRows applies again the entries whose changes to the rows were lost in a crash. It then arranges that each
-// new applied index is recorded in the witness file, a small file next to the log. That record reveals if an
+// witnessRows reapplies the entries whose changes to the rows were lost in a crash. From then on, each new applied
+// index is recorded in the witness file, a small file next to the log. With that index, the node notices if an
 // applied entry later disappears from the log, or is overwritten by a leader with diverged metadata.
 func (r *Raft) witnessRows() error {
 	if err := r.fsm.catchUp(r.journal.Log); err != nil {

@@ -118,12 +118,12 @@ func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 	return index, r.confirmTerm(ctx, term, voters, need)
 }
 
-// spareDelay is how long confirmTerm waits for the first voters that it asked, before it also asks the others.
+// spareDelay is how long confirmTerm waits for the voters that it asked initially, before it also asks the others.
 const spareDelay = 10 * time.Millisecond
 
-// confirmTerm returns nil once enough voters have confirmed that they are in the given term. The parameter need is
-// the required number. confirmTerm first asks only that many voters, choosing those that responded most recently.
-// It asks the remaining voters as soon as one fails to confirm, or after spareDelay.
+// confirmTerm returns nil once enough voters have confirmed that they are in the given term. The parameter `need`
+// is the required number. confirmTerm initially asks only that many voters, choosing those that responded most
+// recently. It asks the remaining voters as soon as one fails to confirm, or after spareDelay.
 func (r *Raft) confirmTerm(ctx context.Context, term uint64, voters []codec.Server, need int) error {
 	if need == 0 {
 		return nil

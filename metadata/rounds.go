@@ -21,12 +21,12 @@ const (
 )
 
 // rounds lets concurrent callers share one request to another node, such as a request for the leader's commit
-// index. The function ask makes the request, and one call of ask is a round. A caller always joins the next round,
-// never one that is in progress. The result that it gets was therefore requested after it called join, which
-// linearizable reads require.
+// index. The function `ask` makes the request, and each call of that function is a round. A caller always joins
+// the next round, never one that is in progress. The result that it gets was therefore requested after it called
+// join, which linearizable reads require.
 //
 // Fast rounds run one at a time, so that many callers share each. Slow rounds overlap, so that callers need not
-// wait for the previous round, and they may end in any order.
+// wait for the previous round. Overlapping rounds may end in any order.
 type rounds[T any] struct {
 	ctx  context.Context //nolint:containedctx // limits the lifetime of the goroutines, not of one call
 	ask  func(ctx context.Context) (T, error)

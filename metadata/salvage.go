@@ -88,7 +88,7 @@ type salvage struct {
 // base is a set of rows from which the registry can be rebuilt.
 type base struct {
 	name        string
-	index, term uint64                // the last entry that the rows include; term may be 0 until the method use has read the rows
+	index, term uint64                // the last entry that the rows include; term may be 0 until salvage.use has read the rows
 	reach       uint64                // the index reached by applying the surviving entries to the rows
 	write       func(io.Writer) error // writes the rows in the backup format
 }
@@ -300,10 +300,10 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	return nil
 }
 
-// endProven reports whether the node provably stored no entry beyond those that were found. That requires an
-// intact end of the log file. If the rows, snapshots or archive go beyond that end, the log file is older than
-// they are and proves nothing. An empty log is accepted although the rows are ahead of it, because a restored
-// registry starts that way.
+// endProven reports whether the node provably stored no entry beyond those that were found. That requires the end
+// of the log file to be intact. If the rows, snapshots or archive go beyond that end, the log file is older than
+// they are and proves nothing. The exception is an empty log, which is accepted although the rows are ahead of it,
+// because a restored registry starts that way.
 func (v *salvage) endProven() bool {
 	if v.log.End == 0 {
 		return v.log.EndKnown && v.claim > 0

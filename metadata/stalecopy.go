@@ -145,9 +145,10 @@ func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 	return a.mark, nil
 }
 
-// checkNotStale returns ErrEarlierCopy if a mark is ahead of this server. The parameter known is the mark, and by
-// is the server that sent it. The mark's index is compared with the higher of the last log index and the applied
-// index. Either can be the higher one: the applied index after a snapshot was restored, and the log after a crash.
+// checkNotStale returns ErrEarlierCopy if a mark is ahead of this server. The parameter `known` is the mark, and
+// `by` is the server that sent it. The mark's index is compared with the higher of the last log index and the
+// applied index. Either can be the higher one: the applied index after a snapshot was restored, and the log after
+// a crash.
 //
 // The check always passes once a leader has been elected, because it is then too late. If this server helped to
 // elect a leader that lacks entries, the metadata has already diverged (see diverged.go). Taking this server out

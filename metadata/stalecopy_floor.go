@@ -32,8 +32,8 @@ type floor struct {
 	mu      sync.Mutex
 	applied map[codec.Server]mark // the progress that each server has reported since Open
 	latest  logEnd                // the most recent log end among the voters that were asked at startup
-	// when latest stops applying; the limit is needed because the voter with that log may be unable to win an
-	// election
+	// the time after which candidates may be behind the field `latest`; the limit is needed because the voter with
+	// that log may be unable to win an election
 	until time.Time
 }
 

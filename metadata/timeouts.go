@@ -35,8 +35,8 @@ func (r *Raft) driveTimeout() time.Duration {
 
 func (r *Raft) busy() bool { return r.cfg.Busy != nil && r.cfg.Busy() }
 
-// getsMoreTime reports whether an operation that has timed out should be retried. began is the operation's start
-// time. It should be retried if the node is overloaded (see Config.Busy), because the load may be the only cause
+// getsMoreTime reports whether an operation that has timed out should be retried, given its start time. The
+// operation should be retried if the node is overloaded (see Config.Busy), because the load may be the only cause
 // of the timeout. Retries end after maxStretch times Config.Timeout.
 func (r *Raft) getsMoreTime(ctx context.Context, began time.Time) bool {
 	took := time.Since(began)

@@ -53,13 +53,15 @@ type serverState struct {
 func (s serverState) mayVote() bool { return s.role == WishNone || s.role == WishVote }
 
 // nextStep returns the next change towards the target set of voters, and the position in servers of the server
-// that the change affects. It returns changeNone if no change is needed, or if the responsive voters could not
-// commit the change.
+// that the change affects. It returns changeNone if no change is needed, or if the needed changes must wait.
 //
 // Promotions come before demotions, and unresponsive voters are demoted first, so that each step keeps the largest
 // possible responsive majority. The leader (self) is demoted last. It must first transfer leadership, so nextStep
-// returns changeHandOver with the position of the new leader. While an eligible member is catching up, no demotion
-// may leave fewer voters than the target.
+// returns changeHandOver with the position of the new leader.
+//
+// A demotion, or the transfer that precedes it, waits if the responsive voters would no longer be a majority
+// afterwards. It also waits if an eligible member is catching up and the demotion would leave fewer voters than
+// the target. Promotions and removals are not checked in this way.
 func nextStep(servers []serverState, self layout.NodeID) (memberChange, int) {
 	wanted := wantedVoters(servers, self)
 	for i, s := range servers {
@@ -182,8 +184,8 @@ func countVotes(servers []serverState) (voters, answering int) {
 }
 
 // transferTarget returns the position of the voter that should receive leadership, or -1 if there is none. It
-// considers the responsive voters for which wanted is true and transferBlocked is false, and chooses the one with
-// the highest applied index.
+// considers each responsive voter servers[i] for which wanted[i] is true and transferBlocked is false, and chooses
+// the one with the highest applied index.
 func transferTarget(servers []serverState, wanted []bool) int {
 	best := -1
 	for i, s := range servers {
