@@ -19,9 +19,9 @@ import (
 var kinds = [256]struct {
 	empty func() txn.Command // returns a command to decode into; nil if the kind is unknown
 
-	// since is the lowest cluster version at which the command may be written to the log. If since is zero, the
-	// normal path for proposing commands always refuses the kind. RaiseVersion has no version for that reason:
-	// only the leader may propose it, and the leader bypasses the check.
+	// The field `since` is the lowest cluster version at which the command may be written to the log. If it is
+	// zero, the normal path for proposing commands always refuses the kind. RaiseVersion leaves it zero on
+	// purpose: only the leader may propose that command, and the leader bypasses the check.
 	since txn.Version
 
 	// grows is true if the command adds more data to the registry than it removes. Such a command is refused while
@@ -167,9 +167,9 @@ func (p Proposal) Grows() bool {
 	return len(p.Command) >= 2 && kinds[p.Command[1]].grows && !p.onlyRemoves()
 }
 
-// onlyRemoves reports whether the command only deletes data although its kind is marked with grows. That is true
-// if it deletes a bucket setting, or deletes an object version in a bucket that is a replica of another cluster's
-// bucket.
+// onlyRemoves reports whether the command only deletes data, although the table `kinds` says that its kind grows
+// the registry. That is true if it deletes a bucket setting, or deletes an object version in a bucket that is a
+// replica of another cluster's bucket.
 func (p Proposal) onlyRemoves() bool {
 	if kind := txn.Kind(p.Command[1]); kind != txn.KindChangeSetting && kind != txn.KindSubscribe && kind != txn.KindWriteReplica {
 		return false

@@ -15,15 +15,15 @@ import (
 const missingRowSample = 1000
 
 // MissingRow detects diverged metadata: two copies of the registry that come from different logs. It compares
-// their rows, the state machine's key-value pairs. The parameter before is one copy, and after is a copy that has
-// applied more log entries. The parameter then is the registry time (the state machine's clock) of the later copy.
-// MissingRow returns the key of a row that the earlier copy has, and that the later copy should still have but
+// their rows, the state machine's key-value pairs. `before` is the older copy, and `after` is the newer one, which
+// has applied more log entries. `then` is the registry time (the state machine's clock) of the newer copy.
+// MissingRow returns the key of a row that the older copy has, and that the newer copy should still have but
 // lacks. It returns nil if it finds none.
 //
 // Commands leave temporary rows, such as their stored results, whose keys contain random IDs. Such a row is
 // deleted only when it expires after txn.AttemptLifetime, and the expiry queue lists these rows by their
-// expiration time. MissingRow checks the newest entries of that queue. If the later copy has them, it has applied
-// the commands that wrote them, and so all earlier commands too.
+// expiration time. MissingRow checks the newest entries of the older copy's queue. If the newer copy has them, it
+// has applied the commands that wrote them, and so all earlier commands too.
 func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing []byte, err error) {
 	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{txn.RowExpiry}, UpperBound: []byte{txn.RowExpiry + 1}})
 	if err != nil {
@@ -32,7 +32,7 @@ func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing 
 	for ok, n := it.Last(), 0; ok && n < missingRowSample; ok, n = it.Prev(), n+1 {
 		key := it.Key()
 		if len(key) < 10 || layout.RegistryTime(binary.BigEndian.Uint64(key[1:])) <= then {
-			break // this row and all older ones may already have expired in the later copy
+			break // this row and all older ones may already have expired in the newer copy
 		}
 		if there, err := txn.GetRow(after, key, nil); err != nil {
 			return nil, errors.Join(err, it.Close())

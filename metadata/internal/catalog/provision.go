@@ -190,8 +190,8 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (m
 	})
 }
 
-// Provision atomically creates or replaces an item and raises its record to the given revision. The parameter was
-// holds the item and record as the caller read them. If either has changed since, Provision returns
+// Provision atomically creates or replaces an item and raises its record to the given revision. The parameter
+// `was` holds the item and record as the caller read them. If either has changed since, Provision returns
 // ErrAccessChanged.
 //
 // If revision is 0, Provision writes only the item and leaves the record unchanged, as a manual change of the item

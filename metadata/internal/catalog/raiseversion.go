@@ -10,9 +10,9 @@ import (
 )
 
 // RaiseVersion is the command that raises the cluster version, which determines the data formats that nodes may
-// write. The leader proposes it after every member has recorded To as its minimum version, and so has promised
-// never to run a release that lacks support for To. The command is refused if the membership has changed since
-// then, because a new member may not support To.
+// write. The field To is the new version. The leader proposes the command after every member has recorded the new
+// version as its minimum version, and so has promised never to run a release that does not support it. The command
+// is refused if the membership has changed since then, because a new member may not support that version.
 type RaiseVersion struct {
 	To      txn.Version
 	Members uint64 // the membership version, a counter of membership changes, at the time the leader asked the members
