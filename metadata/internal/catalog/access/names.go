@@ -136,8 +136,8 @@ func codeAnyRule(r *TrustRule, c *codec.Coder) {
 	}
 }
 
-// encodeList encodes a list as a string, or as "" if the list is empty. The function code encodes one element.
-// encodeList ignores errors, so that function must not be able to fail, for example on a size limit.
+// encodeList encodes a list as a string, or as "" if the list is empty. The callback `code` encodes one element.
+// encodeList ignores errors, so the callback must never fail. In particular, it must not enforce a size limit.
 func encodeList[T any](list []T, code func(*T, *codec.Coder)) string {
 	var c codec.Coder
 	for i := range list {

@@ -53,8 +53,8 @@ func (u *User) IsRole() bool { return u.Trust != Trust{} }
 // version 7. It has one if any of those fields is set.
 func (u *User) HasTail() bool { return *u != User{ID: u.ID, Name: u.Name, Created: u.Created} }
 
-// codeTail encodes or decodes the optional fields at the end of a row or command, by calling the function code.
-// The function set reports whether any of those fields is set. If none is, nothing is encoded.
+// codeTail encodes or decodes the optional fields at the end of a row or command, by calling `code`. The callback
+// `set` reports whether any of those fields has a value. If none has, nothing is encoded.
 func codeTail(c *codec.Coder, set func() bool, code func()) {
 	if c.Decoding && len(c.Buf) == 0 || !c.Decoding && !set() {
 		return
@@ -233,8 +233,8 @@ func (r *Catalog) ChangeUser(ctx context.Context, expected, u User) error {
 	return DoAbout(ctx, r.db, &ChangeUser{Request: layout.NewRequestID(), Was: digest, User: u})
 }
 
-// User returns the user with the given ID. It finds RootUser even if that user has no row, and is therefore
-// missing from the result of Users.
+// User returns the user with the given ID. It finds RootUser even if that user has no row. Users, in contrast,
+// lists only users that have a row.
 func (r *Catalog) User(ctx context.Context, id string) (User, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (User, error) {
 		u, found, err := GetUser(rows, id)
