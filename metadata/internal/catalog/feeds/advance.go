@@ -24,14 +24,15 @@ const MaxAdvanceKeys = 256
 type Advance struct {
 	ID       objects.ConsumerID
 	Epoch    uint64          // must equal the consumer's epoch, a number that changes whenever the consumer is reset
-	From, To uint64          // the cursor must be From, and becomes To
+	From, To uint64          // the cursor's expected current value and its new value
 	Lost     uint64          // how many changes were given up on; added to the consumer's Lost count
 	Error    string          // replaces the consumer's last error
 	Put      []objects.Retry // Retry rows to add or replace; applied after Done
 	Done     []string        // object keys whose Retry rows are removed
 	// if not nil, replaces the progress of the consumer's scan, which compares the bucket with the destination
 	Scan *objects.Scan
-	// if not nil, replaces the record of what the destination has confirmed, unless the destination has changed
+	// if not nil, replaces the consumer's receipt, which identifies the destination and records what it has
+	// confirmed; ignored if the consumer now has a different destination
 	Receipt *objects.Receipt
 }
 
@@ -105,7 +106,7 @@ func (x *AdvanceCommand) Apply(m *objects.Machine) (txn.Result, error) {
 	if x.Scan != nil {
 		c.Scan = *x.Scan
 	}
-	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // a mismatch means that Rescan has since stored the receipt of another destination
+	if r := x.Receipt; r != nil && r.Address == c.Receipt.Address && r.Copy == c.Receipt.Copy { // a mismatch means that Catalog.Rescan has meanwhile stored a receipt for another destination
 		c.Receipt = *r
 	}
 	if err := x.changeRetries(m, &c); err != nil {

@@ -13,9 +13,10 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A consumer delivers a bucket's change feed to one notification or replication target. If the feed may not tell a
-// replication consumer about every difference, the consumer runs a catch-up scan, which compares the bucket with
-// the destination. This file lets operators and other commands pause, resume and restart consumers.
+// A consumer delivers a bucket's change feed to one notification or replication target. Sometimes the bucket and
+// its replication destination can differ in ways that the feed does not list. The replication consumer then runs a
+// catch-up scan, which compares the bucket with the destination. This file lets operators and other commands
+// pause, resume and restart consumers.
 
 // feedAction is what ControlFeeds does to each consumer. The values are part of the log format.
 type feedAction uint8

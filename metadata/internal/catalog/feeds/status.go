@@ -88,9 +88,10 @@ type InactiveSetting struct {
 	Setting objects.Setting
 }
 
-// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive. It
-// recognizes them by their first byte: a release that implements a setting begins its document with
-// SubscriptionForm. It reads this node's copy of the registry.
+// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive. The
+// bucket setting "mirror" is unrelated to the mirror of a data directory. InactiveSettings recognizes inactive
+// settings by their first byte: a release that implements a setting begins its document with SubscriptionForm. It
+// reads this node's copy of the registry.
 func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {

@@ -45,9 +45,9 @@ func (x *TrimFeed) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, trim(m, x.Feed, &feed, min(x.Through, feed.Head))
 }
 
-// trim deletes the entries that every consumer has handled. It also deletes all entries up to the change number
-// through, even if they were not delivered. If the bucket was deleted, trim removes the whole feed once everything
-// is delivered or the feed has expired.
+// trim deletes the entries that every consumer has handled. It also deletes all entries whose change number is at
+// most `through`, even if they were not delivered. If the bucket was deleted, trim removes the whole feed once
+// everything is delivered or the feed has expired.
 func trim(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	consumers, err := ReadConsumers(m.Batch, ref.Key(txn.RowConsumer))
 	expired := feed.Expires != 0 && feed.Expires <= m.Meta.Time
@@ -83,8 +83,8 @@ func lowestCursor(consumers []ConsumerRow, feed *objects.FeedRow) uint64 {
 	return lowest
 }
 
-// deleteEntries deletes the entries up to and including the change number through. The range starts where the
-// previous trim ended, because overlapping Pebble range tombstones make reads expensive.
+// deleteEntries deletes the entries whose change number is at most `through`. The range starts where the previous
+// trim ended, because overlapping Pebble range tombstones make reads expensive.
 func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow, through uint64) error {
 	if through <= feed.Trimmed {
 		return nil
@@ -92,9 +92,9 @@ func deleteEntries(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRo
 	return deleteRange(m, ref.EntryKey(feed.Trimmed+1), ref.EntryKey(through+1))
 }
 
-// skipEntries moves a consumer's cursor past undelivered entries, up to the change number through. A notification
-// consumer counts those entries as lost. A replication consumer starts a catch-up scan, which compares the bucket
-// with the destination.
+// skipEntries moves a consumer's cursor forward to the change number `through`, skipping undelivered entries. A
+// notification consumer counts those entries as lost. A replication consumer starts a catch-up scan, which
+// compares the bucket with the destination.
 //
 // skipEntries also records an EventFeedOverflow for the operator. To avoid repeating the event, it records none if
 // the consumer already has losses that the operator has not acknowledged, or is already in a catch-up scan.
