@@ -15,8 +15,8 @@ import (
 // its record is gone, or if an entry in the garbage queue covers it.
 //
 // DiscardedParts reads this node's copy of the registry, and its cost does not depend on the length of the queue.
-// It needs the secondary index, which lists the queue entries and objects that reference each upload. known is
-// false while that index is incomplete.
+// It needs the secondary index, which lists the queue entries and objects that reference each upload. The result
+// `known` is false while that index is incomplete.
 //
 // The index is used only to locate the queue entry, and the decision is based on the entry itself. A damaged index
 // can therefore cause extra work, but cannot keep a live part from being healed.
@@ -41,8 +41,9 @@ func DiscardedPart(rows pebble.Reader, id layout.UploadID, n layout.PartNumber) 
 	var g objects.Garbage
 	err = objects.EachReference(rows, id, func(row, _ []byte) error {
 		if row[0] != txn.RowGarbage { // the index lists queue entries first, so this is an object that uses the upload
-			// a queue entry without Kept covers the whole upload, and is never freed while an object uses the
-			// upload
+			// g.Kept lists the parts that the queue entry does not delete. If it is nil, the entry would delete
+			// the whole upload. The garbage collector refuses to do that while an object uses the upload, so the
+			// part is still live.
 			discarded = discarded && g.Kept != nil
 			return txn.ErrStop
 		}

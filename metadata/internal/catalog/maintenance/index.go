@@ -14,8 +14,8 @@ import (
 // BuildIndex is the command that takes one step in building the registry's secondary index, which speeds up
 // lookups and counting. The index is derived from the primary rows, the key-value pairs that hold the objects,
 // versions, parts and entries of the garbage queue. A cursor marks the last primary row that has been indexed. The
-// command does nothing unless the cursor equals From, so a duplicate is harmless. See "Building the index" in
-// DESIGN.md.
+// command does nothing unless the cursor equals the command's From field, so a duplicate is harmless. See
+// "Building the index" in DESIGN.md.
 type BuildIndex struct {
 	From []byte
 }

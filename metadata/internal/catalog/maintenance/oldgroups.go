@@ -83,8 +83,8 @@ func (r *Catalog) closeIfEmpty(ctx context.Context, class layout.Class, all []la
 
 var errGroupInUse = errors.New("a part still uses a group of the old scheme")
 
-// RemoveUsedGroups deletes from the map groups every group that contains a part, including parts that are queued
-// for deletion. The parameter all lists every group of the cluster.
+// RemoveUsedGroups deletes every group that contains a part from the map `groups`. Parts that are queued for
+// deletion count too. The parameter `all` lists every group of the cluster.
 func RemoveUsedGroups(rows pebble.Reader, all []layout.Group, groups map[layout.GroupID]bool) error {
 	return eachGroup(rows, all, func(id layout.GroupID) error {
 		delete(groups, id)
@@ -92,9 +92,9 @@ func RemoveUsedGroups(rows pebble.Reader, all []layout.Group, groups map[layout.
 	})
 }
 
-// eachGroup calls the function do with the group of each stored part and of each part that is queued for deletion,
-// until that function returns an error. The parameter all lists every group of the cluster. It is needed to find
-// the half that contains a part whose group was split.
+// eachGroup calls `do` with the group of each stored part and of each part that is queued for deletion, until a
+// call returns an error. The parameter `all` lists every group of the cluster. If a part's group has been split,
+// eachGroup uses that list to find the half that contains the part.
 func eachGroup(rows pebble.Reader, all []layout.Group, do func(layout.GroupID) error) error {
 	err := txn.Scan(rows, []byte{txn.RowPart}, func(_, v []byte) error {
 		var p objects.Part

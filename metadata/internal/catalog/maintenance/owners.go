@@ -13,8 +13,8 @@ import (
 
 // EachOwner finds the objects that the given uploads belong to. Every object stores its data as the parts of one
 // upload, and copies of an object share that upload. EachOwner calls visit for every object version that uses one
-// of the uploads, in no particular order. It also calls visit for each upload that is still in progress; open is
-// then true, and only Bucket, Key and ID are set in o.
+// of the uploads, in no particular order. It also calls visit for each of the uploads that is still in progress.
+// In that call, the argument `open` is true, and only Bucket, Key and ID are set in o.
 //
 // EachOwner normally uses the registry's secondary index, which maps uploads to versions. While that index is
 // incomplete, it scans all versions.

@@ -47,8 +47,8 @@ func (x *WidenPart) Apply(m *objects.Machine) (txn.Result, error) {
 	return replaceLayout(m, x.WidenedPart, func(old objects.Part) bool { return old.Layout.NarrowIn(m.Groups[old.Layout.Group].Purpose) })
 }
 
-// replaceLayout gives a part the layout of the new attempt in x. It calls the function allowed with the stored
-// part, and rejects the command if the result is false.
+// replaceLayout gives a part the layout of the new attempt in x. It passes the stored part to the callback
+// `allowed`, and rejects the command if the callback returns false.
 func replaceLayout(m *objects.Machine, x WidenedPart, allowed func(old objects.Part) bool) (txn.Result, error) {
 	key := objects.PartKey(x.Upload, x.Number)
 	var p objects.Part
@@ -92,7 +92,9 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 		return false
 	}
 	group := m.Groups[x.Layout.Group].Purpose // the group exists, because the part is valid
-	if m.Meta.Version() < txn.Version7 {      // below cluster version 7, a small part must be stored as plain copies instead of being erasure coded
+	// below cluster version 7, a small part must use the scheme that ForPart selects, which stores the whole data
+	// in every chunk
+	if m.Meta.Version() < txn.Version7 {
 		return x.Layout.Scheme == group.ForPart(size)
 	}
 	return group.IsFull(x.Layout.Scheme, size)

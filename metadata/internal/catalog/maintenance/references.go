@@ -64,7 +64,7 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 	}
 	named = make([]bool, len(entries))
 	unindexed := map[layout.UploadID][]keptParts{} // entries that the index could not decide, which need a scan of all versions
-	parts := map[layout.UploadID][]int{}           // for each upload, the positions in the slice entries of its entries for single parts
+	parts := map[layout.UploadID][]int{}           // for each upload, the indexes i for which entries[i] deletes a single part of that upload
 	for i, g := range entries {
 		if g.Part != nil {
 			parts[g.Upload] = append(parts[g.Upload], i)
@@ -95,8 +95,8 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 	})
 }
 
-// markReferencedParts checks the entries for single parts, and stores the results in named. It reads the part
-// records of each upload once, however many entries the upload has.
+// markReferencedParts checks the queue entries that delete a single part, and stores the result for entries[i] in
+// named[i]. It reads the part records of each upload once, however many entries the upload has.
 func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload map[layout.UploadID][]int, named []bool) error {
 	for upload, positions := range byUpload {
 		attempts := map[layout.AttemptID]bool{}
@@ -111,8 +111,8 @@ func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload
 }
 
 // referencedInIndex reports whether the index lists an object that needs parts that the queue entry g would
-// delete. decided is false if the index cannot settle the question. That is the case if the index lists no such
-// object, but does not list g either. The index is then damaged, and may have lost the object too.
+// delete. The result `decided` is false if the index lists neither such an object nor g itself. An index that
+// lacks g is damaged, and may have lost the object too.
 func referencedInIndex(rows pebble.Reader, g objects.Garbage, k keptParts) (named, decided bool, err error) {
 	own := objects.GarbageKey(g.Since, g.Sequence)
 	err = objects.EachReference(rows, g.Upload, func(row, value []byte) error {
