@@ -166,8 +166,8 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	return nil
 }
 
-// AppendedETag returns the ETag of an object after an append. before is its previous ETag, and parts is its number
-// of parts after the append.
+// AppendedETag returns the ETag of an object after an append. Its arguments are the object's previous ETag, the
+// ETag of the appended part, and the number of parts after the append.
 func AppendedETag(before string, part ETag, parts int) string {
 	sum := md5.Sum(append([]byte(before), part[:]...))
 	return fmt.Sprintf("%s-%d", hex.EncodeToString(sum[:]), parts)

@@ -145,8 +145,8 @@ func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
 	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
 		return err
 	}
-	// make the request's later operations fail if this bucket is replaced (see txn.PinBuckets); 0 makes them
-	// always check
+	// Make the request's later operations fail if this bucket is deleted and created again (see txn.PinBuckets).
+	// The argument 0 keeps them from skipping that check.
 	return txn.Pin(ctx, b.identity(), 0)
 }
 

@@ -45,8 +45,8 @@ func (q *Quota) codeChange(c *codec.Coder) {
 	}
 }
 
-// with returns q with its limits replaced by those in change. A limit that is KeepLimit in change keeps its value
-// from q.
+// with returns q with its limits replaced by the given ones. Where a given limit is KeepLimit, the limit from q is
+// kept.
 func (q Quota) with(change Quota) Quota {
 	if change.Bytes != KeepLimit {
 		q.Bytes = change.Bytes

@@ -125,9 +125,9 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 	return x.commit(b, &u, &o, chosen.numbers, digest)
 }
 
-// commit ends the upload and stores the object o. The parameter named holds the numbers of the parts that o
-// consists of, and digest is the hash of codeRequest. The bucket's usage gains the object, and loses all parts
-// that it counted for the open upload.
+// commit ends the upload and stores the object o. The set `named` contains the numbers of the parts that o
+// consists of, and digest is the hash of the fields that codeRequest encodes. The bucket's usage gains the object,
+// and loses all parts that it counted for the open upload.
 func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, digest [16]byte) (txn.Result, error) {
 	m := b.M
 	count, err := m.UploadCount(x.ID)
@@ -166,8 +166,8 @@ func (x *CompleteUploadCommand) object(u *UploadRow, chosen chosenParts) Object 
 	}
 }
 
-// leaveParts adds the parts that the object does not use to the garbage queue. The parameter named holds the parts
-// that the object uses, and left is the number of unused parts.
+// leaveParts adds the parts that the object does not use to the garbage queue. The set `named` contains the
+// numbers of the parts that the object uses, and `left` is the number of unused parts.
 func (m *Machine) leaveParts(x *CompleteUploadCommand, named PartSet, left int) error {
 	switch {
 	case left == 0:
