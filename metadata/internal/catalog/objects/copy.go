@@ -145,8 +145,8 @@ func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, 
 	return ObjectResult(&v.Object, b.Rewrite(v, &before))
 }
 
-// move writes o and deletes its source, which has another bucket or key. The parameters from and to are the
-// source's and the destination's bucket. They are the same pointer for a move within a bucket.
+// move writes o and deletes its source, which has another bucket or key. `from` is the source's bucket, and `to`
+// is the destination's bucket. They are the same pointer for a move within a bucket.
 func (x *CopyObjectCommand) move(from, to *BucketState, source *VersionRow, o *Object) (txn.Result, error) {
 	if r, err := from.CheckLock(source.Lock, false); access.Refused(r, err) {
 		return r, err

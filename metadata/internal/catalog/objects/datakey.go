@@ -28,9 +28,9 @@ type HeldKey struct {
 	Seq       uint64 // for an object, the change number that identifies its version
 }
 
-// DataKeys returns one page of data keys. It reads up to limit rows of open uploads and object versions that
-// follow the position after, which is nil for the first page. seen is the number of rows that it read, and next is
-// the position for the next page, or nil at the end.
+// DataKeys returns one page of data keys. It reads up to limit rows of open uploads and object versions. `after`
+// is the position at which the previous page ended, or nil for the first page. The result `seen` is the number of
+// rows that were read, and `next` is the position for the next page, or nil at the end.
 //
 // Uploads are listed before objects, so an upload that is completed during the scan is found at least once.
 func (r *Catalog) DataKeys(ctx context.Context, after []byte, limit int) (keys []HeldKey, seen int, next []byte, err error) {
@@ -230,8 +230,8 @@ func (k *ResealedKey) reseal(m *Machine) error {
 	)
 }
 
-// replace rewrites a row if it still has the old data key. code encodes or decodes the row, and held points to the
-// data key field that code uses.
+// replace rewrites a row if it still has the old data key. The function `code` encodes or decodes the row, and
+// `held` points to the field in which that function stores the data key.
 func (k *ResealedKey) replace(m *Machine, row []byte, code func(*codec.Coder), held *[]byte) error {
 	if found, err := m.Get(row, code); err != nil || !found || !bytes.Equal(*held, k.DataKey) {
 		return err

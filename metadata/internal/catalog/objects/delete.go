@@ -39,7 +39,7 @@ func (b *BucketState) marker(key string) *Object {
 }
 
 // deleteCurrent adds a delete marker as the current version of a key. In an unversioned bucket, it removes the
-// object instead. command is the request ID, from which the marker's version ID is derived.
+// object instead. `command` is the request ID, from which the marker's version ID is derived.
 func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.Result, error) {
 	marker := b.marker(key)
 	if key == "" && b.keeps(marker) {
@@ -124,8 +124,9 @@ func (r *Catalog) ExpireObject(ctx context.Context, o Object) error {
 	return err
 }
 
-// DeleteCurrent adds a delete marker to a key, or removes the object if the bucket is unversioned. If seen is not
-// nil and the current version no longer equals seen, DeleteCurrent changes nothing and returns ErrObjectNotFound.
+// DeleteCurrent adds a delete marker to a key, or removes the object if the bucket is unversioned. `seen` is the
+// version as the caller read it, or nil for an unconditional delete. If the current version differs from the one
+// that the caller read, DeleteCurrent changes nothing and returns ErrObjectNotFound.
 func (r *Catalog) DeleteCurrent(ctx context.Context, bucket, key string, seen *Object) (d Deleted, err error) {
 	var cmd txn.Command = &DeleteObject{Request: layout.NewRequestID(), Bucket: bucket, Key: key}
 	if seen != nil {

@@ -227,7 +227,7 @@ func changeInPlace(before, after *Optional) ChangeType {
 }
 
 // Rewrite stores a version whose tags, ACL or lock may have changed, records the change in the feed, and saves b.
-// before holds the previous values.
+// `before` holds the previous tags, ACL and lock.
 func (b *BucketState) Rewrite(v *VersionRow, before *Optional) error {
 	var err error
 	if change := changeInPlace(before, &v.Optional); change != 0 {
@@ -236,7 +236,7 @@ func (b *BucketState) Rewrite(v *VersionRow, before *Optional) error {
 	return errors.Join(err, b.M.PutVersion(v), b.Save())
 }
 
-// eachEntry visits the entries whose change number is greater than after. Callers pass at least FeedRow.Trimmed,
+// eachEntry visits the entries whose change number is greater than `after`. Callers pass at least FeedRow.Trimmed,
 // so the scan does not have to step over the tombstones that Pebble keeps for deleted entries.
 func eachEntry(rows pebble.Reader, ref FeedRef, after uint64, visit func(*EntryRow) error) error {
 	if after == math.MaxUint64 {
@@ -251,7 +251,7 @@ func eachEntry(rows pebble.Reader, ref FeedRef, after uint64, visit func(*EntryR
 	})
 }
 
-// EntryAfter returns the first entry whose change number is greater than after. If there is none, it returns an
+// EntryAfter returns the first entry whose change number is greater than `after`. If there is none, it returns an
 // empty entry whose Offset is the end of the feed.
 func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (next EntryRow, err error) {
 	if next.Offset = f.End; after >= f.Head {
@@ -264,7 +264,7 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 	return next, err
 }
 
-// FeedEntries returns, in order, up to limit entries whose change number is greater than after. It reads this
+// FeedEntries returns, in order, up to limit entries whose change number is greater than `after`. It reads this
 // node's copy of the registry. If the cluster has a second node, it then waits until a second node has stored the
 // entries too, so that they survive the loss of this node. It returns ErrConsumerChanged if the feed no longer
 // exists.
@@ -305,9 +305,9 @@ func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found
 	return o, found, err
 }
 
-// Excess returns the change number up to which entries must be dropped so that the remaining ones take at most
-// keep bytes. It returns 0 if the feed already fits, or if keep is negative. It uses a binary search, so it reads
-// at most 64 entries.
+// Excess returns the change number up to which entries must be dropped so that the remaining ones fit in `keep`, a
+// size in bytes. It returns 0 if the feed already fits, or if that size is negative. It uses a binary search, so
+// it reads at most 64 entries.
 func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, error) {
 	if keep < 0 || f.End.Bytes-f.Start.Bytes <= keep {
 		return 0, nil

@@ -48,8 +48,8 @@ type FeedEntry struct {
 	Origin    txn.Origin
 }
 
-// CompletesMove reports whether e completes a move (a rename) that the entry before began. In a move, before is
-// the copy to the new key, and e is the delete of the old key.
+// CompletesMove reports whether e and the preceding entry, `before`, together form a move (a rename). In a move,
+// the preceding entry is the copy to the new key, and e is the delete of the old key.
 func (e FeedEntry) CompletesMove(before *FeedEntry) bool {
 	return before.Type == ChangeCopy && (e.Type == ChangeDelete || e.Type == ChangeMarker) &&
 		e.Key != before.Key && e.Time.Equal(before.Time) && e.Origin == before.Origin
@@ -101,7 +101,7 @@ type Consumer struct {
 type Scan struct {
 	Running  bool
 	CatchUp  bool      // the feed lacks changes that only this scan will deliver
-	Since    uint64    // a version may not have been sent if the change number of its last change is greater than this
+	Since    uint64    // versions that were last changed after this change number may not have been sent yet
 	After    string    // all keys up to this one have been compared
 	Began    time.Time // if CatchUp is set, the time of the oldest change that the scan covers
 	Finished time.Time // when the last complete scan ended
@@ -114,8 +114,8 @@ type Retry struct {
 	Since time.Time // the time of that change
 	Error string    // the last failure; "" if the key was postponed because of a long transfer or a Rename
 
-	// Deleted is a change number. If it is not 0, a client has deleted the data that the key had before that
-	// change. It needs cluster version 8.
+	// Deleted is the change number at which a client deleted the key's data, or 0 if no such delete is recorded.
+	// It needs cluster version 8.
 	Deleted uint64
 
 	Rename Rename // stored since cluster version 9
@@ -194,7 +194,7 @@ func (s *Scan) Code(c *codec.Coder) {
 }
 
 // BeginCatchUp restarts the scan from the first key, to deliver changes that the feed lacks. These are the changes
-// whose number is greater than since, and began is the time of the oldest of them. If a catch-up is already
+// whose number is greater than `since`. `began` is the time of the oldest of them. If a catch-up is already
 // pending, the new scan covers its changes too.
 func (s *Scan) BeginCatchUp(since uint64, began time.Time) {
 	if s.CatchUp {

@@ -110,8 +110,8 @@ func (m *Machine) DiscardUpload(id layout.UploadID) error {
 }
 
 // discardRest is called when an upload is completed with only some of its parts. It adds the unused parts to the
-// garbage queue, as one entry. named holds the parts that the new object uses, and left is the number of unused
-// parts.
+// garbage queue, as one entry. `named` is the set of parts that the new object uses, and `left` is the number of
+// unused parts.
 func (m *Machine) discardRest(id layout.UploadID, named PartSet, left int) error {
 	m.Meta.Format = max(m.Meta.Format, txn.RestFormat)
 	g := Garbage{Upload: id, Kept: named, Left: left}
@@ -259,8 +259,8 @@ func (r *Catalog) FreeGarbage(ctx context.Context, freed []FreedGarbage) error {
 	return r.db.Do(ctx, &FreeGarbage{Freed: freed})
 }
 
-// Garbage returns up to limit entries of the garbage queue, oldest first. It starts after the given entry, or at
-// the beginning if after is nil. It reads this node's copy, which may lag.
+// Garbage returns up to limit entries of the garbage queue, oldest first. `after` is the last entry of the
+// previous page, or nil for the first page. Garbage reads this node's copy of the registry, which may lag.
 func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error) {
 	from := []byte{txn.RowGarbage}
 	if after != nil {
@@ -279,8 +279,8 @@ func (r *Catalog) Garbage(after *Garbage, limit int) (page []Garbage, err error)
 }
 
 // GarbageParts returns up to limit of the part rows that a garbage entry covers, with part numbers greater than
-// after. Pass -1 to start at the first part. It returns nothing for an entry for a single part. It reads this
-// node's copy, which may lag.
+// `after`. Pass -1 to start at the first part. It returns nothing if the entry covers a single part. It reads this
+// node's copy of the registry, which may lag.
 func (r *Catalog) GarbageParts(g Garbage, after, limit int) (parts []Part, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
 		parts, err = GarbageParts(rows, &g, after, limit)

@@ -175,7 +175,7 @@ func (b *BucketState) AbortHiddenUploads() error {
 	return err
 }
 
-// eachHiddenUpload visits the hidden uploads whose Key has a prefix.
+// eachHiddenUpload visits the hidden uploads whose Key begins with the given prefix.
 func eachHiddenUpload(rows pebble.Reader, prefix string, visit func(UploadRow) error) error {
 	return txn.Scan(rows, append(ListingsPrefix(""), prefix...), func(_, value []byte) error {
 		var u UploadRow
@@ -249,7 +249,7 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 
 // IdleHiddenUploads returns the hidden uploads that appear to be abandoned. These are:
 //
-//   - uploads whose last activity (their creation or their newest part) is earlier than the time before;
+//   - uploads whose last activity (their creation or their newest part) is earlier than the given time;
 //   - uploads of a large PUT whose last part came from a node that has since restarted or left the cluster.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {

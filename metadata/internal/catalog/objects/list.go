@@ -48,8 +48,8 @@ type listing struct {
 	after  []byte                                 // the row key at which the page starts; nil for the beginning
 }
 
-// walk reads one page. It calls the function row with the value of each listed row, and returns the common
-// prefixes. If more results follow the page, next is the last object key or common prefix of the page.
+// walk reads one page. It passes the value of each listed row to the callback, and returns the common prefixes. If
+// more results follow the page, `next` is the last object key or common prefix of the page.
 func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) error) (prefixes []string, next string, err error) {
 	first := l.encode(bytes.Clone(l.base), q.Prefix)
 	upper := txn.Successor(first)
@@ -146,8 +146,8 @@ func (r *Catalog) Uploads(ctx context.Context, bucket string, q ListQuery, after
 	})
 }
 
-// OpenUploads counts the open uploads of a bucket, up to the limit given in the parameter most. It reads this
-// node's copy of the registry, which may lag.
+// OpenUploads counts the open uploads of a bucket, but stops counting at the given limit. It reads this node's
+// copy of the registry, which may lag.
 func (r *Catalog) OpenUploads(_ context.Context, bucket string, most int) (n int, err error) {
 	err = txn.View(r.db.Replica, func(rows pebble.Reader) error {
 		n, err = CountUploads(rows, bucket, most)

@@ -85,7 +85,7 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 func (b *BucketState) keepsTraces() bool { return b.Migrating && b.M.Meta.Version() >= txn.Version8 }
 
 // TraceEnd records that the version with the given ID is being written, replaced or removed. byClient is true for
-// a client's write or delete, and false if the migration drops a stub. old is the version that had the ID until
+// a client's write or delete, and false if the migration drops a stub. `old` is the version that had the ID until
 // now, or nil if there was none.
 func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClient bool) error {
 	if !b.keepsTraces() || id != NullVersion && !old.Imported() {

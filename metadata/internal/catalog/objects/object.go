@@ -106,7 +106,7 @@ func (v *SeenObject) Code(c *codec.Coder) {
 }
 
 // seen returns the version with the given ID, or the current version if id is "". It returns nil if that version
-// does not exist, is a delete marker, or no longer matches the digest in from.
+// does not exist, is a delete marker, or no longer matches from.Digest.
 func (m *Machine) seen(from SeenObject, id VersionID) (*VersionRow, error) {
 	v, err := FindVersion(m.Batch, from.Bucket, from.Key, id)
 	if v == nil || v.DeleteMarker {
@@ -197,12 +197,13 @@ func (x *PutObjectCommand) object() Object {
 	}
 }
 
-// repeated looks for a DoneRow of the upload id. If there is none, ended is false and the caller must apply its
-// command. If there is one, r is the result that the caller must return.
+// repeated looks for the DoneRow of the given upload. If there is none, `ended` is false and the caller must apply
+// its command. If there is one, r is the result that the caller must return.
 //
-// digest is the digest of the caller's command. If it matches the digest in the DoneRow, the command is a
-// duplicate, and r holds the object that it created before. If the digests differ or the upload was aborted, r
-// holds the error given in refusal. put is the caller's command if that is a PUT, and nil for other commands.
+// `digest` is the digest of the caller's command. If it matches the digest in the DoneRow, the command is a
+// duplicate, and r holds the object that the original command created. If the digests differ or the upload was
+// aborted, r holds the error that was passed as `refusal`. `put` is the caller's command if that is a PUT, and nil
+// for other commands.
 func (m *Machine) repeated(id layout.UploadID, digest [16]byte, put *PutObjectCommand, refusal error) (r txn.Result, ended bool, err error) {
 	var done DoneRow
 	ended, err = m.Get(DoneKey(id), done.Code)

@@ -107,11 +107,11 @@ func (m *Machine) endsAtDate(mode txn.LockMode) bool {
 }
 
 // lateEnd returns the time at which a retention really ends, for the error that a client gets (LockedError.Ends).
-// until is the retention's date, and left is the result of timeLeft. The real end can be later than until because
-// of Lock.NotBefore.
+// `until` is the retain-until date, and `left` is the result of timeLeft. The real end can be later than the
+// retain-until date because of Lock.NotBefore.
 //
 // lateEnd returns the zero time if there is no delay to report. The wall clock and registry time always differ a
-// little, so it ignores a delay of under a minute while until is still in the future.
+// little, so it ignores a delay of under a minute if the retain-until date is still in the future.
 func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
 	ends := b.Now().Add(left)
 	onTime := b.Now().Before(until) && ends.Sub(until) < time.Minute
@@ -134,7 +134,7 @@ func (b *BucketState) CheckLock(l Lock, bypass bool) (txn.Result, error) {
 	return refuseLocked(e)
 }
 
-// notBefore returns the current registry time plus the period between from and until. It does not use
+// notBefore returns the current registry time plus the period between the two given times. It does not use
 // time.Duration, which would overflow for dates as late as the year 9999.
 func (m *Machine) notBefore(from, until time.Time) layout.RegistryTime {
 	micros := max(0, until.UnixMicro()-from.UnixMicro())

@@ -122,7 +122,7 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	}
 }
 
-// flags returns the flags for the fields that are not empty, plus FlagOwn if own is true.
+// flags returns the flags for the fields that are not empty, plus FlagOwn if the argument is true.
 func (o *Optional) flags(own bool) (flags uint16) {
 	for i, has := range [...]bool{own, o.Checksum.Algorithm != 0, len(o.Tags) > 0, o.Owner != "", len(o.DataKey) > 0} {
 		if has {

@@ -291,7 +291,7 @@ type PartPage struct {
 	Total int // the number of parts in the whole upload
 }
 
-// Parts lists up to limit parts of an open upload whose numbers are greater than after. Pass -1 to start at the
+// Parts lists up to limit parts of an open upload, with part numbers greater than `after`. Pass -1 to start at the
 // first part.
 func (r *Catalog) Parts(ctx context.Context, ref UploadRef, after, limit int) (PartPage, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (PartPage, error) {

@@ -32,9 +32,9 @@ type PartRun struct {
 const fewParts = 4
 
 // VersionRun returns an object version and those of its part records that a range request needs. If id is "", it
-// returns the current version. It passes the version to choose, which selects the parts and must not block. For an
-// object with few parts, it returns all parts without calling choose. The returned run therefore contains all
-// selected parts that exist, and may contain others.
+// returns the current version. The callback `choose` receives the version and selects the parts. It must not
+// block. For an object with few parts, VersionRun returns all parts without calling the callback. The returned run
+// therefore contains all selected parts that exist, and may contain others.
 func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id VersionID, choose func(*Object) PartSelection) (Object, PartRun, error) {
 	var run PartRun
 	o, err := r.versionWith(ctx, bucket, key, id, func(rows pebble.Reader, o *Object) (err error) {

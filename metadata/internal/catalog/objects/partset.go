@@ -34,8 +34,8 @@ func (s PartSet) With(n layout.PartNumber) PartSet {
 	return s
 }
 
-// Next returns the lowest part number that is at least n and is in the set. If the parameter in is false, it looks
-// for a number that is not in the set instead. If there is no such number, the result is greater than
+// Next returns the lowest part number that is at least n and is in the set. If `in` is false, it looks for a
+// number that is not in the set instead. If there is no such number, the result is greater than
 // layout.MaxPartNumber.
 func (s PartSet) Next(n int, in bool) int {
 	for n <= int(layout.MaxPartNumber) && s.Has(layout.PartNumber(n)) != in {
@@ -53,9 +53,9 @@ func (s *PartSet) Code(c *codec.Coder) {
 	}
 }
 
-// ScanParts visits the part rows of an upload in order, starting at the part number first, until visit returns
-// false. If the parameter in is true, it visits only the numbers in set. If that parameter is false, it visits
-// only the numbers that are not in set. It seeks past the other rows.
+// ScanParts visits the part rows of an upload in order, starting at the part number `first`, until the callback
+// returns false. If `in` is true, it visits only the numbers that the set contains. If `in` is false, it visits
+// only the numbers that the set lacks. It seeks past the other rows.
 func ScanParts(r pebble.Reader, id layout.UploadID, first int, set PartSet, in bool, visit func(value []byte) (more bool, err error)) error {
 	next := set.Next(max(first, int(layout.MinPartNumber)), in)
 	if next > int(layout.MaxPartNumber) {

@@ -38,8 +38,8 @@ func refuseQuota(e *txn.QuotaError) (r txn.Result, err error) {
 	return r, err
 }
 
-// exceeded returns an error if adding net to used would exceed a limit of q. A change that does not increase the
-// usage is always allowed.
+// exceeded returns an error if a change in usage (`net`), added to the current usage (`used`), would exceed a
+// limit of q. A change that does not increase the usage is always allowed.
 //
 // If q has no limit, the very large limit MaxQuota applies, so that the usage counters cannot overflow. The
 // capacity of the drives does not prevent an overflow, because a copy of an object shares its data and uses no
@@ -145,8 +145,9 @@ func (m *Machine) exceeded(q Quota, used, net Charge) *txn.QuotaError {
 	return nil
 }
 
-// AdmitMarker checks the quotas for a new delete marker. hidden is the version that was current, or nil. A marker
-// that hides an object is always accepted, so that a full quota never prevents a delete.
+// AdmitMarker checks the quotas for a new delete marker. `hidden` is the version that the marker would hide, or
+// nil if there is none. A marker that hides an object is always accepted, so that an object can be deleted even if
+// the quota is used up.
 func (b *BucketState) AdmitMarker(hidden *VersionRow, delta Usage) (txn.Result, error) {
 	if hidden != nil && !hidden.DeleteMarker {
 		return txn.Result{}, nil

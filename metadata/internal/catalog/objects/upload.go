@@ -156,8 +156,9 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	return b.openUpload(&row, true)
 }
 
-// openUpload writes the rows of a new upload. If tracked is true and the cluster version is at least 8, the upload
-// counts toward the quotas' limit on metadata records, even before it has any parts.
+// openUpload writes the rows of a new upload. If `tracked` is true and the cluster version is at least 8, the
+// upload counts toward the quotas even before it has any parts. Quotas limit the number of open uploads too; see
+// Quota.RecordLimit.
 func (b *BucketState) openUpload(u *UploadRow, tracked bool) (txn.Result, error) {
 	m := b.M
 	if tracked && m.Meta.Version() >= txn.Version8 {

@@ -130,7 +130,7 @@ func (x *SetUserQuota) Apply(m *Machine) (txn.Result, error) {
 }
 
 // PutUserQuota changes the limits of a user, and computes the user's usage. It deletes the user's row if no limit
-// remains. See Catalog.SetUserQuota for the meaning of the fields of change.
+// remains. Catalog.SetUserQuota describes how the given Quota is interpreted.
 func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if _, found, err := access.GetUser(m.Batch, user); err != nil || !found {
 		return txn.Refuse(txn.ErrUserNotFound), err

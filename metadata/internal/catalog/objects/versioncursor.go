@@ -63,7 +63,7 @@ func (c *VersionCursor) Close() (err error) {
 	return err
 }
 
-// Seek moves to the current version of the first key that is not below from.
+// Seek moves to the current version of the first key that is greater than or equal to the given key.
 func (c *VersionCursor) Seek(from string) bool {
 	c.markers.SeekGE(MarkerKey(c.bucket, from))
 	c.objects.SeekGEWithLimit(ObjectKey(c.bucket, from), c.objectLimit())

@@ -278,8 +278,8 @@ func (r *Catalog) VersionParts(ctx context.Context, bucket, key string, id Versi
 	return o, parts, err
 }
 
-// versionWith is like ObjectVersion, but also calls more with the version and the snapshot that it was read from.
-// It does not call more for a delete marker.
+// versionWith is like ObjectVersion, but also passes the version, and the snapshot that it was read from, to a
+// callback. It does not call the callback for a delete marker.
 func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id VersionID, more func(pebble.Reader, *Object) error) (o Object, err error) {
 	checked := false
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {

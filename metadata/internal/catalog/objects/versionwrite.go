@@ -125,12 +125,12 @@ func (b *BucketState) planWrite(o *Object) (p pushPlan, r txn.Result, err error)
 }
 
 // Push makes o the current version of its key. In a versioned bucket, it sets the version ID, change number,
-// modification time and default retention of o. command is the ID of the calling command, from which the version
+// modification time and default retention of o. `command` is the ID of the calling command, from which the version
 // ID is derived. If o shares its parts with another version, the caller must already have called AddName, which
 // increments the reference count of the parts.
 //
-// Push records the write in the bucket's change feed. The parameter change is the type of that entry, and is
-// ignored if o is a delete marker.
+// Push records the write in the bucket's change feed. `change` is the type of that feed entry, and is ignored if o
+// is a delete marker.
 func (b *BucketState) Push(p pushPlan, o *Object, command [16]byte, change ChangeType) error {
 	o.Seq, o.VersionID, o.ObjectSync = 0, "", ObjectSync{}
 	if b.Versioning != Unversioned {
@@ -255,9 +255,9 @@ func (b *BucketState) Insert(v *VersionRow) error {
 	return err
 }
 
-// Remove is the inverse of Insert. Set overwritten if the caller is about to write a new current version under the
-// same database key. Remove then only updates the usage, and skips the delete that would leave a tombstone in
-// Pebble.
+// Remove is the inverse of Insert. Pass true for `overwritten` if a new current version is about to be written
+// under the same database key. Remove then only updates the usage, and skips the delete that would leave a
+// tombstone in Pebble.
 func (b *BucketState) Remove(v *VersionRow, overwritten bool) error {
 	b.use(Usage{}.Minus(v.Usage()))
 	if overwritten {
