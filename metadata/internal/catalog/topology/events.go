@@ -50,7 +50,7 @@ const (
 	EventRegistryRebuilt = "registry-rebuilt"   // the only Raft voter rebuilt its damaged copy of the registry without losing data
 	EventGroupsSplit     = "groups-split"       // the leader doubled the number of placement groups
 	EventQuota           = "quota-warning"      // a bucket or user has reached 80% of a quota
-	EventBucketClock     = "bucket-clock-reset" // the clock moved back, so a versioned bucket moved back the time it gives to new versions
+	EventBucketClock     = "bucket-clock-reset" // the wall clock moved back, so a versioned bucket reset the timestamp that it uses for new versions
 
 	// For the following kinds and for EventMember, Reason ends with the user or token that made the change.
 	EventUser     = "user-changed"     // an operator created or deleted a user

@@ -24,10 +24,10 @@ type RepairPolicy struct {
 	Hurries bool
 }
 
-// BandwidthOr returns the bandwidth limit of one node, in bytes per second. own is the limit in that node's
-// configuration, and nodes is the number of nodes that store data. The result is p.Bandwidth if that is set, and
-// own if it is not. If p.Total is set, the result is capped at p.Total/nodes. For both own and the result, 0 means
-// no limit.
+// BandwidthOr returns the bandwidth limit of one node, in bytes per second. `own` is the limit in that node's
+// configuration, and `nodes` is the number of nodes that store data. The result is p.Bandwidth if that is set, and
+// the node's configured limit if it is not. If p.Total is set, the result is capped at p.Total/nodes. For both the
+// configured limit and the result, 0 means no limit.
 func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	if p.Bandwidth > 0 {
 		own = int64(p.Bandwidth)
@@ -40,9 +40,9 @@ func (p RepairPolicy) BandwidthOr(own int64, nodes int) int64 {
 	return own
 }
 
-// AtOnceOf returns how many chunks one node may rebuild concurrently, or 0 if there is no limit. nodes is the
-// number of nodes that store data. The result is p.AtOnce/nodes, rounded down, but at least 1 so that every node
-// can heal its drives.
+// AtOnceOf returns how many chunks one node may rebuild concurrently, or 0 if there is no limit. The argument is
+// the number of nodes that store data. The result is p.AtOnce/nodes, rounded down, but at least 1 so that every
+// node can heal its drives.
 func (p RepairPolicy) AtOnceOf(nodes int) int {
 	if p.AtOnce == 0 {
 		return 0
@@ -142,8 +142,8 @@ type RepairChange struct {
 	Node  layout.NodeID // the node that received the operator's request
 }
 
-// Check returns ErrInvalid if the limit is out of bounds. nodes is the number of nodes that store data, and is the
-// lower bound for a nonzero RepairAtOnce limit.
+// Check returns ErrInvalid if the limit is out of bounds. The argument is the number of nodes that store data,
+// which is the lower bound for a nonzero RepairAtOnce limit.
 func (c RepairChange) Check(nodes int) error {
 	switch {
 	case !c.Verb.Throttles() || c.Limit == 0:

@@ -8,8 +8,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// ResizeStore changes the registered capacity of a drive, in bytes. It is a compare-and-swap: if the registered
-// capacity does not equal the parameter from, it changes nothing and returns nil.
+// ResizeStore changes the registered capacity of a drive, in bytes. It is a compare-and-swap: `from` is the
+// capacity that the caller expects. If the registered capacity differs, ResizeStore changes nothing and returns
+// nil.
 func (r *Catalog) ResizeStore(ctx context.Context, store layout.StoreID, from, to int64) error {
 	return r.db.Do(ctx, &ResizeStore{Store: store, From: from, To: to})
 }

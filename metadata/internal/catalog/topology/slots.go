@@ -151,7 +151,7 @@ func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 }
 
 // MaxPast is the maximum length of Group.Past. The latest former holder of each slot is in Group.Moves, and
-// Group.Past lists all earlier ones, oldest first. When the list is full, new entries are dropped rather than old
+// Group.Past lists the earlier ones, oldest first. When the list is full, new entries are dropped rather than old
 // ones. The oldest entry of a slot is the most valuable, because that drive had all chunks of the slot.
 const MaxPast = 64
 
@@ -159,12 +159,13 @@ const MaxPast = 64
 // MoveSlot, newHolder is the drive that receives the slot. For UnsettleSlot, it is the drive that becomes the
 // latest former holder.
 //
-// If the slot is unsettled, its chunks are scattered. The first holder has those written before the first move,
-// and each later holder has those written while it held the slot. All these drives therefore stay in the list,
-// including drives that are out, because they may return. Dead drives and newHolder are removed.
+// If the slot is unsettled, its chunks are scattered. The first holder is the drive that held the slot when it was
+// last settled, and has the chunks written before the first move. Each later holder has those written while it
+// held the slot. All these drives therefore stay in the list, including drives that are out, because they may
+// return. Dead drives and newHolder are removed.
 //
-// From cluster version 9 on, the first holder always stays the slot's first entry, even if it is dead or is
-// newHolder. Group.Origin relies on that entry to find the drive that held the slot when it was last settled.
+// From cluster version 9 on, there is one exception: the first holder stays the slot's first entry even if it is
+// dead or is newHolder. Group.Origin relies on that entry to find the first holder.
 func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.StoreID) (past []layout.Past) {
 	held := slices.Clone(g.Past)
 	if !g.Filling(slot) {
@@ -188,8 +189,8 @@ func (m *Machine) pastHolders(g layout.Group, slot uint8, newHolder layout.Store
 }
 
 // oneFormer chooses the single former holder to record when x.One is set. For a settled slot, this is the current
-// holder. An unsettled slot keeps its existing former holder. If that drive is out, dead or the target of the
-// move, the current holder is recorded instead.
+// holder. An unsettled slot keeps its existing former holder. If that former holder is out or dead, or is the
+// drive that now receives the slot, the current holder is recorded instead.
 func (m *Machine) oneFormer(g layout.Group, x *MoveSlotCommand) layout.StoreID {
 	holder, before := g.Slots[x.Slot], g.Moves[x.Slot].Former
 	if before.IsZero() || before == x.To || m.Duties[before].State >= DutyOut {

@@ -89,7 +89,7 @@ func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 			return
 		}
 		c.Uint32((*uint32)(&g.Halves))
-		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // the halves must exist and have higher IDs, so that following splits always terminates
+		if !g.Ended || g.Halves <= g.ID || int64(g.Halves)+1 >= int64(count) { // the halves must exist and have higher IDs than g, so that a chain of splits cannot form a cycle
 			c.Fail("group %d cannot be split into groups %d and %d", g.ID, g.Halves, g.Halves+1)
 		}
 	}
