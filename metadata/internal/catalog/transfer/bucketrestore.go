@@ -336,9 +336,9 @@ func BucketHistory(ctx context.Context, db *txn.Client, bucket string) (b object
 	return b, u, err
 }
 
-// StepRestore carries out the plan p, which must have been made at the position at.Cursor. It returns
+// StepRestore carries out the plan p, which must have been made for the keys that follow `at.Cursor`. It returns
 // ErrRestoreChanged if the restore has advanced or ended since. That error does not prove that the plan was not
-// applied: if the command was proposed twice, the first one may have succeeded.
+// applied: if the command was proposed twice, the first proposal may have succeeded.
 func (r *Catalog) StepRestore(ctx context.Context, at BucketRestore, p RestorePlan) error {
 	return r.db.Do(ctx, p.Step(at))
 }

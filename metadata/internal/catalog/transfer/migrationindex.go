@@ -165,8 +165,8 @@ func completeIndex(b *objects.BucketState, j *objects.Migration) (err error) {
 }
 
 // IndexStubs adds the page of the source's listing that begins at j.Position. The keys must be in byte order, and
-// the versions of each key newest first. next is where the following page begins. If done is set, the index is
-// complete and the bucket opens to clients.
+// the versions of each key newest first. `next` is the position at which the following page begins. If `done` is
+// true, the index is complete and the bucket opens to clients.
 //
 // A large page takes several commands. After an error, read the migration again and continue at its Position;
 // versions that are already indexed are skipped. If the listing is invalid, the error wraps ErrInvalid and names
@@ -238,9 +238,9 @@ func (x *CancelMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, b.Save(), m.Put(objects.MigrationKey(b.Name), j.Code))
 }
 
-// nextToCancel returns up to MaxStubs versions for CancelMigration to delete, starting at the object key given in
-// from. The current version of a key comes after its noncurrent versions, because noncurrent versions must never
-// exist without a current one.
+// nextToCancel returns up to MaxStubs versions for CancelMigration to delete, starting at the given object key.
+// The current version of a key comes after its noncurrent versions, because noncurrent versions must never exist
+// without a current one.
 func nextToCancel(b *objects.BucketState, from string) (rows []*objects.VersionRow, err error) {
 	c, err := objects.NewVersionCursor(b.M.Batch, b.Name, "")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 type PastEntry struct {
 	Key    string
 	Folder bool // if set, all fields except Key are zero
-	Lost   bool // the version that the key had then was permanently deleted; if set, only Key is set besides
+	Lost   bool // the version that the key had then was permanently deleted; if set, the fields below are zero
 
 	Version  objects.VersionID
 	Size     int64

@@ -52,7 +52,7 @@ func (x *MarkDamaged) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, m.PutVersion(v), saveReplicaState(b, s))
 }
 
-// repairs reports whether x resends the data of the damaged version old.
+// repairs reports whether the given version is damaged and x sends its data again.
 func (x *WriteReplica) repairs(old *objects.VersionRow) bool {
 	o := &x.Version
 	return old != nil && old.Damaged && x.Content != nil && o.Seq == old.Seq && o.ETag == old.ETag && o.Modified.Equal(old.Modified)

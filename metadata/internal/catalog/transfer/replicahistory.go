@@ -74,8 +74,8 @@ func (h History) index(link layout.RequestID) int {
 	return slices.IndexFunc(h, func(l HistoryLink) bool { return l.Link == link })
 }
 
-// makeSpace drops one old link if adding a link for the target would exceed a limit. It never drops the link whose
-// ID is given in keep.
+// makeSpace drops one old link if adding a link for the target would exceed a limit. `keep` is the ID of a link
+// that it must not drop.
 func (h History) makeSpace(target string, keep layout.RequestID) History {
 	own := 0
 	for _, l := range h {
@@ -141,8 +141,8 @@ func ForgetHistories(m *objects.Machine, bucket string) error {
 	return err
 }
 
-// SaveCheckpoint adds a checkpoint to the history of the source bucket that id names, for the target id.Target.
-// keep is the link of the replica's current checkpoint, which must not be dropped.
+// SaveCheckpoint adds a checkpoint to the history of the source bucket id.Bucket, for the target id.Target. `keep`
+// is the link of the replica's current checkpoint. That link must not be dropped from the history.
 func (r *Catalog) SaveCheckpoint(ctx context.Context, id objects.ConsumerID, to Checkpoint, keep layout.RequestID) error {
 	return r.db.Do(ctx, &SaveCheckpoint{id.FeedRef(), HistoryLink{id.Target, to}, keep})
 }

@@ -49,7 +49,8 @@ func (s *LinkSource) Code(c *codec.Coder) {
 	c.Bytes(&s.SwappedKey, txn.MaxDataKeySize)
 }
 
-// append adds the part in x.Content to the object old, and replaces the metadata of old with that of x.Version.
+// append adds the part in x.Content to the existing object, `old`, and replaces that object's metadata with the
+// metadata in x.Version.
 func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	part := &x.Content.Part
@@ -74,9 +75,9 @@ func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (
 		b.Remove(old, true), b.Insert(&objects.VersionRow{Object: o, Current: true}), b.Save())
 }
 
-// link adds the version x.Version, which shares the parts of the existing version x.From. old is the version that
-// it replaces, or nil. If x.From.Remove is set, the bucket's change feed records a rename. If this replica is
-// itself replicated, the next replica can then reuse its data too.
+// link adds the version x.Version, which shares the parts of the existing version x.From. `old` is the version
+// that x.Version replaces, or nil. If x.From.Remove is set, the bucket's change feed records a rename. If this
+// replica is itself replicated, the next replica can then reuse its data too.
 func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	swappable := x.From.Remove && old != nil && b.Versioning == objects.Unversioned && x.Versioning == objects.Unversioned &&

@@ -226,13 +226,14 @@ func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn
 	return txn.Result{}, errors.Join(err, b.RecordChange(change, &o), insertAtSeq(b, &o, x.Superseded), b.SaveBucket())
 }
 
-// checkPosition rejects the new version o if it does not fit in the order of its key's versions. old is the
-// existing version with the same ID, or nil. Only a null version may be replaced, and not by one with a lower
-// change number. Also, no other version may have the change number of o. Violations indicate that the source has
-// lost changes, for example by restoring a backup.
+// checkPosition rejects the new version o if it does not fit in the order of its key's versions. `old` is the
+// existing version with the same ID, which o would replace, or nil. Only a null version may be replaced, and not
+// by one with a lower change number. Also, no other version may have the change number of o. Violations indicate
+// that the source has lost changes, for example by restoring a backup.
 //
-// checkPosition also rejects o if a retention protects old. For ReplicaRecover, it further rejects o if old has a
-// legal hold, or if o would replace or hide a version with a later modification time.
+// checkPosition also rejects o if a retention protects the version that it would replace. For ReplicaRecover, it
+// further rejects o if that version has a legal hold, or if o would replace or hide a version with a later
+// modification time.
 func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	recovers := x.Op == ReplicaRecover
 	if old != nil {

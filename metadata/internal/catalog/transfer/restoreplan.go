@@ -106,12 +106,13 @@ func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan 
 	return plan, nil
 }
 
-// add plans the change for one key, and reports whether the key changes. current is the key's current version, and
-// the parameter to is the target time. version is the newest existing version that had been written by the target
-// time, or nil if there is none.
+// add plans the change for one key, and reports whether the key changes. `current` is the key's current version,
+// and `to` is the target time. `version` is the newest existing version that had been written by the target time,
+// or nil if there is none.
 func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, to time.Time) bool {
 	switch absent := version == nil || version.DeleteMarker; {
-	case version != nil && !version.Superseded.After(to): // version was already noncurrent at the target time, and the version that replaced it has been deleted
+	// this version was already noncurrent at the target time, and the version that replaced it has been deleted
+	case version != nil && !version.Superseded.After(to):
 		p.Skipped = append(p.Skipped, current.Key)
 		return false
 	case absent && current.DeleteMarker, !absent && sameContent(current, &version.Object):
@@ -132,8 +133,8 @@ func sameContent(a, b *objects.Object) bool {
 }
 
 // PastState finds the object versions that were current at the target time To. Versions with a change number up to
-// Base have no reliable modification time. They count as older than To, with the exception that the method
-// includes describes.
+// Base have no reliable modification time. They normally count as older than the target time. See
+// PastState.includes for the exception.
 type PastState struct {
 	To   time.Time
 	Base uint64
@@ -155,13 +156,13 @@ func (s *PastState) includes(o *objects.Object) bool {
 // linearProbes is how many of the newest versions the method Noncurrent tries before it switches to binary search.
 const linearProbes = 8
 
-// Noncurrent searches the noncurrent versions of the cursor's key whose change numbers are below end. It returns
-// the newest one that had been written by s.To, or nil if there is none. It also returns the stored size of that
-// version's metadata. After linearProbes seeks it does a binary search on the 64-bit change numbers, so it needs
-// at most 72 seeks however many versions the key has.
+// Noncurrent searches the noncurrent versions of the cursor's key whose change numbers are less than `end`. It
+// returns the newest one that had been written by s.To, or nil if there is none. It also returns the stored size
+// of that version's metadata. After linearProbes seeks it does a binary search on the 64-bit change numbers, so it
+// needs at most 72 seeks however many versions the key has.
 func (s *PastState) Noncurrent(cursor *objects.VersionCursor, end uint64) (newest *objects.VersionRow, size int, err error) {
-	// Invariant: all versions numbered end or higher were written after s.To, and newest is the result among the
-	// versions numbered below begin.
+	// The change numbers that remain to be searched are in the range [begin, end). All versions above that range
+	// were written after s.To. `newest` is the best match among the versions below the range.
 	for begin, probes := uint64(0), 0; begin < end; probes++ {
 		probe := end - 1
 		if probes >= linearProbes {
