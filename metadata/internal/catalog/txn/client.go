@@ -23,7 +23,7 @@ import (
 type Client struct{ Replica Replica }
 
 // A Replica is one node's copy of the registry. It puts commands in order, applies them, and holds the resulting
-// rows.
+// rows. It is a replica in Raft's sense, and is unrelated to replica buckets.
 //
 // The interface deliberately has no method that takes a callback, and offers Acquire and Release instead. A
 // closure that is passed through an interface escapes to the heap, so every query would allocate the closure and
@@ -103,8 +103,8 @@ func LocalRow(r Replica, key []byte, code func(*codec.Coder)) (found bool, err e
 	return found, nil
 }
 
-// Read is a linearizable read. It calls read with a snapshot that includes every command that was acknowledged
-// before the call.
+// Read is a linearizable read. It runs the callback on a snapshot that includes every command that was
+// acknowledged before Read was called.
 func (r *Client) Read(ctx context.Context, read func(pebble.Reader) error) error {
 	if err := r.Replica.Sync(ctx); err != nil {
 		return err
@@ -145,8 +145,8 @@ func (r *Client) ReadLocal(read func(pebble.Reader) error) error {
 // rows may be older than that, Recent does a linearizable read instead, so it fails on a node that is cut off from
 // the cluster.
 //
-// The parameter absent is the "not found" error of read. A lagging copy cannot prove that something does not
-// exist, so if read returns that error, Recent calls read again in a linearizable read.
+// `absent` is the error that the callback returns for "not found". A lagging copy cannot prove that something does
+// not exist, so if the callback returns that error, Recent runs it again in a linearizable read.
 func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Reader) error) error {
 	if r.Replica.Recent() {
 		if err := r.Replica.InService(); err != nil {

@@ -86,7 +86,8 @@ const (
 	// The index, which lets background tasks find their work without a scan; see objects/indexrows.go.
 	RowReference = 'j' // upload ID, key of a RowGarbage, RowObject or RowVersion: records that this row references the upload
 	RowPending   = 'y' // placement group ID, slot, upload ID, part number: a part to heal or re-encode
-	// layout properties (objects.Shape): counts the parts that have them; the kind alone: counts garbage entries
+	// layout properties (objects.Shape): the number of parts that have them; without properties: the number of
+	// garbage entries
 	RowTally = 'Y'
 	RowIndex = 'X' // single row: how far the index is built
 
