@@ -114,8 +114,8 @@ type Retry struct {
 	Since time.Time // the time of that change
 	Error string    // the last failure; "" if the key was postponed because of a long transfer or a Rename
 
-	// Deleted is the change number at which a client deleted the key's data, or 0 if no such delete is recorded.
-	// It needs cluster version 8.
+	// Deleted is 0 unless a client has deleted data of the key. It is then a change number, and the data that was
+	// written before that change has been deleted. The field needs cluster version 8.
 	Deleted uint64
 
 	Rename Rename // stored since cluster version 9
