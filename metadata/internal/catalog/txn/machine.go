@@ -22,11 +22,12 @@ import (
 const AttemptLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 const (
-	MaxParts         = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
-	expiriesPerBatch = 2*MaxBatchCommands + 64 // the limit for one call of Expire; exceeds the number of expiring rows that one log entry can add
+	MaxParts = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
+	// the most rows that one call of Expire deletes; one log entry adds fewer expiring rows, so Expire keeps up
+	expiriesPerBatch = 2*MaxBatchCommands + 64
 )
 
-// Machine is the lowest layer of the state machine. It reads and writes rows, and stores the results of commands.
+// Machine is the base of the state machine. It reads and writes rows, and stores the results of commands.
 // The Machine types of the other catalog packages embed it.
 //
 // The state machine must be deterministic (safety rule 5). A command's effect may depend only on the command and
@@ -49,9 +50,11 @@ type Machine struct {
 	// then decides whether an S3 Object Lock retention has ended.
 	ClockTrusted bool
 
-	Index        indexer
-	Touched      [Tables]bool // which groups of cached rows were written since RaiseGenerations last invalidated the caches
-	FeedsTouched bool         // whether a change feed or one of its consumers was written in the same period
+	Index indexer
+	// for each group of rows that queries cache, whether a row was written since RaiseGenerations last invalidated
+	// the caches
+	Touched      [Tables]bool
+	FeedsTouched bool // whether a change feed or one of its consumers was written since the last RaiseGenerations
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
 	absent     []byte              // a key that was just found to have no row, so that a following write need not look it up again
@@ -88,16 +91,16 @@ func (m *Machine) Once(id layout.RequestID, decide func() (Result, error)) (Resu
 	return m.remember(RequestKey(id), true, decide)
 }
 
-// Firmly is like Once, but stores the result only if it is a refusal, and under the given key. It is for commands
-// whose duplicates can recognize an earlier success from the rows that the success wrote. A refusal leaves no such
-// rows. It must be stored, because a delayed duplicate must not succeed after the client was told that the command
-// failed.
+// Firmly is like Once, but uses the given key instead of a request ID, and stores the result only if it is a
+// refusal. Firmly is for commands whose duplicates can recognize an earlier success from the rows that the success
+// wrote. A refusal leaves no such rows. The refusal must be stored, because a delayed duplicate must not succeed
+// after the client was told that the command failed.
 func (m *Machine) Firmly(key []byte, decide func() (Result, error)) (Result, error) {
 	return m.remember(key, false, decide)
 }
 
-// remember returns the result stored under key. If there is none, it runs decide and returns that result. It
-// always stores a refusal, and stores a success only if successes is true.
+// remember returns the result stored under key. If there is none, it calls `decide` and returns that result. It
+// always stores a refusal, and stores a success only if `successes` is true.
 func (m *Machine) remember(key []byte, successes bool, decide func() (Result, error)) (Result, error) {
 	var r Result
 	if found, err := m.Get(key, r.Encode); found || err != nil {
@@ -144,7 +147,7 @@ func Digest16(code func(*codec.Coder)) (d [16]byte, err error) {
 	return [16]byte(sum[:16]), err
 }
 
-// Create writes a new row. If the key already has a row, it refuses with the error given in the parameter exists.
+// Create writes a new row. If the key already has a row, Create refuses the command with the error `exists`.
 func (m *Machine) Create(key []byte, code func(*codec.Coder), exists error) (Result, error) {
 	if found, err := m.Has(key); err != nil {
 		return Result{}, fmt.Errorf("create: %w", err)

@@ -25,8 +25,8 @@ import (
 // request. This is harmless because the owner is the same. For the request, it is as if the owner had changed the
 // policy of the old bucket, which can happen at any time.
 
-// maxPins limits how many buckets one request may pin. The most that a request needs is for image processing,
-// which can overlay an image with ten watermarks from different buckets.
+// maxPins limits how many buckets one request may pin. Image processing needs the most pins, because it can
+// overlay an image with ten watermarks from different buckets.
 const maxPins = 32
 
 // BucketIdentity distinguishes a bucket from all earlier and later buckets with the same name. The record of a
@@ -42,8 +42,8 @@ func (id *BucketIdentity) Code(c *codec.Coder) {
 	c.Time(&id.Created)
 }
 
-// accepts reports whether the pin id accepts b, a bucket with the same name. In a pin, Created is the latest
-// acceptable creation time: the later of the pinned bucket's creation and the start of the request.
+// accepts reports whether id, which is a pin, accepts b, a bucket with the same name. In a pin, Created is the
+// latest acceptable creation time: the later of the pinned bucket's creation and the start of the request.
 func (id *BucketIdentity) accepts(b *BucketIdentity) bool {
 	return b.Owner == id.Owner && b.Created.UnixMicro() <= id.Created.UnixMicro()
 }

@@ -78,7 +78,7 @@ func Empty(r pebble.Reader, prefix []byte) (bool, error) {
 	return !any, it.Close()
 }
 
-// Find is like GetRow, but returns the error absent if the row does not exist.
+// Find is like GetRow, but returns the error `absent` if the row does not exist.
 func Find(rows pebble.Reader, key []byte, code func(*codec.Coder), absent error) error {
 	found, err := GetRow(rows, key, code)
 	if err == nil && !found {

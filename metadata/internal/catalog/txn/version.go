@@ -34,8 +34,8 @@ const (
 	// Known is the newest version that this binary supports.
 	Known = Version9
 
-	// Never is higher than any real version. If a kind of command has not been assigned a version by mistake, it
-	// requires Never, and so cannot be proposed.
+	// Never is higher than any real version. If a developer adds a kind of command and forgets to assign it a
+	// version, the command requires Never, and so cannot be proposed.
 	Never Version = 255
 )
 
@@ -62,14 +62,14 @@ var (
 )
 
 // FormatOf returns the number of the database format that belongs to a cluster version. The registry stores this
-// number, in Meta.Format, instead of the version. Version1 has two formats, of which FormatOf returns the later,
-// RestFormat. Each later version adds 1.
+// number, in Meta.Format, instead of the version. Version1 has two formats, 3 and 4. FormatOf returns 4
+// (RestFormat) for it, and each later version adds 1.
 func FormatOf(v Version) uint8 { return uint8(v) + RestFormat - 1 }
 
 // Version returns the cluster version, which is derived from m.Format; see FormatOf.
 func (m *Meta) Version() Version { return Version(max(m.Format, RestFormat) - RestFormat + 1) }
 
-// Require returns ErrNotYet if the current cluster version, now, is lower than v.
+// Require returns ErrNotYet if `now`, the current cluster version, is lower than v.
 func Require(now, v Version) error {
 	if now < v {
 		return fmt.Errorf("%w: this needs a finished upgrade; see partctl upgrade status", ErrNotYet)
