@@ -10,7 +10,9 @@ import (
 // Such work either does not resume automatically, or depends on another object store. The lists of buckets are
 // sorted.
 type Pending struct {
-	Notifications, Replications []string          // the buckets that have notifications, and those that are replicated; a restore pauses both
+	// the buckets that have notifications, and those that are replicated; a restore pauses notifications and
+	// replication
+	Notifications, Replications []string
 	PausedMigrations            map[string]string // maps each bucket whose migration is paused to the name of the store that it copies from
 	HealingPaused, SchemePaused bool
 

@@ -130,10 +130,10 @@ func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCoun
 	return wrong, nil
 }
 
-// mayLackObjects reports whether the record of some object may have been damaged or lost. The signs of that are an
-// object that has fewer parts than it should, and a bucket whose object counters differ from the objects found.
-// Parts that no object references may then belong to the damaged or lost object. They must not be deleted, because
-// the object could still be restored from a backup.
+// mayLackObjects reports whether the row of some object may have been damaged or lost. There are two signs of
+// that: an object has fewer parts than it should, or a bucket's object counters differ from the objects found.
+// Parts that no object references may then belong to the damaged or lost object. Those parts must not be deleted,
+// because the object could still be restored from a backup.
 func (k *rowCheck) mayLackObjects() bool {
 	for _, u := range k.uploads.tracked {
 		if u.object != nil && u.object.Parts > u.parts {

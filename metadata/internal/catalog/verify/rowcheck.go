@@ -432,9 +432,9 @@ func CountRows(ctx context.Context, rows pebble.Reader, n *RowCounts) error {
 	})
 }
 
-// eventCheck holds what the check has found in the cluster's event log, whose events have sequence numbers. stored
-// is the value of the counter that should equal the number of the last event. first and last are the numbers of
-// the first and last event that were found.
+// eventCheck holds what the check has found in the cluster's event log, whose events have sequence numbers.
+// `stored` is the value of the counter that should equal the number of the newest event. `first` and `last` are
+// the numbers of the oldest and newest event that were found.
 type eventCheck struct{ stored, first, last uint64 }
 
 // event checks a row of the event log. The row with an empty key is the counter, and all other rows are events.

@@ -86,9 +86,9 @@ func (l *Ledger) named() iter.Seq2[string, objects.Tally] {
 	}
 }
 
-// FocusOn prepares the empty Ledger l for a second pass. first is the Ledger of the first pass, and rows is the
-// number of rows that the first pass read. FocusOn makes l focus on buckets that contain a wrong key according to
-// first. It selects as many of them as FocusRows allows, and at least one.
+// FocusOn prepares the empty Ledger l for a second pass. `first` is the Ledger of the first pass, and `rows` is
+// the number of rows that the first pass read. FocusOn makes l focus on buckets in which the first pass detected a
+// wrong key. It selects as many of those buckets as FocusRows allows, and at least one.
 func (l *Ledger) FocusOn(first *Ledger, rows int) {
 	l.Entries = map[string]objects.Tally{}
 	left := max(1, FocusRows/(rows/LedgerBuckets+1))

@@ -19,7 +19,8 @@ import (
 // for each, and counts the stubs that are left and those that failed to be copied. The list and the counters must
 // match the stubs that exist.
 //
-// The maps are keyed by bucket name. jobs holds the stored migrations, and left and failed hold the actual counts.
+// The maps are keyed by bucket name. `jobs` holds the stored migrations. `left` and `failed` hold the numbers of
+// remaining and failed stubs that the check has found.
 type stubCheck struct {
 	jobs   map[string]objects.Migration
 	left   map[string]objects.Amount

@@ -41,12 +41,12 @@ type uploadsCheck struct {
 	sums      *Ledger
 	discarded uploadSet // uploads that are entirely in the garbage queue
 
-	// tracked holds the uploads that are checked individually instead of through sums. These are open uploads,
-	// uploads with unused parts, and uploads without parts. In a second pass, they also include the uploads that
-	// may have caused a nonzero total in the first pass.
+	// tracked holds the uploads that are checked individually instead of through the Ledger. These are open
+	// uploads, uploads with unused parts, and uploads without parts. In a second pass, they also include the
+	// uploads that may have caused a nonzero total in the first pass.
 	tracked map[layout.UploadID]*uploadCheck
 
-	last  layout.UploadID   // the upload of the last part row
+	last  layout.UploadID   // the upload of the most recently read part row
 	parts objects.Reference // number and size of that upload's parts so far
 	refs  *cursor           // reads the RowRefCount rows again, side by side with the part rows
 }
@@ -97,7 +97,7 @@ func (c *uploadsCheck) isDiscarded(id layout.UploadID) bool {
 	return c.discarded.has(c.sums.bucketOf(id[:]), id)
 }
 
-// sum adds n references to an upload with the given part count and size to the Ledger. n may be negative.
+// sum records in the Ledger n references to an upload that has the given part count and size. n may be negative.
 func (c *uploadsCheck) sum(id layout.UploadID, parts objects.Reference, n int64) {
 	c.sums.Add(id[:], objects.Tally{Count: n, Bytes: n * int64(maphash.Comparable(ledgerSeed, parts))})
 }
@@ -113,8 +113,9 @@ func (k *rowCheck) upload(id layout.UploadID) *uploadCheck {
 }
 
 // tracked returns the state of an upload that is checked individually, or nil if the upload is checked through the
-// sums. parts is the upload's number of parts. An upload without parts, such as that of an empty appendable
-// object, is always checked individually. In the sums, no part row would subtract the amount that its object adds.
+// Ledger. `parts` is the upload's number of parts. An upload without parts, such as that of an empty appendable
+// object, is always checked individually. Its object would add an amount to the Ledger, and there would be no part
+// row to subtract that amount.
 func (k *rowCheck) tracked(id layout.UploadID, parts int) *uploadCheck {
 	if parts == 0 || k.uploads.sums.focusesOn(id[:]) {
 		return k.upload(id)
@@ -250,8 +251,8 @@ func (k *rowCheck) part(key, value []byte) error {
 	return err
 }
 
-// endParts passes the totals of the current upload (k.uploads.last) to account. It is called after the upload's
-// last part row has been read.
+// endParts passes the part count and size of the current upload (k.uploads.last) to k.account. It is called after
+// all part rows of that upload have been read.
 func (k *rowCheck) endParts() {
 	c := &k.uploads
 	if c.parts.Parts > 0 {
@@ -260,9 +261,9 @@ func (k *rowCheck) endParts() {
 	}
 }
 
-// refCountUpTo reads the RowRefCount rows up to the upload id, and returns the reference count of that upload, or
-// 0 if it has no such row. Any earlier rows on the way belong to uploads that have no parts, and refCountUpTo
-// passes them to account. If id is nil, it reads all remaining rows.
+// refCountUpTo reads the RowRefCount rows up to the upload with the given ID, and returns the reference count of
+// that upload, or 0 if it has no such row. Any earlier rows on the way belong to uploads that have no parts, and
+// refCountUpTo passes them to k.account. If id is nil, it reads all remaining rows.
 func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	if k.uploads.refs == nil {
 		k.uploads.refs = k.cursors.Open(txn.RowRefCount)
@@ -390,7 +391,7 @@ func (u *uploadCheck) miscounted() bool {
 	return u.objects != u.refs && (u.objects != 1 || u.refs != 0)
 }
 
-// example returns a suffix for a message, which names one object that references the upload.
+// example returns a suffix for a problem message. The suffix names one object that references the upload.
 func (u *uploadCheck) example() string {
 	if u.object == nil {
 		return ""

@@ -29,8 +29,9 @@ type versionCheck struct {
 	byID    *Ledger                    // compares the lookup rows that are needed with those that exist
 
 	markersOfObjects *cursor // reads the current delete markers again, to find a key that also has a current object
-	markers, objects *cursor // read the current versions again, to find the one that belongs to a noncurrent version
-	lastKey          []byte  // the bucket and object key of the last noncurrent version
+	// read the current delete markers and objects again, to find the current version of a noncurrent version's key
+	markers, objects *cursor
+	lastKey          []byte // the bucket and object key of the most recently read noncurrent version
 	last             *keyVersions
 }
 
@@ -162,8 +163,8 @@ func (k *rowCheck) noncurrent(key, value []byte) error {
 	return nil
 }
 
-// versionID subtracts a version ID lookup row from k.versions.byID, to which noncurrent adds the rows that are
-// needed. finishVersions reports any difference.
+// versionID subtracts a stored version ID lookup row from k.versions.byID. The method k.noncurrent adds the lookup
+// rows that should exist, and finishVersions reports any difference.
 func (k *rowCheck) versionID(key, value []byte) error {
 	var seq uint64
 	err := codec.Decode(value, objects.CodeSeq(&seq))

@@ -75,8 +75,8 @@ func (n *RowCounts) addFeeds(rows pebble.Reader) error {
 	return err
 }
 
-// addKind counts or estimates the rows whose keys start with the byte kind. It skips the kinds that addCounters
-// covers.
+// addKind counts or estimates the rows of one kind, which is the first byte of their keys. It skips the kinds that
+// addCounters covers.
 func (n *RowCounts) addKind(db txn.Database, rows pebble.Reader, kind byte) (estimated bool, err error) {
 	limit := math.MaxInt
 	switch kind {

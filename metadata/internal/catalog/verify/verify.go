@@ -40,10 +40,10 @@ type BackupReport struct {
 // far.
 //
 // If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, because some rows are read
-// twice. Any other reader is a stream. A small stream is buffered in memory. A stream of maxBufferedBackup bytes
-// or more has two drawbacks. First, the object keys of versioned buckets must be saved in a temporary file, or in
-// memory if no file can be written. Second, for some kinds of problem, the report says only how many rows are bad,
-// and not which.
+// twice. Any other reader is treated as a stream, which can be read only once. A small stream is buffered in
+// memory. A stream of maxBufferedBackup bytes or more has two drawbacks. First, the object keys of versioned
+// buckets must be saved in a temporary file, or in memory if no file can be written. Second, for some kinds of
+// problem, the report says only how many rows are bad, and not which.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	if report.BackupInfo, err = ReadBackupHeader(r); err != nil {
 		return report, err
