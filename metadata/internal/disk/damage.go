@@ -16,7 +16,7 @@ var ErrDamaged = errors.New("registry damaged")
 // ErrLost reports that this node's copy of the registry should exist, but is missing entirely.
 var ErrLost = errors.New("the registry is missing")
 
-// Damaged returns an error that wraps both ErrDamaged and err. The argument what names the damaged file or
+// Damaged returns an error that wraps both ErrDamaged and err. `what` is the name of the damaged file or
 // structure.
 func Damaged(what string, err error) error {
 	if errors.Is(err, ErrDamaged) {

@@ -6,7 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// MakeDir creates a directory if it does not exist, and syncs its parent so that it survives a power loss.
+// MakeDir creates the directory at path, and any missing ancestors. It then syncs the immediate parent, so that
+// the entry for path survives a power loss. It does not sync higher ancestors, even if it has created them.
 func MakeDir(fs vfs.FS, path string) error {
 	if err := fs.MkdirAll(path, 0o700); err != nil {
 		return err

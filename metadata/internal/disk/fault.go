@@ -25,8 +25,8 @@ func Fault(err error) error {
 }
 
 // OpenFault is like Fault, but wraps only the errors for which IsFault is true. It is used for errors from opening
-// files. ErrFault makes the node retry, which is pointless for other errors at that point, such as a missing
-// permission.
+// files. ErrFault makes the node retry, and a retry is pointless if a file cannot be opened for another reason,
+// such as a missing permission.
 func OpenFault(err error) error {
 	if IsFault(err) {
 		return Fault(err)

@@ -22,7 +22,7 @@ const (
 	SectorPayload = SectorSize - 4
 )
 
-// Sector is an open sector file. Its field named what describes the file's contents in error messages.
+// Sector is an open sector file. The field `what` describes the file's contents in error messages.
 type Sector struct {
 	f    vfs.File
 	what string
@@ -109,7 +109,7 @@ func decodeSector(b []byte) ([]byte, error) {
 	return b[:SectorPayload], nil
 }
 
-// CheckKind checks that b begins with the four bytes of magic, followed by the byte version.
+// CheckKind checks that b begins with the four bytes of `magic`, followed by one byte that equals `version`.
 func CheckKind(b []byte, magic string, version byte) error {
 	switch {
 	case len(b) < 5 || string(b[:4]) != magic:
