@@ -295,8 +295,8 @@ func (f *boltFile) path(m boltMeta, bucket string, key []byte) error {
 	return err
 }
 
-// bucket parses value, which describes a bbolt bucket, and returns the number of that bucket's root page. If the
-// bucket's only page is stored within value, the method calls inline with that page and returns 0.
+// bucket parses `value`, which describes a bbolt bucket, and returns the number of that bucket's root page. If the
+// bucket's only page is stored within `value`, the method passes that page to the callback `inline` and returns 0.
 func (f *boltFile) bucket(value []byte, inline func(boltPage) error) (root uint64, err error) {
 	if len(value) < 16 {
 		return 0, disk.Damagef("log", "bucket of %d bytes", len(value))

@@ -146,8 +146,8 @@ func (l *boltLog) current() (boltMeta, error) {
 	return m, err
 }
 
-// change runs one bbolt transaction. It first calls check to validate the pages that the transaction will use, and
-// then calls commit to run the transaction. Finally it reads the meta pages again to confirm the outcome.
+// change runs one bbolt transaction. It first calls `check` to validate the pages that the transaction will use,
+// and then calls `commit` to run the transaction. Finally it reads the meta pages again to confirm the outcome.
 func (l *boltLog) change(check func(boltMeta) error, commit func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

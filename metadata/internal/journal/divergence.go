@@ -43,8 +43,8 @@ func (c *Log) Applied() (index uint64, err error) {
 	return l.Index, nil
 }
 
-// checkNotApplied returns ErrOtherHistory if any entry at or after the index from has been applied. It is called
-// before Raft truncates the log at that index, because an applied entry must never be replaced.
+// checkNotApplied returns ErrOtherHistory if any entry with an index of at least `from` has been applied. It is
+// called before Raft truncates the log at that index, because an applied entry must never be replaced.
 func (c *Log) checkNotApplied(from uint64) error {
 	applied, err := c.Applied()
 	if err != nil || applied < from {

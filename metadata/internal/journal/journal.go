@@ -106,7 +106,8 @@ func Format(cfg Config) error {
 }
 
 // checkUnused is called if the vote file is missing. It returns an error if the journal has been used before,
-// because the vote has then been lost. As a side effect, it creates an empty log if there is no log.
+// because a used journal must have had a vote file, and that file is now lost. As a side effect, checkUnused
+// creates an empty log if there is no log.
 func checkUnused(cfg Config) error {
 	l, err := cfg.openFile(true)
 	if err != nil {

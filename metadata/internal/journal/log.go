@@ -33,7 +33,7 @@ type Log struct {
 
 	first, last atomic.Uint64 // the indexes of the first and last entry, or 0 if the log is empty; written only under writeMu
 
-	writeMu   chanMutex // serializes changes, and guards the fields from term to truncated
+	writeMu   chanMutex // serializes changes, and guards the five fields that follow
 	term      uint64    // the term of the last entry
 	sum       uint32    // the checksum of the last entry, or 0 if unknown
 	broken    error
@@ -195,7 +195,7 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if c.broken != nil {
 		return c.broken
 	}
-	changes := ChangesServers(logs) // must be called before store adds the envelopes
+	changes := ChangesServers(logs) // must be called before c.store adds the envelopes
 	err := c.store(logs)
 	if err != nil && c.broken == nil {
 		switch {
@@ -251,8 +251,8 @@ func (c *Log) store(logs []*raft.Log) error {
 	return nil
 }
 
-// accept checks that l may follow the previous entry, whose index, term and checksum are last, term and sum. It
-// also checks l with Config.Accept. If l has no envelope, accept adds one.
+// accept checks that l may follow the previous entry. `last`, `term` and `sum` are the index, term and checksum of
+// that previous entry. accept also checks l with Config.Accept. If l has no envelope, accept adds one.
 func (c *Log) accept(l *raft.Log, last, term uint64, sum uint32) (envelope, error) {
 	var e envelope
 	if len(l.Extensions) == 0 {

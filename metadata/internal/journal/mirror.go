@@ -34,7 +34,7 @@ type mirror struct {
 	abandoned <-chan struct{}
 	written   atomic.Pointer[time.Time] // the time of the mirror's last write, or nil before the first
 	gone      atomic.Bool
-	starting  sync.Mutex // prevents a write from starting after end has been called
+	starting  sync.Mutex // prevents a write from starting after the method `end` has been called
 	writes    sync.WaitGroup
 }
 
@@ -71,9 +71,10 @@ func (m *mirror) end() {
 	m.writes.Wait()
 }
 
-// writeBoth performs one write on both journals concurrently. It calls do to write to the primary, and calls store
-// with the mirror's journal. If m is nil or detached, it calls only do. It returns the error of do. If either
-// write fails, or the mirror's write takes too long, writeBoth detaches the mirror.
+// writeBoth performs one write on both journals concurrently. The callback `do` writes to the primary, and the
+// callback `store` writes to the mirror's journal. If m is nil or detached, writeBoth writes only to the primary.
+// It returns the error of the primary's write. If either write fails, or the mirror's write takes too long,
+// writeBoth detaches the mirror.
 func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 	if m == nil {
 		return do()
@@ -106,7 +107,7 @@ func (m *mirror) writeBoth(store func(*Journal) error, do func() error) error {
 }
 
 // Abandon is called on a mirror's journal j whose drive does not respond. If the primary is waiting for a write to
-// j, it stops waiting and detaches j. If it is not waiting, it does so at its next write.
+// j, the primary stops waiting and detaches j. Otherwise, the primary detaches j at the next write.
 func (j *Journal) Abandon() { tick.Wake(j.abandon) }
 
 // detach stops mirroring and reports err as the reason. It does nothing if err is nil.
@@ -116,13 +117,13 @@ func (m *mirror) detach(err error) {
 	}
 }
 
-// Mirror brings the journal in the parameter to up to date with j, and then attaches that journal as the mirror of
-// j. Entries of the mirror that conflict with those of j are removed. timeout limits the wait for each write to
-// the mirror; see mirror.timeout.
+// Mirror brings the journal `to` up to date with j, and then attaches `to` as the mirror of j. Entries of the
+// mirror that conflict with those of j are removed. `timeout` limits the wait for each write to the mirror; see
+// mirror.timeout.
 //
-// If the mirror is detached later, lost is called once with the reason. lost is called while j is locked, so it
-// must not wait for j. The returned function end stops mirroring, and returns when no write to the mirror is in
-// progress. end is never nil, even if Mirror fails.
+// If the mirror is detached later, the callback `lost` is called once with the reason. That callback runs while j
+// is locked, so it must not wait for j. The returned function, `end`, stops mirroring, and returns when no write
+// to the mirror is in progress. `end` is never nil, even if Mirror fails.
 func (j *Journal) Mirror(ctx context.Context, to *Journal, timeout func(idle time.Duration) time.Duration, lost func(error)) (end func(), err error) {
 	var failed error
 	m := &mirror{Journal: to, abandoned: to.abandon, timeout: timeout, lost: func(err error) { failed = err }}
@@ -237,9 +238,9 @@ func (c *Log) truncateToMatch(primary *Log) error {
 // entries that Raft appends at once.
 const maxBatchEntries = 64
 
-// copyFrom appends to c the entries of the log from that follow the end of c, one batch at a time. The source log
-// may keep growing meanwhile. copyFrom returns as soon as a batch includes the entry that was the source's last
-// when that batch began.
+// copyFrom appends to c the entries of the source log, `from`, that follow the end of c, one batch at a time. The
+// source log may keep growing meanwhile. Before each batch, copyFrom reads the source's last index, and it returns
+// once a batch reaches that index.
 func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()

@@ -236,9 +236,9 @@ func (r *Remains) After(index, term uint64) (entries []raft.Log) {
 	}
 }
 
-// Replace creates a new journal that holds entries. It may be used only for a server that is the sole voter. The
-// damaged journal may have reached a later term than any that was found, so the new journal's term is r.Term plus
-// a large number, restoredTerms.
+// Replace creates a new journal that holds the given entries. It may be used only for a server that is the sole
+// voter. The damaged journal may have reached a later term than any that was found, so the new journal's term is
+// r.Term plus a large number, restoredTerms.
 func (r *Remains) Replace(cfg Config, entries []raft.Log) (err error) {
 	if err := Format(cfg); err != nil {
 		return err

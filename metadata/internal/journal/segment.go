@@ -47,7 +47,8 @@ func listSegments(fs vfs.FS, dir string) (segments []segment, err error) {
 	return segments, err
 }
 
-// create durably creates the segment's file, filled with size zero bytes, and returns it open for writing.
+// create durably creates the segment's file, `size` bytes long and filled with zeros, and returns it open for
+// writing.
 func (s segment) create(fs vfs.FS, dir string, size int) (vfs.File, error) {
 	path := filepath.Join(dir, s.name())
 	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)

@@ -21,8 +21,9 @@ import (
 //
 // When the log is opened, segmentLog skips unreadable records. Such a record is harmless if a crash interrupted
 // its write, but is damage if the write had completed. The type Log, which wraps segmentLog, tells the two cases
-// apart. It reports damage if entries are missing that a later record includes in the log's range, or that are
-// recorded in the witness, a separate file with the log's last index (see witness.go).
+// apart. It reports damage if an entry between the log's first and last index is missing. It also reports damage
+// if the log ends before the index in the witness, a separate file that stores the log's last index (see
+// witness.go).
 type segmentLog struct {
 	fs   vfs.FS
 	dir  string
@@ -75,7 +76,7 @@ func openSegmentLog(fs vfs.FS, dir string) (File, error) {
 	return l, nil
 }
 
-// flock locks or unlocks the directory by calling change with the directory's file descriptor. vfs.FS.Lock is not
+// flock locks or unlocks the directory by passing its file descriptor to the function `change`. vfs.FS.Lock is not
 // used because it holds a process-wide mutex during its I/O, so one hung drive would block locking on all others.
 func (l *segmentLog) flock(change func(fd uintptr) error) error {
 	if l.lock.Fd() == vfs.InvalidFd { // an in-memory file system has no file descriptors

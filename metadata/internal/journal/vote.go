@@ -154,8 +154,8 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	return err
 }
 
-// InTerm calls do if the stored term equals term, and reports whether it did. The term cannot change while do
-// runs.
+// InTerm calls `do` if the stored term equals the given term, and reports whether it made the call. The term
+// cannot change while `do` runs.
 func (s *Votes) InTerm(term uint64, do func()) bool {
 	s.termMu.lock()
 	defer s.termMu.unlock()
