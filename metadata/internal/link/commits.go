@@ -53,9 +53,10 @@ func (c *commitNotifier) acknowledged(id raft.ServerID, args *raft.AppendEntries
 	})
 }
 
-// update applies change to a member's progress. If the member has stored the entry at the wanted commit index, but
-// does not know that the entry is committed, update then sends that index. It sends nothing while this server's
-// disk is stuck, or if this server is no longer the leader of the term in which the member acknowledged the entry.
+// update applies `change` to a member's progress. If the member has stored the entry at the wanted commit index,
+// but does not know that the entry is committed, update then sends that index. It sends nothing while this
+// server's disk is stuck, or if this server is no longer the leader of the term in which the member acknowledged
+// the entry.
 func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -58,8 +58,8 @@ type Config struct {
 	// successful, so that the leader does not step down when machines are merely slow.
 	Tolerates func(member raft.ServerID, term uint64) bool
 
-	// InTerm calls do if term equals the stored term, and reports whether it did. The stored term does not change
-	// while do runs.
+	// InTerm calls `do` if the given term equals the stored term, and reports whether it made the call. The stored
+	// term does not change while `do` runs.
 	InTerm func(term uint64, do func()) bool
 
 	// Check returns an error if entries from a leader must not be accepted.
@@ -72,8 +72,8 @@ type Config struct {
 	// Heard is called for each AppendEntries request from another server, and for each response to a heartbeat.
 	Heard func(from raft.ServerID, term uint64)
 
-	// Sending is called before a snapshot is sent. The returned function end is called after the transfer, and
-	// sent is true if the member accepted the snapshot. Sending is optional.
+	// Sending is called before a snapshot is sent. The function that it returns is called after the transfer, with
+	// true if the member accepted the snapshot. Sending is optional.
 	Sending func() (end func(sent bool))
 
 	// Stored is called on the leader when a member confirms that it has stored the log up to index. term is the

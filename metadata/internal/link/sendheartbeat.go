@@ -75,9 +75,9 @@ func (b *pendingHeartbeat) finished() bool {
 	}
 }
 
-// send sends a heartbeat by invoking call. If the previous heartbeat of this term to the member is still in
-// flight, send does not start another. It then either reports success, if Config.Tolerates allows that, or waits
-// for the result of the previous heartbeat.
+// send sends a heartbeat by invoking the function `call`. If the previous heartbeat of this term to the member is
+// still in flight, send does not start another. It then either reports success, if Config.Tolerates allows that,
+// or waits for the result of the previous heartbeat.
 func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, call func(*raft.AppendEntriesResponse) error) error {
 	tolerated := b.cfg.Tolerates(id, args.Term)
 	b.mu.Lock()

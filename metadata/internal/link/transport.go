@@ -60,8 +60,10 @@ type Transport struct {
 func New(ctx context.Context, cfg Config) *Transport {
 	s := newStreams(cfg)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:  s,
-		MaxPool: 2, // one connection for heartbeats and one for appends; more would cost a 256 KiB buffer at each end
+		Stream: s,
+		// one connection for heartbeats and one for appends; each further connection would cost a 256 KiB buffer
+		// at each end
+		MaxPool: 2,
 		Timeout: CallTimeout,
 		Logger:  cfg.Logger,
 	})
@@ -219,7 +221,7 @@ func (t *Transport) markReached(id raft.ServerID) {
 // is still stuck.
 const pollInterval = 50 * time.Millisecond
 
-// awaitHeartbeat waits until a successful heartbeat closes the channel reached, and then returns true. It returns
+// awaitHeartbeat waits until a successful heartbeat closes the given channel, and then returns true. It returns
 // false if this server stops being the member's leader in the given term, or shuts down.
 func (t *Transport) awaitHeartbeat(reached <-chan struct{}, term uint64, id raft.ServerID) bool {
 	poll := time.NewTicker(pollInterval)
