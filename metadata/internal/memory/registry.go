@@ -76,9 +76,9 @@ func ReadThrough(r *Registry, reader txn.Database) {
 	r.reader = reader
 }
 
-// SetHook installs a function that runs before each command and each query. Its argument write is true for a
-// command. If the hook returns an error, the operation fails with that error and changes nothing. Pass nil to
-// remove the hook.
+// SetHook installs a function that runs before each command and each query. The hook's argument is true for a
+// command, and false for a query. If the hook returns an error, the operation fails with that error and changes
+// nothing. Pass nil to remove the hook.
 func (r *Registry) SetHook(hook func(write bool) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,9 +93,9 @@ func (r *Registry) SetClock(now func() time.Time) {
 	r.clock = now
 }
 
-// SetTime advances registry time to now. Registry time is the monotonic clock that the state machine uses for
-// expiry, and is separate from the wall clock. In this registry it starts at zero, and advances only through
-// SetTime.
+// SetTime advances registry time to the given value. Registry time is the monotonic clock that the state machine
+// uses for expiry, and is separate from the wall clock. In this registry it starts at zero, and advances only
+// through SetTime.
 func (r *Registry) SetTime(now layout.RegistryTime) error {
 	_, err := r.apply(txn.CommandBatch{Time: now})
 	return err
