@@ -28,7 +28,7 @@ import (
 // therefore no longer modify that directory; see guardedFS.
 
 // pebbleLog implements pebble.Logger. It drops informational messages. It logs errors as warnings, because they
-// come from background work that Pebble retries. It reports fatal errors by calling its field fatal.
+// come from background work that Pebble retries. It passes fatal errors to the callback `fatal`.
 type pebbleLog struct {
 	fatal func(error)
 	log   *slog.Logger
@@ -77,9 +77,10 @@ func (s *State) failWith(reason error) {
 	s.cancelAlive(reason)
 }
 
-// callUnlessFailed runs call, an operation on a Pebble database, and returns its result. If the State fails first,
-// callUnlessFailed returns the reason for the failure and leaves call running. This is needed for opening and
-// closing a database. Both wait for a flush, and would wait forever if Fatalf has ended the flushing goroutine.
+// callUnlessFailed runs `call`, an operation on a Pebble database, and returns its result. If the State fails
+// first, callUnlessFailed returns the reason for the failure and leaves the operation running. This is needed for
+// opening and closing a database. Both wait for a flush, and would wait forever if Fatalf has ended the flushing
+// goroutine.
 func (s *State) callUnlessFailed(call func() error) error {
 	if s.HasFailed() {
 		return cmp.Or(context.Cause(s.alive), errDatabaseFailed)

@@ -55,9 +55,8 @@ func (s *Store) fetch(ctx context.Context, r *Reader, dir string) error {
 	return disk.SyncDir(s.cfg.FS, dir)
 }
 
-// fetchFile creates the file f at the path in the parameter to. If existing is not empty, it is the path of an
-// identical file in s, and fetchFile creates a hard link to that file. If existing is empty, fetchFile copies the
-// file from r.
+// fetchFile creates the file f at the path `to`. If `existing` is not empty, it is the path of an identical file
+// in s, and fetchFile creates a hard link to that file. If `existing` is empty, fetchFile copies the file from r.
 func (s *Store) fetchFile(r *Reader, f fileSum, existing, to string) error {
 	if existing != "" {
 		return s.cfg.FS.Link(existing, to)

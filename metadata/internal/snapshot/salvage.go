@@ -37,7 +37,8 @@ func FindSnapshots(fs vfs.FS, dir string) (paths []string, highest uint64) {
 	return paths, highest
 }
 
-// ReadRows opens the database at path read-only, and passes it to read. The database may be damaged.
+// ReadRows opens the database at path read-only, and passes it to the callback `read`. The database may be
+// damaged.
 func ReadRows(fs vfs.FS, path string, read func(pebble.Reader) error) error {
 	opts := Options(unlocked{fs})
 	opts.ReadOnly = true

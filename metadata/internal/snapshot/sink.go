@@ -66,9 +66,9 @@ func (s *Sink) stopStallTimer() {
 	}
 }
 
-// accept marks a fully received snapshot as complete. got is the manifest from the stream. accept first checks
-// that got matches the metadata from Raft's InstallSnapshot request, with which the Sink was created. That request
-// has no checksum, so this comparison is what detects corruption in it.
+// accept marks a fully received snapshot as complete. It first checks that `got`, the manifest from the stream,
+// matches the metadata from Raft's InstallSnapshot request, with which the Sink was created. That request has no
+// checksum, so only this comparison detects corruption in the request.
 func (s *Sink) accept(got manifest) error {
 	want := &s.snapshot.manifest
 	if got.index != want.index || got.term != want.term ||

@@ -61,10 +61,11 @@ type StateConfig struct {
 	// Fail is called with the reason when the database becomes unusable. It may be called from any goroutine.
 	Fail func(error)
 
-	// Follows validates a database that was restored from a snapshot (next) before it replaces the current
-	// database (now). index is the snapshot's log index. Follows returns an error if next does not include the log
-	// up to index. It also returns an error if next lacks the result of a recent command that now has applied,
-	// because the two databases then come from different histories.
+	// Follows validates `next`, a database that was restored from a snapshot, before it replaces `now`, the
+	// current database. `index` is the snapshot's log index. Follows returns an error if the restored database
+	// does not include the log up to that index. It also returns an error if the restored database lacks the
+	// result of a recent command that was applied to the current database, because the two databases then come
+	// from different histories.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
@@ -84,7 +85,7 @@ type Database struct {
 	// snapshots
 	sums  map[string]fileSum
 	users int  // guarded by state.mu
-	old   bool // replaced by a restore, and deleted after its last user; guarded by state.mu
+	old   bool // a restore has replaced the database, so it is deleted when no user is left; guarded by state.mu
 	idle  *sync.Cond
 
 	cacheHold sync.Mutex // locked by HoldCache
@@ -286,7 +287,7 @@ func (s *State) replace(index uint64, fill func(dir string) error) error {
 	if err != nil {
 		return errors.Join(err, s.fs.RemoveAll(building))
 	}
-	number := s.current.number + 1 // only this goroutine changes current
+	number := s.current.number + 1 // only this goroutine changes s.current
 	path := s.path(number)
 	if err := s.fs.Rename(building, path); err != nil {
 		return err

@@ -185,9 +185,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	return sink, nil
 }
 
-// Make takes a snapshot of the current database of the State rows. It is for snapshots that Raft has not
+// Make takes a snapshot of the current database of the given State. It is for snapshots that Raft has not
 // requested; Raft calls Create instead. index and term identify the last entry that was applied to the database.
-// servers is the Raft configuration at that entry.
+// `servers` is the Raft configuration at that entry.
 func (s *Store) Make(ctx context.Context, rows *State, index, term uint64, servers raft.Configuration) error {
 	sink, err := s.create(newManifest(index, term, servers, index))
 	if err != nil {
@@ -373,8 +373,8 @@ func (s *Store) forget(o *storedSnapshot) {
 // then take a new snapshot.
 func (s *Store) Damaged() <-chan struct{} { return s.replace }
 
-// Dismiss marks the snapshot id as damaged, with err as the reason. It is for use at startup, and must not run
-// concurrently with the creation or removal of snapshots.
+// Dismiss marks the snapshot with the given ID as damaged, with err as the reason. It is for use at startup, and
+// must not run concurrently with the creation or removal of snapshots.
 func (s *Store) Dismiss(id string, err error) {
 	s.mu.Lock()
 	at := slices.IndexFunc(s.stored, func(o *storedSnapshot) bool { return o.id() == id })
@@ -384,10 +384,10 @@ func (s *Store) Dismiss(id string, err error) {
 	}
 }
 
-// ReuseChecksums saves work after a restart. If the snapshot id was taken from the database that the State rows
-// has just opened, the two still share many SSTables. ReuseChecksums then hands the snapshot's checksums of those
-// files to the database, so that taking the next snapshot does not have to read them again. The snapshot must
-// exist.
+// ReuseChecksums saves work after a restart. If the snapshot with the given ID was taken from the database that
+// the given State has just opened, the snapshot and the database still share many SSTables. ReuseChecksums then
+// hands the snapshot's checksums of those files to the database, so that taking the next snapshot does not have to
+// read the files again. The snapshot must exist.
 func (s *Store) ReuseChecksums(id string, rows *State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
