@@ -51,8 +51,8 @@ func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, er
 // byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
 // addresses are not sufficient.
 func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
-	// use the previous address only if the machine still has it, because the result is kept until the node
-	// restarts
+	// use the previous address only if the machine still has it, because the node does not look for its address
+	// again until it restarts
 	stays := w.last != nil && w.has(w.last)
 	switch {
 	case w.host != "":
@@ -80,7 +80,8 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 	}
 	gossip, err = w.lookup(ctx, w.host)
 	if err == nil && gossip.IsLoopback() && net.ParseIP(w.host) == nil {
-		gossip, err = w.localAddress(ctx) // the name maps to a loopback address only on this machine, so find the real address
+		// the name maps to a loopback address here, which other machines cannot reach, so find the real address
+		gossip, err = w.localAddress(ctx)
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("advertised host %s: %w", w.host, err)
