@@ -146,9 +146,9 @@ type Config struct {
 	// list must be the same on every node. Default: the keys saved in DataDir.
 	SealingKeys string
 
-	// PrimarySealingKey is one more key-encryption key, which encrypts in place of the first of SealingKeys. The
-	// keys in SealingKeys and those saved in DataDir are still used to decrypt. The node does not save
-	// PrimarySealingKey. Default: none.
+	// PrimarySealingKey is an additional key-encryption key. If it is set, the node encrypts with it instead of
+	// with the first key in SealingKeys. The keys in SealingKeys and those saved in DataDir are still used to
+	// decrypt. The node does not save PrimarySealingKey. Default: none.
 	PrimarySealingKey string
 
 	// KeepSavedSealingKeys makes the node decrypt with the keys saved in DataDir in addition to SealingKeys. By
@@ -163,8 +163,8 @@ type Config struct {
 	// the same on every node. See AccessKeyID for when it is required.
 	ClusterSecret string
 
-	// Invitation holds the secrets and seeds of the cluster to join. To obtain it, pass a join token, which a
-	// member of that cluster issues, to Accept. The node uses these values for the fields that are not set in this
+	// Invitation holds the secrets and seeds of the cluster to join. To obtain it, call Accept with a join token
+	// that a member of that cluster has issued. The node uses these values for the fields that are not set in this
 	// Config, and saves them in DataDir. Invitation has no effect on a node that already belongs to a cluster.
 	Invitation *datadir.Secrets
 
@@ -285,9 +285,8 @@ type Config struct {
 	SnapshotEntries int
 
 	// RegistryCache limits the memory for caching the registry's database, in bytes. It must be at least 16 MiB.
-	// The default depends on the memory that is available to the process, which the function MemoryLimit returns.
-	// It is 1/32 of that memory, but between 64 MiB and 4 GiB. With less than 1 GiB of memory, it is 1/16, but at
-	// least 16 MiB.
+	// The default is 1/32 of the memory that is available to the process (see MemoryLimit), but between 64 MiB and
+	// 4 GiB. If less than 1 GiB is available, the default is instead 1/16 of the memory, but at least 16 MiB.
 	RegistryCache int
 
 	// BackupDir is the directory for automatic backups of the registry, or "off" to disable them. It is created if

@@ -14,7 +14,7 @@ type LocalAccess string
 
 // These are the values of LocalAccess.
 const (
-	LocalAccessAuto       LocalAccess = "auto"       // restricted, except that it means open if the cluster was bootstrapped before this setting existed
+	LocalAccessAuto       LocalAccess = "auto"       // like "restricted", but like "open" if the cluster was bootstrapped before this setting existed
 	LocalAccessRestricted LocalAccess = "restricted" // only root and the account that runs the node
 	LocalAccessOpen       LocalAccess = "open"       // every local account
 )
@@ -37,9 +37,9 @@ func (c Config) requiresAdminToken() bool { return c.AdminToken != "" || c.Admin
 // restrictsAdmin reports whether only root and the node's own account have access without a token. cluster is the
 // ID of the node's cluster, or zero if the node has no cluster yet.
 //
-// For LocalAccessAuto, the result depends on a flag in the cluster ID. Releases that have this setting set the
-// flag when they bootstrap a cluster. An older cluster lacks the flag and stays open, so that an upgrade does not
-// lock out accounts that had access before.
+// For LocalAccessAuto, the result depends on a flag in the cluster ID. Every release that supports LocalAccess
+// sets the flag when it bootstraps a cluster. An older cluster lacks the flag and stays open, so that an upgrade
+// does not lock out accounts that had access before.
 func (c Config) restrictsAdmin(cluster layout.ClusterID) bool {
 	if c.AdminLocalAccess == LocalAccessAuto {
 		return cluster.IsZero() || cluster.Restricted()

@@ -29,7 +29,9 @@ const (
 	minDefaultRegistryCache = 64 << 20
 	maxDefaultRegistryCache = 4 << 30
 	registryCacheShare      = 32 // the default is 1/32 of the memory
-	smallRegistryCacheShare = 16 // if 1/32 is below minDefaultRegistryCache, the default is 1/16, up to that constant
+	// if 1/32 of the memory is below minDefaultRegistryCache, the default is 1/16, but at most
+	// minDefaultRegistryCache
+	smallRegistryCacheShare = 16
 )
 
 // registryCache returns the size of the registry cache in bytes. memory is the result of MemoryLimit.

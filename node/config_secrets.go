@@ -23,8 +23,9 @@ import (
 // the seeds (the addresses of nodes to join) and the address that the node advertises to other nodes.
 //
 // A node that has no cluster yet may generate or receive new secrets; see newSecrets. The copy of c is then filled
-// in from the new secrets, and they are also returned in unsaved. The caller must save them once the node has a
-// cluster, because withSecrets writes nothing to disk. unsaved is nil if there are no new secrets.
+// in from the new secrets, and they are also returned as the second result, `unsaved`. The caller must save them
+// once the node has a cluster, because withSecrets writes nothing to disk. `unsaved` is nil if there are no new
+// secrets.
 func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 	if c.DataDir == "" {
 		return c, nil, nil
@@ -86,7 +87,7 @@ func (c Config) checkEncryption() error {
 }
 
 // configuredKeys returns the key-encryption keys that the node gets only from its settings, as a comma-separated
-// list. saved is the content of secrets.json. If usesSavedKeys is true, withSecrets has added the saved keys to
+// list. `saved` is the content of secrets.json. If usesSavedKeys is true, withSecrets has added the saved keys to
 // c.SealingKeys, so configuredKeys leaves them out. c must be a result of withSecrets.
 func (c Config) configuredKeys(saved datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
@@ -120,9 +121,10 @@ func missingSecrets(dir string) error {
 // newSecrets returns the secrets for a node that has no cluster yet. If Invitation is set, the result is the
 // secrets of the invitation, and ok is true.
 //
-// Without an Invitation, the result is saved, with a generated value for each missing secret. ok is then true only
-// if the node bootstraps a cluster alone: it has no configured cluster secret, has no seeds, and expects no other
-// nodes. Any other node must not use generated secrets, because all nodes of a cluster need the same secrets.
+// Without an Invitation, newSecrets returns the secrets in `saved`, with a generated value for each missing
+// secret. ok is then true only if the node bootstraps a cluster alone: it has no configured cluster secret, has no
+// seeds, and expects no other nodes. Any other node must not use generated secrets, because all nodes of a cluster
+// need the same secrets.
 func (c Config) newSecrets(saved datadir.Secrets) (_ datadir.Secrets, ok bool) {
 	if c.Invitation != nil {
 		received := *c.Invitation

@@ -71,9 +71,9 @@ type core struct {
 	adminAPI   http.Handler
 }
 
-// newCore creates the components, but does not start them. clusterClock and suspects, the queues of chunks that
-// may be missing or damaged, are passed in because the registry already needed them while it was opening. A
-// component calls fail to stop the node with an error.
+// newCore creates the components, but does not start them. `suspects` holds the queues of chunks that may be
+// missing or damaged. It and clusterClock are created by the caller, because the registry already needed them
+// while it was opening. A component calls `fail` to stop the node with an error.
 //
 // Some components depend on another that is created later. They receive a closure or a method of the core, which
 // reads the later component's field only when it is called.

@@ -42,10 +42,10 @@ const (
 	greetingTimeout = 5 * time.Second
 )
 
-// greet calls Config.Greet once in the life of a node. It does so only if the node's cluster secret is saved in
-// secrets.json, which means that the node generated the secret or received it when it joined. After a successful
-// call, greet records in that file that the greeting was shown. An error is only logged, and the next start tries
-// again.
+// greet calls Config.Greet, unless that call has already succeeded at an earlier start. It does so only if the
+// node's cluster secret is saved in secrets.json, which means that the node generated the secret or received it
+// when it joined. After a successful call, greet records in that file that the greeting was shown. An error is
+// only logged, and the next start tries again.
 func (c *core) greet(ctx context.Context) error {
 	if c.cfg.Greet == nil {
 		return nil

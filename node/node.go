@@ -33,16 +33,18 @@ import (
 
 // Node is one member of a cluster. Create it with Open, and start it with Run.
 //
-// Node holds the components that work without the registry (the metadata store that Raft replicates), and its
-// field core holds the others. The fields that are declared before core do not change after Open has returned.
+// Node holds the components that work without the registry (the metadata store that Raft replicates). The field
+// `core` holds the components that need the registry. The fields that are declared before `core` do not change
+// after Open has returned.
 type Node struct {
 	cfg     Config
 	log     *slog.Logger
 	id      layout.NodeID
 	started time.Time // when Open was called, according to cfg.Now
 
-	ring        sealing.Ring // the key-encryption keys, which encrypt stored secrets
-	consoleRing sealing.Ring // keys derived from the cluster secret, which encrypt web console sessions if ring is empty
+	ring sealing.Ring // the key-encryption keys, which encrypt stored secrets
+	// keys derived from the cluster secret, which encrypt web console sessions if there are no key-encryption keys
+	consoleRing sealing.Ring
 	proxies     front.Proxies
 	memory      *shares.Pool // the memory budget for the bodies of client requests and responses, in bytes
 	engine      *erasure.Engine
@@ -122,7 +124,8 @@ func (n *Node) open() error {
 }
 
 // openDir locks the data directory and reads the node's identity. It fills in the node's name and secrets in n.cfg
-// from the values that are saved in the directory. For a new node, it uses new values.
+// from the values that are saved in the directory. A new node has no saved values. Its name defaults to the host
+// name, and it may generate its secrets or take them from Config.Invitation; see Config.withSecrets.
 func (n *Node) openDir() error {
 	if err := datadir.Make(n.cfg.DataDir); err != nil {
 		return err

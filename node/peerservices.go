@@ -79,7 +79,7 @@ func (c *core) runningServices() map[string]peer.Handler {
 	return services
 }
 
-// respond returns a handler that ignores the request and responds with the result of get.
+// respond returns a handler that ignores the request and responds with the result of calling `get`.
 func respond[Response any](get func() Response) peer.Handler {
 	return calls.Handler(func(context.Context, layout.NodeID, json.RawMessage) (Response, error) { return get(), nil })
 }

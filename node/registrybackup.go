@@ -49,13 +49,13 @@ func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	return c.registry.Backup(ctx, w)
 }
 
-// verifyBackup verifies the checksums of a new backup, and also that the records in it are consistent with each
-// other. The schedule keeps only the newest backups, and rejects a backup that fails verification. Without the
-// consistency check, backups of an inconsistent registry would in time replace all good backups.
+// verifyBackup verifies the checksums of a new backup, and also that the metadata in it is consistent. The
+// schedule keeps only the newest backups, and rejects a backup that fails verification. Without the consistency
+// check, backups of an inconsistent registry would eventually replace all good backups.
 //
 // verifyBackup is used only if Config.BackupDir is set. In the default directory, inconsistent backups are kept,
-// because there may be no other backups, and an inconsistent backup is better than none. In both cases, the
-// operator learns of inconsistent records from the registry's own periodic check.
+// because there may be no other backups, and an inconsistent backup is better than none. With either directory,
+// the operator learns of inconsistent metadata from the registry's own periodic check.
 func verifyBackup(r io.Reader) error {
 	report, err := metadata.VerifyBackup(r, func(int) {})
 	if err == nil && len(report.Problems) > 0 {
