@@ -42,7 +42,8 @@ type Config struct {
 
 	// Known returns the gossip addresses (ip:port) at which the other members were last seen. The node joins these
 	// addresses as it does Seeds, but without needing DNS. LastAddr is this node's own gossip address in its
-	// previous run. The node falls back on it if DNS fails. Both fields are optional.
+	// previous run. The node falls back on LastAddr if DNS fails while the node determines its own address. Both
+	// fields are optional.
 	Known    func() []string
 	LastAddr string
 
@@ -107,9 +108,9 @@ type Cluster struct {
 	announced []byte // the encoded announcement of this node that memberlist currently gossips
 }
 
-// A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. The first
-// eagerRounds rounds contact every seed, even a seed that is already a live member. Later rounds contact only the
-// seeds that are not live members.
+// A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. For the first
+// rounds, as many as eagerRounds, the node contacts every seed, even a seed that is already a live member. Later
+// rounds contact only the seeds that are not live members.
 //
 // The early rounds are for a node that has crashed and returned at another address. The other members ignore its
 // new address until they have declared the old address dead, so the node must join again after that.
@@ -385,7 +386,7 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	c.signal()
 	list := c.list.Load()
 	if list == nil {
-		return nil // announce publishes the change when it starts memberlist
+		return nil // Cluster.announce publishes the change when it starts memberlist
 	}
 	c.updating.Lock()
 	defer c.updating.Unlock()

@@ -19,8 +19,8 @@ import (
 // address for every node, so the full list can be long.
 const knownPerRound = 8
 
-// known returns the stored addresses of the other members, which come from cfg.Known. If there are any, it adds
-// cfg.LastAddr, the address that this node had in its previous run. Another member may have that address now,
+// Config.known returns the stored addresses of the other members, which come from cfg.Known. If there are any, it
+// adds cfg.LastAddr, the address that this node had in its previous run. Another member may have that address now,
 // because containers that start in a different order get each other's addresses.
 func (cfg Config) known() []string {
 	if cfg.Known == nil {
@@ -33,7 +33,8 @@ func (cfg Config) known() []string {
 	return addrs
 }
 
-// missingFunc returns addresses to join, excluding those in skip. It may return both addresses and an error.
+// missingFunc returns addresses to join, excluding those in the set `skip`. It may return both addresses and an
+// error.
 type missingFunc func(ctx context.Context, skip map[string]bool) ([]string, error)
 
 // missingSeeds is the missingFunc for the configured seeds, which it resolves with DNS.
@@ -56,9 +57,9 @@ func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]strin
 	return missing[:min(len(missing), knownPerRound)], nil
 }
 
-// keepJoined repeatedly joins the addresses that the function missing returns, until ctx ends. Each of the first
-// eagerRounds rounds joins all those addresses, and the rounds are c.rejoin apart. Later rounds skip the addresses
-// of live members, and are interval apart.
+// keepJoined repeatedly joins the addresses that `missing` returns, until ctx ends. Each repetition is a round.
+// The constant eagerRounds is the number of initial rounds, which join all those addresses and are c.rejoin apart.
+// Later rounds skip the addresses of live members, and `interval` is the time between them.
 func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval time.Duration) {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
@@ -78,8 +79,8 @@ func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval 
 	}
 }
 
-// join joins the addresses that the function missing returns. Unless the parameter all is true, it skips the
-// addresses of live members. It returns an error only if no join succeeds and a join or a DNS lookup has failed.
+// join joins the addresses that `missing` returns. Unless `all` is true, it skips the addresses of live members.
+// It returns an error only if no join succeeds and a join or a DNS lookup has failed.
 func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error {
 	if c.ended.Load() {
 		return nil

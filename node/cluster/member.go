@@ -59,8 +59,9 @@ type Member struct {
 	Name    string
 	Zone    string
 	Cluster layout.ClusterID // zero while the node belongs to no cluster
-	// Formed is true if Cluster has been bootstrapped, so that other nodes may join Cluster through this node.
-	// Formed is false during bootstrap, while Cluster is only a proposal that the node has promised to join.
+	// Formed is true if the cluster has been bootstrapped, so that other nodes may join it through this node.
+	// Formed is false during bootstrap, while the field Cluster holds only the ID of a proposed cluster that the
+	// node has promised to join.
 	Formed bool
 	// TLS is true if the node requires TLS on its connections with other nodes.
 	TLS bool

@@ -14,8 +14,8 @@ import (
 const joinsPerSeed = 3
 
 // resolveSeed resolves seed, and returns up to joinsPerSeed of its addresses, chosen at random. It leaves out the
-// addresses in known. Using only the first address would not work, because the resolver may always list this
-// node's own address first.
+// addresses in the set `known`. Using only the first address would not work, because the resolver may always list
+// this node's own address first.
 func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]bool) (missing []string, err error) {
 	host, port, err := net.SplitHostPort(seed)
 	if err != nil {
@@ -37,7 +37,7 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	return missing, nil
 }
 
-// resolver is the method of *net.Resolver that resolveSeed needs. Tests replace it.
+// resolver has the one method of *net.Resolver that resolveSeed needs. Tests replace the resolver.
 type resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }

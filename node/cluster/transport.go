@@ -58,7 +58,7 @@ func newTransport(host string, port int, log *slog.Logger, reachable func(string
 
 func (t *transport) port() int { return t.tcp.Addr().(*net.TCPAddr).Port }
 
-// receiveLoop calls receive repeatedly until Shutdown closes the sockets.
+// receiveLoop calls `receive` repeatedly until Shutdown closes the sockets.
 func (t *transport) receiveLoop(receive func() error) {
 	for err := receive(); !errors.Is(err, net.ErrClosed); err = receive() {
 		if err != nil {
