@@ -50,7 +50,7 @@ type refusal struct {
 	full  bool
 }
 
-// use returns whether a drive is writable, full or down, as far as this leader knows.
+// Controller.use returns whether a drive is writable, full or down, as far as this leader knows.
 func (c *Controller) use(s metadata.Store) layout.StoreUse {
 	node := c.seen[s.Node]
 	r, refuses := c.unwritable[s.ID]

@@ -30,9 +30,9 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Registry is the part of the registry that a Controller uses. LocalTopology returns the topology (the members,
-// drives and placement groups) and a version number that changes with the topology. SetDuty sets a drive's state.
-// Knows reports whether the cluster version is at least v.
+// Registry is the subset of the registry's methods that a Controller uses. LocalTopology returns the topology (the
+// members, drives and placement groups) and a version number that changes with the topology. SetDuty sets a
+// drive's state. Knows reports whether the cluster version is at least v.
 type Registry interface {
 	LocalTopology() (metadata.Topology, uint64)
 	TopologyChanged(version uint64) <-chan struct{}
@@ -112,7 +112,7 @@ type leaderState struct {
 	rescued map[slotID]uint32
 
 	filled        fillState // the state in which Controller.fill last found no empty slot that it could assign
-	fillCheckedAt time.Time // when filled was set
+	fillCheckedAt time.Time // when the field `filled` was set
 	planned       *schedule // the moves that have yet to start; nil if they must be planned again
 
 	announced map[subject]trigger // the events that have already been recorded, so that none is repeated; see events.go
@@ -140,7 +140,7 @@ type fillState struct {
 // observation is what this leader has learned about a node by polling it. A new leader starts without
 // observations, so a leader change restarts the grace period and never shortens it.
 type observation struct {
-	asked   time.Time // since when the node has been responding or, if answers is false, not responding
+	asked   time.Time // since when the node has been responding or, if the field `answers` is false, not responding
 	answers bool
 	report  Report
 	at      time.Time                    // when the last poll ended
@@ -286,8 +286,9 @@ func (s *observation) note(r Report, now time.Time) {
 	s.report, s.at, s.missing, s.full = r, now, firstSeen(r.Missing, s.missing, now), firstSeen(full, s.full, now)
 }
 
-// firstSeen returns a map with an entry for each drive in stores: the time since which the drive has been in every
-// such list. before is the result for the previous list. A drive that is not in before gets the time now.
+// firstSeen takes the drives that one poll reported in some condition, such as missing. It returns, for each of
+// those drives, the time since which all polls have reported that condition. `before` is the result for the
+// previous poll. A drive that is not in that map gets the current time, `now`.
 func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
 	since := make(map[layout.StoreID]time.Time, len(stores))
 	for _, id := range stores {

@@ -67,16 +67,18 @@ func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool 
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }
 
-// mayMarkOut reports whether the controller may mark the given drive out without an operator. All of these must
-// hold, where a drive counts only if it is not already out or dead:
+// mayMarkOut reports whether the controller may mark the given drive out without an operator. All of these
+// conditions must hold:
 //
-//   - The other drives on responsive nodes are at least as many as the slots of any group.
-//   - The number of unresponsive nodes, apart from the drive's own node, is less than the number of parity shards
-//     of every group.
+//   - For each placement group that is still in use, the number of other drives on responsive nodes is at least
+//     the group's number of slots.
+//   - For each such group, the number of unresponsive nodes, apart from the drive's own node, is less than the
+//     group's number of parity shards.
 //   - The drive's zone has another drive on a responsive node, or consists of a single node.
 //
-// If one does not hold, then either the data could not be rebuilt elsewhere, or a network failure is more likely
-// than a drive failure.
+// Drives that are already out or dead do not count as other drives, and a node that has only such drives does not
+// count as unresponsive. If a condition does not hold, then either the data could not be rebuilt elsewhere, or a
+// network failure is more likely than a drive failure.
 func (c *Controller) mayMarkOut(t metadata.Topology, lost metadata.Store) bool {
 	zones, zoneNodes, silent, left := map[string]bool{}, map[layout.NodeID]bool{}, map[layout.NodeID]bool{}, 0
 	for _, s := range t.Stores {

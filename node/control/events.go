@@ -48,8 +48,8 @@ type subject struct {
 
 // trigger is a fingerprint of the cluster state that caused an announcement. A subject is announced again only
 // when its trigger changes. Triggers are only compared for equality, so each kind of announcement fills the fields
-// with values that change when a new event is due. For example, announceSeries sets stores to the number of
-// drives, and decisions to a sum that grows whenever the state of any drive is changed.
+// with values that change when a new event is due. For example, announceSeries sets `stores` to the number of
+// drives, and `decisions` to a sum that grows whenever the state of any drive is changed.
 type trigger struct {
 	stores    int
 	decisions uint64
@@ -100,7 +100,7 @@ func (b *announcement) setEvent(t metadata.Topology, reason string) {
 }
 
 // announceSeries returns the announcement for a series of moves that all have the given reason, or nil if the
-// series has already been announced. It calls steps to list the moves.
+// series has already been announced. The callback `steps` lists the moves.
 func (c *Controller) announceSeries(t metadata.Topology, reason string, steps func() []layout.Step) *announcement {
 	b := &announcement{subject: subject{kind: metadata.EventSlotsMove, reason: reason}, trigger: trigger{stores: len(t.Stores)}}
 	for _, d := range t.Duties {
@@ -163,7 +163,7 @@ func slots(n int) string {
 	return fmt.Sprintf("%d slots", n)
 }
 
-// maxShares is the most drives that shares lists by ID.
+// maxShares is the largest number of drives that the function `shares` lists by ID.
 const maxShares = 8
 
 // shares formats the number of slots of each drive as a list, the largest number first.

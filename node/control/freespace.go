@@ -14,9 +14,9 @@ import (
 //
 // A slot (a position in a placement group) that moves to a drive is "unsettled" until the drive has all its
 // chunks. During that time, the planner (layout.Plan) reserves space on the drive for the slot. Once the slot has
-// settled, the planner stops reserving that space. The node's last report may be older than the slot's data,
-// however, and would then overstate the free space. Until the next report, the controller therefore subtracts the
-// size of the slot itself.
+// settled, the planner stops reserving that space. However, the node's latest report may date from before the
+// slot's data arrived, and would then overstate the free space. Until the next report, the controller therefore
+// subtracts the slot's size from the reported free space.
 
 // arrival is a slot that has moved to a drive, and whose data may not be reflected in the drive's last reported
 // free space.
@@ -49,10 +49,10 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	}
 }
 
-// awaitsReport reports whether a slot has settled on the drive since its node was last polled. The last report may
-// already include some of that slot's data, in which case measure subtracts the data a second time. So if a
-// planned move no longer seems to fit on the drive, the caller should wait for the next report before it plans
-// again.
+// awaitsReport reports whether a slot has settled on the drive since its node was last polled. The free space in
+// the latest report may already reflect some of that slot's data, in which case Controller.measure subtracts the
+// data a second time. So if a planned move no longer seems to fit on the drive, the caller should wait for the
+// next report before it plans again.
 func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	for _, a := range c.arrivals {
 		if a.store == store && !a.settled.IsZero() {

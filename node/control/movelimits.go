@@ -11,10 +11,10 @@ import (
 // next. A slot is one drive's position in a placement group. A moving slot is "unsettled" until its new drive has
 // all its chunks, and is then "settled". A drive is "lost" if it is marked out or dead.
 
-// arrivingShare limits how much data a drive receives at a time. The drive gets no further slot while the data on
-// its way there exceeds 1/32 of its capacity. A drive settles all its arriving slots together, and the drives that
-// they came from free their space only after that. Without the limit, those drives could wait a long time for free
-// space.
+// arrivingShare limits how much data a drive receives at a time. While the data on its way to a drive exceeds 1/32
+// of the drive's capacity, no further slot normally starts to move there; mayBegin has the exceptions, such as the
+// slots of lost drives. A drive settles all its arriving slots together, and the drives that they came from free
+// their space only after that. Without the limit, those drives could wait a long time for free space.
 const arrivingShare = 32
 
 // transit summarizes the moves in progress, and decides which other moves may start.

@@ -35,9 +35,9 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 // fillRetryInterval is how often fill checks again whether a drive has gained enough free space for an empty slot.
 const fillRetryInterval = time.Minute
 
-// fill returns a move that assigns an empty slot to a drive, or nil if no such move is possible. After an
-// unsuccessful search, it does not search again until the argument now has changed or fillRetryInterval has
-// passed.
+// fill returns a move that assigns an empty slot to a drive, or nil if no such move is possible. The argument
+// `now` holds the current topology version and the number of drives that can be given slots. After an unsuccessful
+// search, fill does not search again until one of those two values has changed or fillRetryInterval has passed.
 func (c *Controller) fill(ctx context.Context, t metadata.Topology, f *layout.Fleet, now fillState) (*metadata.MoveSlot, *announcement, error) {
 	if layout.IsSingleCopy(t.Groups) { // the operator has chosen to keep only one copy
 		return nil, nil, nil

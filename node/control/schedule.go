@@ -24,17 +24,19 @@ type schedule struct {
 
 	topology uint64
 	arrivals int // the number of slots that were moving or had just moved at the time of planning; see freespace.go
-	// bytes is the size of each slot. It is nil if plan found that no slot needs to move, and so did not fetch the
-	// sizes. available is the free space that remains for further moves after all steps.
+	// bytes is the size of each slot. It is nil if Controller.plan found that no slot needs to move, and so did
+	// not fetch the sizes. The field `available` is the free space that remains for further moves after all steps.
 	bytes     layout.SlotBytes
 	available int64
 	keepUntil time.Time // before this time, a change in free space does not cause replanning
 }
 
-// outdated reports whether the schedule must be planned again. It must be in these cases:
+// outdated reports whether the schedule must be planned again. That is necessary if there is no schedule, and in
+// these cases:
 //
 //   - The drives, the number of groups or the erasure coding scheme have changed.
-//   - No steps are left, and anything else in the topology has changed. version is the topology's current version.
+//   - No steps are left, and the topology has changed in some other way. `version` is the topology's current
+//     version.
 //   - Free space has changed, keepUntil has passed, and either no steps are left or slots are waiting for a drive.
 func (c *Controller) outdated(t metadata.Topology, f layout.Fleet, version uint64) bool {
 	s := c.planned

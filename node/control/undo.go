@@ -84,9 +84,9 @@ func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group
 	return t.Duty(origin).Since > move.At
 }
 
-// undoing converts change into a registry command. It also returns an event for operators, which the caller must
-// record first. The event is nil if it has already been recorded for the same drive and reason. stuck is true if
-// the slot moves because its holder is full.
+// undoing converts `change`, a planned slot move, into a registry command. It also returns an event for operators,
+// which the caller must record first. The event is nil if it has already been recorded for the same drive and
+// reason. `stuck` is true if the slot moves because its holder is full.
 func (c *Controller) undoing(t metadata.Topology, change layout.Change, stuck bool) (*metadata.MoveSlot, *announcement, error) {
 	store, reason, text := change.To, reasonReturn, "the slots that have not finished moving return to this drive"
 	at := trigger{stores: 1, decisions: t.Duty(store).Version + t.Duty(change.Group.Slots[change.Slot]).Version}
