@@ -97,7 +97,7 @@ func (cfg StoresConfig) CheckNew(d NewDrive) error {
 }
 
 // checkNoOverlap rejects a directory that is inside a drive or data directory of any node, or that contains a
-// drive or the data directory of this node. resolved is d.Dir with symbolic links resolved.
+// drive or the data directory of this node. The argument `resolved` is d.Dir with symbolic links resolved.
 func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {
 	for at := resolved; ; at = filepath.Dir(at) {
 		if holdsNode(at) {

@@ -73,7 +73,7 @@ func decodeChecked(b []byte, v any) error {
 	return nil
 }
 
-// writeChecked durably writes v, with a checksum, to the file name in dir. If the file has a copy, writeChecked
+// writeChecked durably writes v, with a checksum, to the named file in dir. If the file has a copy, writeChecked
 // then updates the copy too.
 func writeChecked(dir, name string, v any) error {
 	copyMu.RLock()
@@ -144,8 +144,8 @@ func hasCopy(dir, name string) bool {
 	return err == nil
 }
 
-// RestoreAdvice returns a message that tells an operator how to restore the file name in dir. name is IdentityFile
-// or SecretsFile.
+// RestoreAdvice returns a message that tells an operator how to restore the named file in dir. The name is
+// IdentityFile or SecretsFile.
 func RestoreAdvice(dir, name string) string {
 	if !hasCopy(dir, name) {
 		return "restore it from a backup of the data directory"

@@ -62,9 +62,9 @@ type Identity struct {
 	// is about to create. Both 0 and 1 mean the first copy. The incremented number is made durable before an empty
 	// registry is opened in place of a discarded one.
 	Generation metadata.Generation `json:"generation,omitempty"`
-	// Registry is the latest generation for which the node has created a registry in the directory. If it is lower
-	// than Generation, the node has yet to create the current copy. Once it is equal, a missing registry is an
-	// error.
+	// Registry is the latest generation for which the node has created a registry in the directory. If this field
+	// is lower than Generation, the node has yet to create the current copy. Once the two fields are equal, a
+	// missing registry is an error.
 	Registry metadata.Generation `json:"registry,omitempty"`
 	// Damage is the reason why the previous copy of the registry was discarded. It is cleared when the new copy
 	// has caught up with the other nodes.
@@ -133,9 +133,9 @@ const IdentityFile = "node.json"
 // If dir has no identity, Load returns a new identity without saving it, because an empty directory may be the
 // mount point of a drive that is not mounted. The caller saves the identity once the node has a cluster.
 //
-// name is the node's configured name. If name is empty, the node keeps its previous name, and a new node is named
-// after its ID. If name is not empty, Load rejects a directory whose node has a different name. That check keeps
-// two nodes from starting if their directories were swapped by mistake.
+// The argument `name` is the node's configured name. If it is empty, the node keeps its previous name, and a new
+// node is named after its ID. If it is not empty, Load rejects a directory whose node has a different name. That
+// check keeps two nodes from starting if their directories were accidentally swapped.
 //
 // Load also rejects a directory whose move to a restored cluster is unfinished. It does not check the minimum
 // version; use CheckVersion for that.

@@ -38,11 +38,11 @@ func Lock(dir string) (*os.File, error) {
 // a drive was mounted over it.
 var ErrCovered = errors.New("the directory was replaced while in use, probably because a drive was mounted on it")
 
-// Covered returns ErrCovered if dir is no longer the directory that Lock locked. lock is the file that Lock
-// returned.
+// Covered returns ErrCovered if dir is no longer the directory that Lock locked. The argument `lock` is the file
+// that Lock returned.
 //
-// The caller sets fresh if the locked directory has no identity file (node.json), because this process has neither
-// found nor saved one. If that file exists in dir nevertheless, dir must be a different directory.
+// The caller sets `fresh` if this process has neither found nor saved an identity file (node.json) in the locked
+// directory. If that file exists in dir nevertheless, dir must be a different directory.
 func Covered(dir string, lock *os.File, fresh bool) error {
 	covered := fmt.Errorf("%s: %w", dir, ErrCovered)
 	if _, err := os.Stat(filepath.Join(dir, IdentityFile)); fresh && err == nil {

@@ -29,8 +29,8 @@ func OnOtherDrive(a, b string) bool {
 	return errOne == nil && errOther == nil && one != other
 }
 
-// MirrorFiles durably copies the mirrored files from dir to the directory mirror. It skips files that are absent
-// from dir or unchanged.
+// MirrorFiles durably copies the mirrored files from the directory `dir` to the directory `mirror`. It skips files
+// that are absent from dir or unchanged.
 func MirrorFiles(dir, mirror string) error {
 	for _, name := range mirrored {
 		b, err := os.ReadFile(filepath.Join(dir, name))

@@ -24,8 +24,9 @@ func Swapping(dir string) bool {
 	return err == nil
 }
 
-// CheckRestoring returns an error if a node must not start in dir because a restore into dir is unfinished. A node
-// may still start if it was in dir before the restore, and the swap has not begun.
+// CheckRestoring returns an error if a node must not start in dir because a restore into dir is unfinished. There
+// is one exception: if dir already held a node before the restore, that node may start as long as the swap has not
+// begun.
 func CheckRestoring(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, RestoringDir)); dir != "" && err == nil && (Swapping(dir) || LacksIdentity(dir)) {
 		return fmt.Errorf(`a restore into %s has not finished; wait for it, or repeat "partctl backup restore" if it was interrupted`, dir)

@@ -51,9 +51,12 @@ type KnownStore struct {
 	Mount string `json:"mount,omitempty"`
 }
 
-// Remember records in id.Stores that store belongs to the node, and whether it is marked dead. It reports whether
-// id changed. It does nothing for the drive in the data directory, which is recorded in id.Store instead. That
-// drive therefore counts as missing whenever it is absent, even if it is marked dead.
+// Remember records in id.Stores that the given drive belongs to the node, and whether the drive is marked dead. It
+// reports whether id changed.
+//
+// Remember does nothing for the drive in the data directory, which is recorded in id.Store instead. That drive is
+// thus an exception to the rule at the top of this file: if it is absent, it counts as missing even if it is
+// marked dead.
 func (id *Identity) Remember(store layout.StoreID, dead bool) bool {
 	i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store })
 	if store == id.Store || i >= 0 && id.Stores[i].Dead == dead {
@@ -247,7 +250,7 @@ func (o *opener) advise(dir string, err error) error {
 	return fmt.Errorf("%w; to repair it, stop the node and run: %s", err, command)
 }
 
-// owns reports whether the node created store.
+// owns reports whether the node created the given drive.
 func (id Identity) owns(store layout.StoreID) bool {
 	return !store.IsZero() && (store == id.Store || store == id.NewStore ||
 		slices.ContainsFunc(id.Stores, func(k KnownStore) bool { return k.Store == store }))

@@ -27,21 +27,22 @@ func OwnerOf(dir string) Owner {
 	return Owner{}
 }
 
-// Take makes o the owner of all files in dir that belong to root, so that the node can open the files that a
-// command run as root has written. Take does nothing unless this process runs as root. It never follows a symbolic
-// link out of dir.
+// Take makes o the owner of the files in and below dir that belong to root, so that the node can open the files
+// that a command run as root has written. It skips system directories such as lost+found. Take does nothing unless
+// this process runs as root. It never follows a symbolic link out of dir.
 func (o Owner) Take(dir string) error {
 	return o.take(dir, func(_ string, info fs.FileInfo) (bool, error) { return uidOf(info) == 0, nil })
 }
 
-// TakeFrom is like Take, but changes the owner of files that belong to any user. The function own selects what to
-// change. TakeFrom calls it with "." for dir itself, and with the name of each top-level entry of dir. If own
-// returns true for an entry, TakeFrom changes that entry and everything below it.
+// TakeFrom is like Take, but changes the owner of files that belong to any user. The callback `own` selects what
+// to change. TakeFrom calls it with "." for dir itself, and with the name of each top-level entry of dir. If the
+// callback returns true for an entry, TakeFrom changes that entry and the entries below it. It does not change
+// symbolic links, or system entries such as lost+found.
 //
 // TakeFrom follows a symbolic link only if the link is a selected top-level entry, belongs to root, and has the
-// name of a folder that a node creates (see IsOwnFolder). It then treats the link's target like dir, but prefixes
-// the names that it passes to own. For a link named "store", it passes "store/." for the target directory, and
-// "store/NAME" for each entry NAME in that directory.
+// name of a folder that a node creates (see IsOwnFolder). It then treats the linked directory like dir, but
+// prefixes the names that it passes to the callback. For a link named "store", it passes "store/." for the linked
+// directory, and "store/NAME" for each entry NAME in that directory.
 func (o Owner) TakeFrom(dir string, own func(name string) bool) error {
 	return o.take(dir, func(name string, info fs.FileInfo) (bool, error) {
 		topLevel := !strings.Contains(name, "/")
@@ -65,8 +66,8 @@ func uidOf(info fs.FileInfo) int {
 	return uid
 }
 
-// take makes o the owner of each file in dir for which choose returns true. choose can return fs.SkipDir to skip a
-// directory.
+// take makes o the owner of each file in and below dir for which the callback `choose` returns true. The callback
+// can return fs.SkipDir to skip a directory. System directories such as lost+found are always skipped.
 func (o Owner) take(dir string, choose func(name string, info fs.FileInfo) (bool, error)) error {
 	if o.UID == 0 || os.Geteuid() != 0 {
 		return nil

@@ -66,7 +66,7 @@ func FinishRebuild(dir string) error {
 	return syncDir(dir)
 }
 
-// SalvageSources returns the backup and mirror directories that may hold parts of the registry of the node in dir.
+// SalvageSources returns the backup and mirror directories that may hold registry data of the node in dir.
 // backupDir is the setting backup_dir, and may be empty.
 func SalvageSources(dir string, id Identity, backupDir string) metadata.SalvageSources {
 	s := metadata.SalvageSources{BackupDirs: []string{filepath.Join(dir, BackupsDir)}}

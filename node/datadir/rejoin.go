@@ -39,8 +39,8 @@ func FindUsedDrives(dir string, storeDirs []string) (used []UsedDrive) {
 	return used
 }
 
-// Reclaim adds the node's drives to id. registered lists the drives that the registry has for the node, found is
-// the result of FindUsedDrives, and dir is the data directory.
+// Reclaim adds the node's drives to id. The argument `registered` lists the drives that the registry has for the
+// node, `found` is the result of FindUsedDrives, and dir is the data directory.
 //
 // Every registered drive is added. If such a drive was not found, the node will report it as missing. A drive that
 // was found but is not registered is not added, so the node will leave it untouched.

@@ -167,7 +167,7 @@ func createStore(dir, storeDir string, id Identity) (store layout.StoreID, err e
 	return id.NewStore, disk.Close()
 }
 
-// repairFile restores the file name from its copy, if the file is missing or damaged. A damaged file is kept with
+// repairFile restores the named file from its copy, if the file is missing or damaged. A damaged file is kept with
 // the suffix .damaged.
 func repairFile(dir, name string) (restored bool, err error) {
 	path := filepath.Join(dir, name)

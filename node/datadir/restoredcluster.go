@@ -283,8 +283,8 @@ func (d *Directory) Recover(s *metadata.Survivor, progress func(rows int)) (*Suc
 	})
 }
 
-// buildAndMove picks the ID of the restored cluster, calls fill to build the new registry (step 1), and then
-// performs the remaining steps.
+// buildAndMove picks the ID of the restored cluster, calls the function `fill` to build the new registry (step 1),
+// and then performs the remaining steps.
 func (d *Directory) buildAndMove(to Successor, fill func(metadata.Config) error) (*Successor, error) {
 	to.Cluster = to.Predecessor.NewSuccessor()
 	if err := d.checkStore(to); err != nil {

@@ -58,7 +58,8 @@ func SaveSecrets(dir string, s Secrets) error {
 	return nil
 }
 
-// Or returns a copy of s in which each empty key, secret or list of seeds is replaced by its value in others.
+// Or returns a copy of s in which each empty key, secret or list of seeds is replaced by the corresponding field
+// of the argument.
 func (s Secrets) Or(others Secrets) Secrets {
 	s.AccessKeyID = cmp.Or(s.AccessKeyID, others.AccessKeyID)
 	s.SecretAccessKey = cmp.Or(s.SecretAccessKey, others.SecretAccessKey)
@@ -70,11 +71,13 @@ func (s Secrets) Or(others Secrets) Secrets {
 	return s
 }
 
-// Without returns a copy of s without the keys and secrets for which others has a value.
+// Without returns a copy of s in which each key or secret is cleared if the corresponding field of the argument is
+// set.
 //
-// Callers pass the configured secrets as others, so that they do not save a generated value for a setting that is
-// configured. If the setting were later removed by mistake, the node would silently fall back to the saved value,
-// which cannot decrypt or authenticate anything that used the configured value.
+// Callers pass the configured secrets as the argument, so that they do not save a generated value for a setting
+// that is configured. If such a value were saved and an operator later removed the setting accidentally, the node
+// would silently fall back to the saved value. That value cannot decrypt or authenticate anything that used the
+// configured value.
 func (s Secrets) Without(others Secrets) Secrets {
 	for _, f := range []struct{ mine, given *string }{
 		{&s.AccessKeyID, &others.AccessKeyID}, {&s.SecretAccessKey, &others.SecretAccessKey},

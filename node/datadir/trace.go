@@ -25,7 +25,8 @@ type Trace struct {
 
 	// Standalone is true if the node was the only member of its cluster, and its data directory was on the same
 	// mount as the trace file. If such a trace file is found and the directory is empty, the data must have been
-	// deleted: no drive can be unmounted, and no other node has a copy.
+	// deleted. An unmounted drive cannot be the cause, because the trace file would then be gone too. No other
+	// node has a copy of the data.
 	Standalone bool `json:"standalone,omitempty"`
 }
 
