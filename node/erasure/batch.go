@@ -15,7 +15,7 @@ import (
 type batch struct {
 	shape
 	buf      []byte
-	computed *[]byte  // buffer for the parity shards; nil until the method cut is called
+	computed *[]byte  // buffer for the parity shards; nil until batch.cut is called
 	n        int      // payload bytes
 	shards   [][]byte // all shards of the first stripe, then those of the second, and so on
 	refs     atomic.Int32
@@ -53,8 +53,8 @@ const (
 func maxBatches(s layout.Scheme) int { return inFlight + extraBatches*s.Total() }
 
 // newBatch returns an empty batch. It waits until the write is below its limit of batches and has the memory for
-// another. The caller sets wide if the client is sending fast. The batch has several stripes if wide is set and
-// memory is ample, and a single stripe otherwise.
+// another. The caller sets `wide` if the client is sending fast. The batch may have several stripes if `wide` is
+// set and memory is ample. Otherwise it has a single stripe.
 func (w *write) newBatch(wide bool) (*batch, error) {
 	s, large := shapeOf(w.scheme, 1), shapeOf(w.scheme, max(1, batchBlocks/int(w.scheme.Data)))
 	err := w.chunks.await(w.ctx, func() bool {

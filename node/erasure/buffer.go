@@ -17,8 +17,9 @@ type buffer struct {
 	pool   *sync.Pool
 }
 
-// getBuffer returns a buffer for the given number of blocks, with one reference. If the semaphore using is not
-// nil, the caller must have acquired it by sending a value. Dropping the last reference releases the semaphore.
+// getBuffer returns a buffer for the given number of blocks, with one reference. The argument `using` is a
+// semaphore, or nil. The caller must already have acquired that semaphore by sending a value on it. Dropping the
+// buffer's last reference releases the semaphore.
 func (e *Engine) getBuffer(blocks int, using chan struct{}) *buffer {
 	pool := &e.buffers[blocks]
 	b, ok := pool.Get().(*buffer)

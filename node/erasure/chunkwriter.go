@@ -51,9 +51,10 @@ func (c *chunkWriter) progressed() time.Time {
 	return links.Latest(c.last, c.drive.QueueMoved())
 }
 
-// queued reports whether the chunk appears to be merely waiting behind other writers of its drive. limit is the
-// time without progress after which a chunk normally counts as too slow. The result is true if the drive has made
-// progress within limit, and the chunk itself within limit+maxQueued.
+// queued reports whether the chunk appears to be merely waiting behind other writers of its drive. The argument
+// `limit` is the time without progress after which a chunk normally counts as too slow. The result is true if the
+// drive has made progress within that time, and the chunk itself has made progress within that time plus
+// maxQueued.
 func (c *chunkWriter) queued(now time.Time, limit time.Duration) bool {
 	return now.Sub(c.last) < limit+maxQueued && now.Sub(c.progressed()) < limit
 }
@@ -103,8 +104,9 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 // would make a slow drive appear hung.
 const stepBlocks = 8
 
-// take waits for the next step, and appends it to steps together with any further steps that are already queued.
-// It stops after a confirmation or stepBlocks blocks. It appends nothing once the queue is closed and empty.
+// take waits for the next step, and appends it to the slice `steps` together with any further steps that are
+// already queued. It stops after a confirmation, or once it has collected stepBlocks blocks. It appends nothing
+// once the queue is closed and empty.
 func (c *chunkWriter) take(steps []*batch) []*batch {
 	b, open := <-c.queue
 	if !open {

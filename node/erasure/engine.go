@@ -95,7 +95,7 @@ type Engine struct {
 
 	memory        *shares.Pool
 	turns         *shares.Pool // limits the writes that run at full speed; see turn.go
-	pipelined     atomic.Int64 // bytes that writes have taken from memory to work on more than one stripe at a time
+	pipelined     atomic.Int64 // bytes that writes have taken from the memory pool to work on more than one stripe at a time
 	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
 	writes, reads latency      // usual duration of a write's slowest drive operation, and usual time to read a stripe
 	rebuilds      latency      // usual time to read a stripe in Engine.Rebuild
@@ -123,8 +123,8 @@ func New(cfg Config) *Engine {
 	return &Engine{
 		cfg: cfg, coders: make(map[layout.Scheme]Coder), memory: cfg.Memory, turns: newTurns(cfg.Memory.Total()),
 		// Writes wait longer than reads for a slow chunk, because a chunk that a write abandons must be rebuilt
-		// later, while reading an additional chunk is cheap. The timeout is factor times the usual latency, and at
-		// least Config.Hedge divided by least.
+		// later, while reading an additional chunk is cheap. The timeout is the usual latency multiplied by
+		// `factor`. Its lower bound is Config.Hedge divided by `least`.
 		writes: latency{factor: 8, least: 2}, reads: latency{factor: 4, least: 10}, rebuilds: latency{factor: 4, least: 10},
 	}
 }
@@ -173,8 +173,9 @@ func (e *Engine) putStart(b []byte) {
 // When it is done, a blocked call must return promptly.
 type CreateFunc func(ctx context.Context, i int) (ShardWriter, error)
 
-// OpenFunc opens chunk i for reading count shards, starting at shard number first. The context applies to the
-// whole lifetime of the reader. When it is done, a blocked call must return promptly.
+// OpenFunc opens chunk i for reading. `first` is the number of the first shard to read, and `count` is the number
+// of shards. The context applies to the whole lifetime of the reader. When it is done, a blocked call must return
+// promptly.
 type OpenFunc func(ctx context.Context, i int, first, count int64) (ShardReader, error)
 
 // ReportFunc is called when chunk i has failed, or was abandoned with ErrSlow. It runs on the goroutine that

@@ -10,7 +10,8 @@ import (
 // latency keeps moving averages of the duration and of its deviation.
 type latency struct {
 	factor time.Duration // the timeout is this multiple of the usual duration, which is mean + 4*deviation
-	least  time.Duration // sets the lower bound: the method timeout returns at least its limit divided by least
+	// the timeout's lower bound is its upper bound (the argument of latency.timeout) divided by this number
+	least time.Duration
 
 	mu              sync.Mutex
 	samples         int

@@ -184,8 +184,9 @@ func HeldByBatch(s layout.Scheme) int64 {
 	return int64(min(int(s.Data), sendBlocks)*WideRun(s)) * layout.BlockSize
 }
 
-// readMemory returns the memory needed to read length bytes, run blocks of a chunk at a time. It allows for two
-// Readers, because the next part is opened while the current one is being read.
+// readMemory returns the memory needed to read `length` bytes. The argument `run` is the number of blocks that are
+// read from a chunk at a time. The result allows for two Readers, because the next part is opened while the
+// current one is being read.
 func readMemory(s layout.Scheme, run int, length int64) int64 {
 	blocks := min(int64(readRuns*run*s.Total()), length/layout.BlockSize+2)
 	return 2 * blocks * layout.BlockSize
@@ -203,8 +204,9 @@ func StepSize(s layout.Scheme, size, offset int64) int64 {
 // ReserveStep waits for the memory to read one step (see StepSize), including the memory to reconstruct the step
 // from other shards. Once the step has been read, the caller can reduce the lease to HeldByPiece.
 //
-// first is true for the first step of a response. Only that step fails when the pool's usual queue timeout
-// expires. Later steps wait much longer, because failing them would force the client to start its download again.
+// The argument `first` is true for the first step of a response. Only that step fails when the pool's usual queue
+// timeout expires. Later steps wait much longer, because failing them would force the client to start its download
+// again.
 func (e *Engine) ReserveStep(ctx context.Context, s layout.Scheme, first bool) (*shares.Lease, error) {
 	if !first {
 		ctx = shares.Patient(ctx)

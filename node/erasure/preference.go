@@ -20,14 +20,14 @@ type Preference struct {
 	// Slow has bit i set if chunk i is on a slow drive or node. The chunk is then reconstructed from others if
 	// possible, even if the read needs only a few bytes of it.
 	Slow uint32
-	// Better is called when a read keeps waiting for the chunk with the index current. It reports whether the read
-	// should switch to the chunk with the index spare, which is not being read. Better may be nil.
+	// Better is called when a read keeps waiting for one chunk, whose index is `current`. It reports whether the
+	// read should switch to a chunk that is not being read, whose index is `spare`. Better may be nil.
 	Better func(spare, current int) bool
 }
 
-// The classes of a chunk, best first. A chunk is slow if it is in Preference.Slow. It is unlikely if it is in
-// Source.Last, the set of chunks that are probably missing or offline. It is failed if it has caused an error
-// during this read. Every other chunk is usable.
+// The classes of a chunk, best first. A chunk has the class `slow` if it is in Preference.Slow. It has the class
+// `unlikely` if it is in Source.Last, the set of chunks that are probably missing or offline. It has the class
+// `failed` if it has caused an error during this read. Every other chunk has the class `usable`.
 const (
 	usable = iota
 	slow
@@ -75,8 +75,8 @@ func (s Source) Others(i int) (chunks []int) {
 }
 
 // shouldReconstruct reports whether data chunk i should be reconstructed instead of read, because enough other
-// chunks rank higher. For a range shorter than a stripe, a chunk of the class usable is always read directly,
-// because reconstruction would fetch several shards instead of one.
+// chunks rank higher. For a range shorter than a stripe, a chunk of the class `usable` is read directly, because
+// reconstruction would fetch several shards instead of one.
 func (r *Reader) shouldReconstruct(i int) bool {
 	short := r.src.Scheme.Data > 1 && r.end-r.offset < min(int64(r.src.Scheme.StripeSize()), r.src.Size)
 	if r.class(i) == usable && (short || r.src.Prefer.KeepData) {
@@ -95,8 +95,8 @@ func (r *Reader) shouldReconstruct(i int) bool {
 const reviewInterval = 150 * time.Millisecond
 
 // review switches a read away from chunks that keep delaying it. Each chunk is read by a goroutine, called a
-// stream. review is called after each wait for a stripe, and since is when the wait began. It adds the duration of
-// the wait to each stream that has still not delivered its shard.
+// stream. review is called after each wait for a stripe, and the argument `since` is when that wait began. review
+// adds the duration of the wait to each stream that has still not delivered its shard.
 //
 // Once per reviewInterval, review replaces the streams for which the read has waited most of that interval, unless
 // the read is about to end. It stops the old stream, because the old and the new stream would otherwise compete

@@ -48,7 +48,7 @@ type Reader struct {
 	lost    []int64   // by chunk index, the stripe at which the chunk last failed, or -1
 	causes  []error   // by chunk index, the error of that failure
 
-	reviewed       time.Time // when the method review last considered replacing slow streams
+	reviewed       time.Time // when Reader.review last considered replacing slow streams
 	reviewedStripe int64
 
 	held   []*buffer // by chunk index, the buffers that hold the shards of the current stripe

@@ -17,9 +17,9 @@ const rebuildHedges = 4
 // BlockWriter accepts the blocks of a chunk, in order. A block is the chunk's shard of one stripe.
 type BlockWriter interface{ WriteBlock(shard []byte) error }
 
-// Rebuild computes chunk i of a part from the other chunks. When the first shard is ready, it calls begin, and
-// then writes all shards to the BlockWriter that begin returns. The caller is responsible for committing or
-// aborting that writer.
+// Rebuild computes chunk i of a part from the other chunks. When the first shard is ready, it calls the function
+// `begin` to get a BlockWriter, and then writes all shards to that writer. The caller is responsible for
+// committing or aborting the writer.
 //
 // For each stripe, Rebuild needs any k verified shards from the other chunks, where k is the number of data
 // shards. It fails with ErrTooFewShards if fewer can be read.

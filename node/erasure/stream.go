@@ -41,7 +41,7 @@ type block struct {
 }
 
 // stream reads a range of one chunk for a Reader. A goroutine reads ahead and sends the results to the channel
-// runs. That goroutine uses only the fields runs and link; the other fields belong to the Reader.
+// `runs`. That goroutine uses only the fields `runs` and `link`; the other fields belong to the Reader.
 type stream struct {
 	index  int
 	next   int64 // stripe of the next block to take
@@ -55,7 +55,8 @@ type stream struct {
 	link   links.Tracker
 }
 
-// openStream starts reading chunk i, from stripe first up to but not including stripe end.
+// openStream starts reading chunk i, from the stripe numbered `first` up to but not including the stripe numbered
+// `end`.
 func (r *Reader) openStream(i int, first, end int64) *stream {
 	ctx, cancel := context.WithCancel(r.ctx)
 	s := &stream{index: i, next: first, end: end, cancel: cancel, runs: make(chan run, readRuns), opened: time.Now()}

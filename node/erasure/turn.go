@@ -45,7 +45,7 @@ func newTurns(memory int64) *shares.Pool {
 }
 
 // turn tracks whether one write currently holds a turn. A write that needs no turns has a nil *turn, on which all
-// methods except began may be called.
+// methods except `began` may be called.
 type turn struct {
 	pool  *shares.Pool
 	lease *shares.Lease
@@ -94,8 +94,9 @@ func (t *turn) take(ctx context.Context) error {
 }
 
 // takeLast is like take, but gets the turn in which the write commits. A commit frees memory, so it should not
-// wait behind the same client's other writes. The pool queues each client's leases separately for each shares.Use,
-// so takeLast switches to a lease with a Use that the other turns do not have.
+// wait behind the same client's other writes. The pool keeps a separate queue for each combination of a client and
+// a purpose (a shares.Use). takeLast therefore switches to a new lease with the purpose shares.Writing, which the
+// leases of other turns do not have.
 func (t *turn) takeLast(ctx context.Context) error {
 	if !t.held() {
 		t.lease = t.pool.LeaseFor(shares.WithoutLine(ctx), shares.Writing)

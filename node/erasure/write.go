@@ -25,7 +25,7 @@ type Encoder struct {
 	hash           func() digest.Hash
 	start          []byte // the first bytes of the body, kept for a retry until a write quorum has accepted them
 	end            error  // the error that ended the body: io.EOF if it is complete, nil if there is more to read
-	startDiscarded bool   // start has been discarded, so Write cannot be retried
+	startDiscarded bool   // the bytes in the field `start` have been discarded, so Write cannot be retried
 }
 
 // NewEncoder returns an Encoder for body. It does not read from body yet.
@@ -145,8 +145,8 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 				b.release()
 				return size, err
 			}
-			// wide requests a next batch of several stripes. For a slow client, such a batch would hold more
-			// memory and gain nothing.
+			// Setting `wide` asks for several stripes in the next batch. For a slow client, such a batch would
+			// hold more memory and gain nothing.
 			n, wide = n+read, fast
 		}
 		whole = enc.end != nil && len(rest) == 0

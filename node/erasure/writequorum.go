@@ -74,7 +74,7 @@ func (ws *chunkWriters) endBatches() {
 // commit tells every good chunk to commit.
 func (ws *chunkWriters) commit() { ws.eachGood(func(c *chunkWriter) { c.commit <- struct{}{} }) }
 
-// eachGood calls the function hand for every good chunk. hand must queue one step, which eachGood adds to the
+// eachGood calls the callback for every good chunk. The callback must queue one step, which eachGood adds to the
 // chunk's count of steps.
 func (ws *chunkWriters) eachGood(hand func(*chunkWriter)) {
 	ws.mu.Lock()
@@ -99,8 +99,8 @@ func (ws *chunkWriters) end() {
 	}
 }
 
-// await waits until ready returns true, and abandons slow chunks while it waits. It fails if fewer than quorum
-// good chunks remain or ctx is done.
+// await waits until the callback `ready` returns true, and abandons slow chunks while it waits. It fails if fewer
+// than ws.quorum good chunks remain or ctx is done.
 func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	var tick *time.Ticker
 	for {
@@ -111,8 +111,8 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 			return err
 		}
 		if ready() {
-			// Check again. If a chunk failed after the check above, ready ignores that chunk, and may return true
-			// although fewer than quorum good chunks remain.
+			// Check again. If a chunk failed after the check above, the callback ignores that chunk, and may
+			// return true although fewer than ws.quorum good chunks remain.
 			return ws.check()
 		}
 		if tick == nil {
@@ -245,14 +245,14 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 // stragglers returns the good chunks that are too slow and should be abandoned. How long a chunk may go without
 // progress depends on whether the write needs it:
 //
-//   - If fewer than quorum chunks are idle, the write cannot succeed without some of the unfinished chunks. The
-//     limit is stall, a long timeout.
-//   - If at least quorum chunks are idle, the write can do without the others. The limit is hedge, a short
+//   - If less than a quorum of chunks is idle, the write cannot succeed without some of the unfinished chunks. The
+//     limit is `stall`, a long timeout.
+//   - If at least a quorum of chunks is idle, the write can do without the others. The limit is `hedge`, a short
 //     timeout. No chunk is abandoned until a quorum has been idle for that long.
 //
-// Chunks that share a network link can drift far apart. A chunk on another node therefore counts as making
-// progress as long as that node does. There is one exception, in the second case: if a node is much slower than
-// the others, its chunks must finish each step within hedge.
+// Chunks that share a network link can advance at very different speeds. A chunk on another node therefore counts
+// as making progress as long as that node does. There is one exception, in the second case: if a node is much
+// slower than the others, its chunks must finish each step within the short timeout.
 func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now time.Time) []*chunkWriter {
 	var idleSince []time.Time
 	for _, c := range all {
@@ -283,7 +283,7 @@ func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now 
 	return out
 }
 
-// The methods created, good, fail and finished are called by the goroutines of the chunks.
+// The methods `created`, `good`, `fail` and `finished` are called by the goroutines of the chunks.
 
 func (ws *chunkWriters) created(c *chunkWriter, w ShardWriter) {
 	ws.mu.Lock()
