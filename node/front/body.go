@@ -75,9 +75,9 @@ func (b *Body) Received() (bytes int64, last time.Time) { return b.read, b.last 
 // Announced returns the Content-Length of the request, or -1 if it is unknown.
 func (b *Body) Announced() int64 { return b.announced }
 
-// Share attributes the request to client, and returns a context that identifies this client to package shares.
-// From now until Release, Hold takes its bytes from the pool memory, and charges them to that client. Call Share
-// again after authentication, when the client's user is known.
+// Share attributes the request to the given client, and returns a context that identifies this client to package
+// shares. From now until Release, Hold takes its bytes from the given memory pool, and charges them to that
+// client. Call Share again after authentication, when the client's user is known.
 func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.Pool, log *slog.Logger) context.Context {
 	ctx = shares.With(ctx, client, lineOf(ctx, client, log))
 	b.lease.Release()
@@ -120,8 +120,8 @@ func (b *Body) Unreserve() {
 // take at minSpeed bytes per second.
 const documentTime = time.Minute
 
-// LimitTime applies the time limit for documents (see documentTime) until end is called. Once the limit is
-// exceeded, Read returns ErrSlowDocument.
+// LimitTime applies the time limit for documents (see documentTime) until the returned function is called. Once
+// the limit is exceeded, Read returns ErrSlowDocument.
 func (b *Body) LimitTime() (end func()) {
 	b.limitStart = time.Now()
 	return func() { b.limitStart = time.Time{} }

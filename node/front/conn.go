@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// conn is the lowest layer of a client connection, below TLS and HTTP. It fails a read or write if the client
-// makes no progress for the timeout in the field stall. It also measures the client's speed, in the field pace, so
+// conn wraps the socket of a client connection, below TLS and HTTP. It fails a read or write if the client makes
+// no progress for the duration in the field `stall`. It also measures the client's speed, in the field `pace`, so
 // that the node can disconnect a slow client whose memory other requests need.
 type conn struct {
 	net.Conn
@@ -93,9 +93,10 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.write(func(written int) (int, error) { return c.Conn.Write(p[written:]) })
 }
 
-// write calls send repeatedly until send returns without a timeout. It passes the number of bytes written so far,
-// so that send can continue from there. Each call has a short deadline, so that write can measure the client's
-// progress between calls. write returns the timeout error if the client has received nothing for c.stall.
+// write calls the function `send` repeatedly until a call returns without a timeout. It passes the number of bytes
+// written so far, so that the next call can continue from there. Each call has a short deadline, so that the
+// client's progress can be measured between calls. write returns the timeout error if the client has received
+// nothing for c.stall.
 //
 // Progress is measured by how much the kernel's send queue has shrunk, as well as by the bytes written. A large
 // socket buffer accepts new data only in large steps, so the bytes written alone would make a slow client look

@@ -2,9 +2,9 @@ package front
 
 import "context"
 
-// BeginStream marks a request as sending an endless response, such as a stream of events, until end is called. ctx
-// is the request's context. The whole response counts as time spent waiting for the client (see WaitsForClient),
-// so the request does not count as load on the node.
+// BeginStream marks a request as sending an endless response, such as a stream of events, until the returned
+// function is called. ctx is the request's context. The whole response counts as time spent waiting for the client
+// (see WaitsForClient), so the request does not count as load on the node.
 //
 // When ctx ends, blocked writes on the connection fail. A client that has stopped reading therefore cannot keep
 // the handler from returning.

@@ -20,7 +20,7 @@ const (
 )
 
 // Form is a parsed multipart/form-data body, as a browser sends it to upload a file. Fields that follow the file
-// are ignored.
+// are ignored. In this file, a "part" is a MIME part of that body: one field, or the file.
 type Form struct {
 	Fields   map[string]string // keyed by lower-case field name
 	FileName string            // as the client sent it, without character set conversion
@@ -35,8 +35,8 @@ type ErrForm string
 func (e ErrForm) Error() string { return string(e) }
 
 // ReadForm reads the fields up to the one named "file". The caller then reads the file from Form.File. As the
-// fields arrive, ReadForm calls hold with a number of bytes to reserve in the node's memory budget, and stops if
-// hold fails.
+// fields arrive, ReadForm calls the function `hold` with a number of bytes to reserve in the node's memory budget,
+// and stops if that call fails.
 func ReadForm(contentType string, body io.Reader, hold func(int64) error) (*Form, error) {
 	_, params, err := mime.ParseMediaType(contentType)
 	if err != nil || params["boundary"] == "" {
@@ -91,17 +91,17 @@ func formError(err error, otherwise string) error {
 	return ErrForm(otherwise)
 }
 
-// fieldReader reads the part of a body that holds the form's fields. It fails once it has read the number of bytes
-// in left. As the bytes arrive, it reserves twice their size in memory, because each form field is copied when it
-// is complete.
+// fieldReader reads the beginning of a body, which holds the form's fields. It fails once it has used up its
+// allowance of bytes, `left`. As the bytes arrive, it reserves twice their size in memory, because each form field
+// is copied when it is complete.
 type fieldReader struct {
 	r    io.Reader
 	left int64
 	hold func(int64) error // reserves memory; nil for the file, which is streamed
-	held int64             // bytes that may be read before hold must be called again
+	held int64             // bytes that may be read before more memory must be reserved
 }
 
-// fieldMemoryStep is the number of field bytes that one call of hold covers.
+// fieldMemoryStep is the number of bytes of form fields that one call of fieldReader.hold reserves memory for.
 const fieldMemoryStep = 8 << 10
 
 func (b *fieldReader) Read(p []byte) (int, error) {

@@ -23,9 +23,9 @@ const (
 	smallRest = 128 << 10
 )
 
-// Leave responds to a request whose body will not be used. It calls respond to write the response. Leave then
-// reads and discards the rest of the body for a limited time, because closing the connection while the client is
-// still sending would reset the connection, and the client could lose the response.
+// Leave responds to a request whose body will not be used. It calls the function `respond` to write the response.
+// Leave then reads and discards the rest of the body for a limited time, because closing the connection while the
+// client is still sending would reset the connection, and the client could lose the response.
 //
 // Leave discards nothing if the body has ended. It also discards nothing if at most smallRest bytes are known to
 // remain, unless the client sent "Expect: 100-continue".
@@ -52,8 +52,8 @@ func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	b.discard(rc, first)
 }
 
-// discard reads and drops the rest of the body, within the limits at the top of this file. It gives up if no data
-// arrives within the duration first.
+// discard reads and drops the rest of the body, within the limits at the top of this file. The argument `first` is
+// how long it waits for the first bytes.
 func (b *Body) discard(rc *http.ResponseController, first time.Duration) {
 	limit := int64(lingerBytes)
 	if b.authenticated {

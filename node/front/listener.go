@@ -13,13 +13,13 @@ import (
 
 // NewListener wraps ln for the HTTP server of a client API. Its connections have these properties:
 //
-//   - A request whose length is ambiguous is refused. The type framing checks this.
-//   - A connection fails if the client makes no progress for about the duration stall, either in sending a request
-//     body or in receiving a response.
+//   - A request whose length is ambiguous is refused; see framing.go.
+//   - A connection fails if the client makes no progress, either in sending a request body or in receiving a
+//     response. The argument `stall` is the approximate timeout for that.
 //   - A client that is merely slow is disconnected only while other requests wait for memory that the client
 //     holds.
-//   - Each connection takes one unit from the pool conns, which never gives all its units to one client address. A
-//     connection that gets no unit is closed immediately.
+//   - Each connection takes one unit from the pool `conns`, which never gives all its units to one client address.
+//     A connection that gets no unit is closed immediately.
 //
 // If cert is not nil, the listener offers TLS, as OfferTLS does.
 func NewListener(ln net.Listener, stall time.Duration, conns *shares.Pool, cert *Certificate) net.Listener {
@@ -69,7 +69,7 @@ func (l listener) frame(c *conn) net.Conn {
 }
 
 // framedConn is the top layer of a client connection, which the HTTP server uses. It passes all incoming bytes
-// through its field framing, which refuses requests whose length is ambiguous.
+// through a scanner, the field `framing`, which refuses requests whose length is ambiguous.
 type framedConn struct {
 	net.Conn
 	paced   *conn   // the bottom layer of Conn

@@ -58,11 +58,11 @@ func (p Proxies) Listener(ln net.Listener) net.Listener {
 // Source returns the client address of a request, given the remote address of its connection and its
 // X-Forwarded-For headers.
 //
-// Each proxy appends the address that it received the request from to X-Forwarded-For. Source starts at remote,
-// walks that list backwards, and returns the first address that is not a trusted proxy. Entries that a client has
-// forged come earlier in the list than the client's real address, so Source does not reach them. If all addresses
-// are trusted, Source returns the leftmost one. If it reaches an entry that is not an address, such as "unknown",
-// it returns the zero Addr.
+// Each proxy appends the address that it received the request from to X-Forwarded-For. Source starts with the
+// connection's remote address, walks that list backwards, and returns the first address that is not a trusted
+// proxy. Entries that a client has forged come earlier in the list than the client's real address, so Source does
+// not reach them. If all addresses are trusted, Source returns the leftmost one. If it reaches an entry that is
+// not an address, such as "unknown", it returns the zero Addr.
 func (p Proxies) Source(remote string, forwarded []string) netip.Addr {
 	from := hostAddr(remote)
 	if !p.trusts(from) {
@@ -83,7 +83,7 @@ func (p Proxies) Untrusted(r *http.Request) bool {
 	return len(h["X-Forwarded-For"])+len(h["X-Real-Ip"])+len(h["Forwarded"]) > 0 && !p.trusts(hostAddr(r.RemoteAddr))
 }
 
-// IsInternal reports whether a is an address that is not routed on the Internet.
+// IsInternal reports whether the given address is one that is not routed on the Internet.
 func IsInternal(a netip.Addr) bool {
 	return a.IsPrivate() || a.IsLoopback() || a.IsLinkLocalUnicast() || sharedAddresses.Contains(a)
 }
