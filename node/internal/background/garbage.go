@@ -164,9 +164,9 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 	}, err
 }
 
-// keepDuringHold wraps the function needs, which reports whether an orphan (a chunk that no record references)
-// must be kept. The returned function keeps every orphan during a hold. It still calls needs, which has a useful
-// side effect: if a part's recorded chunks are gone, needs stores the part again from its orphans (see
+// keepDuringHold wraps a function that reports whether an orphan (a chunk that no record references) must be kept.
+// The returned function keeps every orphan during a hold. It still calls the wrapped function, which has a useful
+// side effect: if a part's recorded chunks are gone, that function stores the part again from its orphans (see
 // repair.Salvage).
 func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {

@@ -56,8 +56,8 @@ type Config struct {
 	HealBandwidth, PayloadMemory int
 }
 
-// Work holds the background workers that serve the whole node. It also creates the workers of which each drive has
-// its own (it implements drives.WorkerFactory).
+// Work holds the background workers that serve the whole node. It also implements drives.WorkerFactory, and so
+// creates a separate set of workers for each drive.
 type Work struct {
 	Garbage *repair.Collector
 	Tasks   *schedule.Tasks
@@ -121,8 +121,9 @@ func (w *Work) OverdueTasks() []string {
 }
 
 // HealStatus returns the healing statistics of this node, summed over its open drives. Each drive is healed in
-// repeated passes over its chunks. In the result, Chunks, Recorded, Rebuilt, Left and Narrow describe the latest
-// pass of each drive. The fields whose names start with All are totals since each drive was opened.
+// repeated passes over its chunks. The result's fields `Chunks`, `Recorded`, `Rebuilt`, `Left` and `Narrow` are
+// counts from the latest pass of each drive; admin.Heal documents them. The fields whose names start with "All"
+// are totals since each drive was opened.
 func (w *Work) HealStatus() (all admin.Heal) {
 	for _, d := range w.cfg.Drives.List() {
 		last, sum := d.Workers().Healer.Last()
