@@ -16,7 +16,7 @@ import (
 // the whole cluster.
 type Question[Request, Response any] struct {
 	Service string
-	Local   func(context.Context, layout.NodeID, Request) (Response, error) // handles the request if the target is this node
+	Local   func(context.Context, layout.NodeID, Request) (Response, error) // handles the request if it is addressed to this node
 	Timeout time.Duration
 }
 
@@ -28,8 +28,8 @@ var (
 	errUnsupported = errors.New("it runs an older release that does not support this")
 )
 
-// AskOne sends the request to one node and waits up to q.Timeout for the response. If the target is this node, it
-// calls q.Local instead.
+// AskOne sends the request to one node and waits up to q.Timeout for the response. If the request is addressed to
+// this node, AskOne calls q.Local instead.
 func (q Question[Request, Response]) AskOne(ctx context.Context, c *Client, to layout.NodeID, request Request) (response Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
 	defer cancel()
