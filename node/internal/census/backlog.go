@@ -46,13 +46,13 @@ func (p Progress) Pace() float64 {
 }
 
 // backlogCounter measures progress by comparing the backlog of each census with the previous backlog. A census
-// calls begin, computes its backlog with scan, and passes the result to end.
+// calls the method `begin`, computes its backlog with the field `scan`, and passes the result to the method `end`.
 type backlogCounter struct {
 	cfg Config
 
 	last    backlog
-	at      time.Time // when last was computed, or was found to be still current
-	written int64     // total bytes that healing had written on this node when last was computed
+	at      time.Time // when the backlog in `last` was computed, or was found to be still current
+	written int64     // total bytes that healing had written on this node when `last` was computed
 
 	scan backlogScan // for the census in progress
 }
@@ -75,8 +75,8 @@ type chunkIndex interface {
 }
 
 // backlogScan computes a backlog from the layouts of parts, without any I/O. A part's layout says in which group
-// and slots its chunks are, and which of them are durable. The field own holds this node's drives, and the field
-// leaving is true for every drive in the cluster that is draining, out or dead.
+// and slots its chunks are, and which of them are durable. The map `own` holds this node's drives. The map
+// `leaving` is true for every drive in the cluster that is draining, out or dead.
 type backlogScan struct {
 	view    *layout.View
 	own     map[layout.StoreID]chunkIndex
@@ -161,9 +161,9 @@ func (c *backlogCounter) end(b backlog) backlog {
 // rateWindow is the time constant of the moving average in Progress.Rate.
 const rateWindow = 20 * time.Second
 
-// advance continues the earlier progress before, and stores the result in p. It adds done bytes, which were done
-// in the given number of seconds. p.Left must already be set. An interval in which nothing was done, such as a
-// pause, affects neither Pace nor Rate.
+// advance sets p to the earlier progress, `before`, plus one more interval. In that interval, `done` bytes were
+// processed in the given number of seconds. p.Left must already be set. An interval in which nothing was done,
+// such as a pause, affects neither Pace nor Rate.
 func (p *Progress) advance(before Progress, done int64, seconds float64) {
 	p.Done, p.Seconds = before.Done+done, before.Seconds
 	if done > 0 {

@@ -174,7 +174,8 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	if total > fewParts {
 		return c, nil, nil
 	}
-	// AllParts also returns deleted and empty parts, which total does not count, so allow for more than fewParts
+	// AllParts also returns deleted and empty parts, which the tallies do not count, so allow for more than
+	// fewParts parts.
 	const limit = 3 * fewParts
 	filter := repair.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
