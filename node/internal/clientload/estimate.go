@@ -11,9 +11,12 @@ import (
 )
 
 // The methods in this file estimate the speed of background work, for the forecasts that operators see. They share
-// three parameters. policy holds the cluster-wide bandwidth limit and priority that an operator has set for that
-// work. nodes is the number of nodes that store data. stores is the number of drives that are busy while one chunk
-// is processed, such as two for a copy.
+// three parameters:
+//
+//   - `policy` holds the cluster-wide bandwidth limit and priority that an operator has set for that work.
+//   - `nodes` is the number of nodes that store data.
+//   - `stores` is the number of drives that are busy while one chunk is processed, such as two when a chunk is
+//     copied.
 
 // Speed estimates how fast a node can rebuild and copy chunks. The estimate assumes that all nodes have this
 // node's settings and network link.

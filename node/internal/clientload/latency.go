@@ -54,8 +54,8 @@ type latencyMeter struct {
 	began  time.Time                    // when the current slice began
 }
 
-// observe records a request, or a portion of a long request. worked is the time that the node spent on it, and
-// bytes is the amount of data transferred in that time.
+// observe records a request, or a portion of a long request. The argument `worked` is the time that the node spent
+// on it, and `bytes` is the amount of data transferred in that time.
 func (m *latencyMeter) observe(now time.Time, worked time.Duration, bytes int64) {
 	m.advance(now)
 	requests := max(1, float64(bytes)/requestBytes)

@@ -33,10 +33,12 @@ type Meter struct {
 // meteredRequest is a request in flight.
 type meteredRequest struct {
 	ctx     context.Context
-	counted time.Time     // the time spent on the request is included in Meter.average up to this instant
-	waited  time.Duration // total time that the node had waited for the client on this connection at the instant counted
-	worked  time.Duration // time spent working on the request since the last call of observe that recorded it
-	bytes   int64         // total bytes that the connection had transferred when worked began to accumulate
+	counted time.Time // the time spent on the request is included in Meter.average up to this instant
+	// total time that the node had waited for the client on this connection, as of the instant in the field
+	// `counted`
+	waited time.Duration
+	worked time.Duration // time spent working on the request that Meter.observe has not recorded yet
+	bytes  int64         // total bytes that the connection had transferred when the field `worked` was last reset
 }
 
 // Track counts the request with the context ctx as in flight until the caller calls done.
@@ -71,8 +73,8 @@ func (m *Meter) observe(r *meteredRequest, minBytes int64) {
 // clients returns the current load and the request statistics of the last second, including long transfers that
 // are still in flight.
 //
-// If disturbed is positive, healing may slow requests down for that long from now. m.latency learns the usual
-// latency, without healing, as a baseline, so it leaves the requests of that period out of the baseline.
+// If the duration `disturbed` is positive, healing may slow requests down for that long from now. m.latency keeps
+// a baseline of the usual latency without healing, and leaves the requests of that period out of the baseline.
 func (m *Meter) clients(disturbed time.Duration) repair.Clients {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -123,8 +123,8 @@ type clientsRequest struct {
 }
 
 // Clients sums the request statistics of this node and of a sample of the other nodes. Healing uses the result to
-// adjust its speed. The other nodes matter because their requests use the same drives and network links. disturbs
-// is true if this node is healing faster than its minimum rate.
+// adjust its speed. The other nodes matter because their requests use the same drives and network links. The
+// argument `disturbs` is true if this node is healing faster than its minimum rate.
 func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
