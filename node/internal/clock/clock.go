@@ -42,7 +42,7 @@ type Clock struct {
 	differ   bool      // true if a majority responded in the latest comparison, but no majority agreed
 }
 
-// New returns a Clock that has made no comparison yet. now is this node's own wall clock.
+// New returns a Clock that has made no comparison yet. The argument reads this node's own wall clock.
 func New(now func() time.Time) *Clock { return &Clock{now: now} }
 
 // Peers provides access to the wall clocks of the reference nodes, which may include this node.
@@ -80,7 +80,7 @@ func (p Peers) Agree(ctx context.Context) (time.Time, error) {
 	return agreed.Add(time.Since(began)), nil
 }
 
-// agreeAt is like Agree, but returns the cluster time as it was at the local instant began.
+// agreeAt is like Agree, but returns the cluster time as it was at the given local instant.
 func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) {
 	nodes := p.Nodes()
 	ctx, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
@@ -108,10 +108,10 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	return time.Time{}, fmt.Errorf("cannot determine the cluster time: of %d nodes, %d responded and %d agree", len(nodes), len(known), agree)
 }
 
-// clockAtRequest estimates what a remote clock showed when the request to read it began. The request began at the
-// local time began, and its duration was took. The remote node read its clock at an unknown point in between. If
-// the reading lies within that interval, the network delay explains the difference, and the clocks are considered
-// equal.
+// clockAtRequest estimates what a remote clock showed at the start of the request that read it. `began` is the
+// local time of that start, and `took` is the duration of the request. The remote node read its clock at an
+// unknown point during the request. If the reading lies within that interval, the network delay explains the
+// difference, and the clocks are considered equal.
 func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 	if d := reading.Sub(began); d >= 0 && d <= took {
 		return began
