@@ -73,10 +73,11 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	return nil
 }
 
-// registryIsStarting reports whether a write that failed with err may succeed soon. The argument before is the
-// topology as it was before the write. There are two such cases:
+// registryIsStarting reports whether a write that failed with err may succeed soon. The second argument is the
+// topology as it was before the write. The write may succeed soon in two cases:
 //
-//   - The registry is unavailable, and the cause is not a full file system (Room "none").
+//   - The registry is unavailable, and the cause is not a full file system (which its status reports as Room
+//     "none").
 //   - The write needs a newer cluster version, and the cluster is so new that it has no placement groups yet.
 func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool {
 	return errors.Is(err, metadata.ErrUnavailable) && ap.cfg.Registry.Status().Room != "none" ||
