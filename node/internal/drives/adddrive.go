@@ -173,8 +173,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	return found, cfg.CheckNew(drive)
 }
 
-// checkExisting is called if the directory of req already holds a drive of this node, which is passed as found.
-// That is normal if the request is being repeated. checkExisting returns nil if req can proceed with that drive.
+// checkExisting is called if req.Dir already holds a drive of this node, which is the first argument. That is
+// normal if the request is being repeated. checkExisting returns nil if req can proceed with that drive.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
 	d, open := dm.Get(found.ID)

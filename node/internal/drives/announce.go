@@ -66,9 +66,9 @@ type announced struct {
 	gossiped []cluster.StoreInfo
 }
 
-// announce determines the state of each drive, and compares the states with those in last. It logs each change,
-// gossips the list if it has changed, and updates last. manyDrives says whether the cluster version allows
-// announcing more than cluster.MaxStores drives.
+// announce determines the state of each drive, and compares the states with the previous ones, which are in
+// `last`. It logs each change, gossips the list if it has changed, and stores the new states in `last`. manyDrives
+// says whether the cluster version allows announcing more than cluster.MaxStores drives.
 func (ds *Set) announce(last *announced, t metadata.Topology, manyDrives bool) {
 	drives := ds.table.list()
 	var infos []cluster.StoreInfo
