@@ -60,7 +60,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 	return fmt.Errorf("%w; %w", fenced, errEmptied)
 }
 
-// needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. failed is true if the
+// needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. `failed` is true if the
 // drive is fenced or hangs.
 func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
 	if !dm.open.Attempts.Begun() { // the node is still starting, so its copy of the registry may be out of date
@@ -70,9 +70,9 @@ func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
 	return driveNeeded(t, id, failed)
 }
 
-// driveNeeded reports whether the cluster may still read chunks from the drive id. failed is true if the drive is
-// fenced or hangs. A slot is a position in a placement group. After a slot has been assigned to another drive, it
-// is "leaving" its old drive until its chunks have been copied.
+// driveNeeded reports whether the cluster may still read chunks from the drive id. `failed` is true if the drive
+// is fenced or hangs. A slot is a position in a placement group. After a slot has been assigned to another drive,
+// it is "leaving" its old drive until its chunks have been copied.
 //
 //   - A failed drive that is marked out is needed while it has slots, including leaving ones.
 //   - A failed drive that is marked dead is not needed.

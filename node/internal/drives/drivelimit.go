@@ -31,9 +31,9 @@ func (ds *Set) minVersionAllowsManyDrives() bool {
 	return ds.cfg.Dir.Identity().Version >= metadata.Version7
 }
 
-// usableDrives returns the open drives that the node may announce and register. If many is true, it returns all of
-// them. Otherwise it returns at most cluster.MaxStores, chosen in this order: registered drives that are not
-// marked dead, dead drives, unregistered drives.
+// usableDrives returns the open drives that the node may announce and register. If `many` is true, because the
+// compact format may be used, it returns all of them. Otherwise it returns at most cluster.MaxStores, chosen in
+// this order: registered drives that are not marked dead, dead drives, unregistered drives.
 func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 	open := ds.List()
 	if many || len(open) <= cluster.MaxStores {
@@ -51,8 +51,8 @@ func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 	return slices.SortedStableFunc(slices.Values(open), func(a, b *Drive) int { return cmp.Compare(rank(a), rank(b)) })[:cluster.MaxStores]
 }
 
-// announcement returns the list of drive states to gossip, given the states of all open drives. many says whether
-// the compact format may be used.
+// announcement returns the list of drive states to gossip, given the states of all open drives. The argument
+// `many` says whether the compact format may be used.
 func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many bool) []cluster.StoreInfo {
 	if len(open) <= cluster.MaxStores {
 		return open
@@ -72,7 +72,7 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 	return infos
 }
 
-// withMissing appends missing to infos, unless infos already lists that drive.
+// withMissing appends the entry `missing` to infos, unless infos already lists a drive with that ID.
 func withMissing(infos []cluster.StoreInfo, missing cluster.StoreInfo) []cluster.StoreInfo {
 	if slices.ContainsFunc(infos, func(info cluster.StoreInfo) bool { return info.ID == missing.ID }) {
 		return infos

@@ -57,7 +57,8 @@ func (d *Drive) absence() error {
 	return err
 }
 
-// absentFor returns how long absence has been returning an error, or 0 if its last result was nil.
+// absentFor returns how long the method Drive.absence has been returning an error, or 0 if that method last
+// returned nil.
 func (d *Drive) absentFor() time.Duration {
 	if since := d.absentSince.Load(); since != nil {
 		return time.Since(*since)

@@ -19,8 +19,8 @@ import (
 // Package metadata writes the registry's part of the mirror. This file tells it which drives can hold a mirror,
 // and copies the other files of the data directory, such as node.json.
 
-// mirror records which drive holds the mirror. began is when the registry started to use that drive. Calling drop
-// makes the registry stop using the mirror on that drive.
+// mirror records which drive holds the mirror. The field `began` is the time at which the registry started to use
+// that drive. Calling the function `drop` makes the registry stop using the mirror on that drive.
 type mirror struct {
 	mu    sync.Mutex
 	drive *Drive // nil if there is no mirror
@@ -99,7 +99,7 @@ func (ds *Set) copyToMirror() error {
 }
 
 // Mirrors returns the callbacks with which the registry chooses a drive for its mirror and starts to use it. The
-// registry calls stalled when the drive of the mirror does not respond.
+// registry calls the function `stalled` when the drive of the mirror does not respond.
 func (ds *Set) Mirrors(stalled func(dir string, err error)) metadata.Mirrors {
 	return metadata.Mirrors{Dirs: ds.mirrorDirs, Begun: ds.beginMirror, Stalled: stalled}
 }

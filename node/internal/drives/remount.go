@@ -64,8 +64,8 @@ func (dm *Manager) scanDirs() {
 }
 
 // scanDir opens the drive in dir, if dir holds a drive and the cluster still needs that drive. After a failure, it
-// backs off exponentially. The caller must have obtained exclusive use of dir from table.claim, which also returns
-// state, the backoff state of dir.
+// backs off exponentially. The caller must have obtained exclusive use of dir from table.claim. The argument
+// `state` is the result of that call, and holds the backoff for dir.
 func (dm *Manager) scanDir(dir string, state *driveDir) {
 	cfg := dm.storesConfig(dm.cfg.Dir.Identity())
 	found := cfg.Identify(dir)
@@ -104,9 +104,9 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 }
 
-// whyNotFound is called after a scan has failed to identify a drive in found.Dir; found.Err is the scan's error. c
-// is a closed drive, and c.Err is the reason that the node's status gives for it. whyNotFound returns a new value
-// for c.Err, or nil to keep the current value.
+// whyNotFound is called after scanDir has failed to identify a drive in the directory `found.Dir`, with the error
+// `found.Err`. c is a closed drive, and c.Err is the reason that the node's status gives for it. whyNotFound
+// returns a new value for c.Err, or nil to keep the current value.
 func whyNotFound(c closedDrive, found datadir.Store) error {
 	switch {
 	case !datadir.SameDir(c.Dir, found.Dir) || errors.Is(c.Err, errMarkedDead):

@@ -30,8 +30,8 @@ type Config struct {
 	Now     func() time.Time
 	Logger  *slog.Logger
 
-	// Observer returns the function that records how long each read and sync of a drive takes. The argument do is
-	// the name of the operation, "read" or "sync".
+	// Observer returns the function that records how long each read and sync of a drive takes. The argument `do`
+	// is the name of the operation, "read" or "sync".
 	Observer func(id layout.StoreID, dir string) func(do string, took time.Duration)
 	// Reopen shuts the node down with the given reason. The node is then started again in the same process.
 	Reopen func(reason error)

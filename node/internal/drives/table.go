@@ -88,8 +88,8 @@ func (l driveList) openIn(dir string) (*Drive, bool) {
 	return nil, false
 }
 
-// insert adds a drive to the open drives, and marks its directory as watched. It calls start, with mu held, before
-// the drive becomes visible to readers. If insert returns an error, it has not called start.
+// insert adds a drive to the open drives, and marks its directory as watched. It calls the function `start`, with
+// mu held, before the drive becomes visible to readers. If insert returns an error, it has not called start.
 func (t *table) insert(d *Drive, start func(context.Context)) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,8 +116,9 @@ func (t *table) insert(d *Drive, start func(context.Context)) error {
 	return nil
 }
 
-// remove stops the workers of an open drive and replaces the drive with the entry closed. It does nothing and
-// returns false if the drive is not open or the node is shutting down.
+// remove stops the workers of an open drive and moves the drive to the list of closed drives, where the argument
+// `closed` becomes its entry. It does nothing and returns false if the drive is not open or the node is shutting
+// down.
 func (t *table) remove(d *Drive, closed closedDrive) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +134,8 @@ func (t *table) remove(d *Drive, closed closedDrive) bool {
 	return true
 }
 
-// updateReasons calls why for each closed drive. A non-nil result replaces the recorded reason why that drive is
-// closed.
+// updateReasons calls the function `why` for each closed drive. A non-nil result replaces the recorded reason why
+// that drive is closed.
 func (t *table) updateReasons(why func(closedDrive) error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -193,7 +194,8 @@ func (t *table) claim(dir string, takeOver bool) *driveDir {
 	return t.dirs[dir]
 }
 
-// release ends the claim that returned state. It forgets the directory unless the directory is watched.
+// release ends a claim on dir. The argument `state` is the value that table.claim returned. release forgets the
+// directory unless the directory is watched.
 func (t *table) release(dir string, state *driveDir) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
