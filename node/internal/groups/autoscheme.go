@@ -35,8 +35,8 @@ func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) lay
 
 // FollowDrives switches the cluster to a wider erasure coding scheme after drives have been added, unless an
 // operator has chosen the scheme. It never switches to a narrower scheme. It acts only while this node is the
-// leader. Before a switch, the result of stableDrives must have been stable and unchanged for Config.OutGrace, the
-// time after which an offline drive is marked out.
+// leader. It switches only after every call of stableDrives during a whole Config.OutGrace has allowed a change
+// and has returned the same drives. OutGrace is the time after which an offline drive is marked out.
 func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()

@@ -91,9 +91,9 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 	return k.cfg.Registry.CreateGroups(ctx, class.Scheme, groups)
 }
 
-// activateClass makes the scheme of class the cluster's scheme. A layout.Class is the registry's record of the
-// scheme for new parts, and of whether that scheme was chosen automatically. activateClass first adds the
-// placement groups that the scheme still lacks, and then stores class.
+// activateClass sets the cluster's scheme to class.Scheme. A layout.Class is the registry's record of the scheme
+// for new parts, and of whether that scheme was chosen automatically. activateClass first adds the placement
+// groups that the scheme still lacks, and then stores `class` in the registry.
 //
 // It is safe to call again after an earlier attempt, possibly by another leader, has stopped between the two
 // steps.
