@@ -1,5 +1,5 @@
 // Package holds decides when a node must not delete any chunk, even one that is garbage. Such a period is called a
-// hold. There are three kinds:
+// hold. There are three kinds of hold on chunks:
 //
 //   - The restore hold begins when the registry (the metadata store) is restored from a backup, because a newer
 //     backup may reference chunks that the restored registry does not. It lasts until an operator releases it.
