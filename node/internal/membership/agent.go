@@ -117,8 +117,8 @@ func (a *Agent) callFormation(ctx context.Context, addr string, req formRequest)
 // formationTimeout is the timeout for one formRequest.
 const formationTimeout = 3 * time.Second
 
-// HandleForm handles a bootstrap, join or other membership request from the node with the ID from. The kinds of
-// request are defined in protocol.go.
+// HandleForm handles a bootstrap, join or other membership request from another node, whose ID is `from`. The
+// kinds of request are defined in protocol.go.
 func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequest) (formReply, error) {
 	member := a.member.Load()
 	switch {

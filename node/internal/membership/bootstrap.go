@@ -26,8 +26,8 @@ import (
 // cluster ID. This proposer asks the other nodes to promise to join that cluster. A node saves its promise before
 // it responds, and is bound to only one proposal at a time. When the expected number of nodes, including the
 // proposer, have promised, the proposer declares the cluster formed (Identity.Formed). No other node can make that
-// decision. The proposer then bootstraps Raft, and chooses the first voters from the nodes that promised. Two
-// clusters could therefore form only from two disjoint sets that each have the expected number of nodes.
+// decision. The proposer then bootstraps Raft, and chooses the initial Raft voters from the nodes that promised.
+// Two clusters could therefore form only from two disjoint sets that each have the expected number of nodes.
 //
 // Nodes with different views of gossip can make competing proposals. The proposer with the higher ID then durably
 // withdraws its proposal, and promises to join the competing one. A proposer also withdraws if it sees an existing
@@ -42,7 +42,9 @@ type formation struct {
 	expect        int      // how many nodes bootstrap together; 0 if this node only joins
 	seeds         []string // the configured addresses of other nodes
 	privateSecret bool     // this node generated the secret with which nodes authenticate each other, so no other node has it
-	hostNamed     bool     // name was derived from the host name, and is changed if another node has it; see nodename.go
+	// the node's name was derived from the host name, and is changed if another node has that name; see
+	// nodename.go
+	hostNamed bool
 	// a message that describes signs that a node has used the empty data directory before; "" if there are none
 	previousUse string
 	grace       time.Duration // how long to delay joining while an offline member has this node's name; see join.go
@@ -55,7 +57,7 @@ type formation struct {
 	// lostdatadir.go.
 	dataDir   string
 	drives    []datadir.UsedDrive
-	nameIsSet bool // name comes from the "name" setting
+	nameIsSet bool // the node's name comes from the "name" setting
 
 	// Only the goroutine that calls run uses these fields.
 	began             time.Time
@@ -244,9 +246,9 @@ func (f *formation) collectPromises(ctx context.Context, proposal layout.Cluster
 	return f.change(proposal, func(id *datadir.Identity) { id.Formed, id.Promised = true, promised })
 }
 
-// ask asks m for a promise, and reports whether m gave it. If m is bound to a competing proposal, ask sends the
-// same request to the node that made the competing proposal. If that node withdraws its proposal, ask adds the
-// proposal to req.Released, the list of withdrawn proposals, and asks m once more.
+// ask requests a promise from the node m, and reports whether m gave it. If m is bound to a competing proposal,
+// ask sends the same request to the node that made the competing proposal. If that node withdraws its proposal,
+// ask adds the proposal to req.Released, the list of withdrawn proposals, and asks m once more.
 func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest, members []cluster.Member) bool {
 	for range 2 {
 		reply, err := f.call(ctx, m.PeerAddr(), *req)
@@ -276,10 +278,10 @@ func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest,
 	return false
 }
 
-// awaitFormed is the step for a node that has promised to join another node's proposal. promised is the node's
-// identity, which records that proposal. awaitFormed checks whether the proposed cluster has formed. If gossip
-// shows that the proposer no longer has the proposed cluster ID, awaitFormed asks the proposer whether it withdrew
-// the proposal, and if so clears the promise.
+// awaitFormed is the step for a node that has promised to join another node's proposal. The argument `promised` is
+// this node's identity, which records that proposal. awaitFormed checks whether the proposed cluster has formed.
+// If gossip shows that the proposer no longer has the proposed cluster ID, awaitFormed asks the proposer whether
+// it withdrew the proposal, and if so clears the promise.
 func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, members []cluster.Member) error {
 	f.wait("waiting for node %s to finish bootstrapping the cluster", promised.Proposer)
 	for _, m := range members {
@@ -299,9 +301,10 @@ func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, 
 	return nil
 }
 
-// change applies the function change to the node's identity and saves the result. from is the cluster ID that the
-// caller last saw in the identity. Nothing is changed if the cluster has formed, or if the ID is no longer from.
-// The ID can differ because the method promise handles requests from other nodes concurrently.
+// change modifies the node's identity with the given function, and saves the result. The argument `from` is the
+// cluster ID that the caller last saw in the identity. Nothing is changed if the cluster has formed, or if the ID
+// no longer equals `from`. The ID can differ because formation.promise handles requests from other nodes
+// concurrently.
 func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -21,8 +21,9 @@ const foreignGrace = 5 * time.Second
 //   - For longer than foreignGrace, it sees members of another cluster and no members of its own. The data
 //     directory is then probably on the wrong machine.
 //
-// It returns nil if neither happens within the first seconds. If a foreign node appears after that, the foreign
-// node is assumed to be misconfigured, and this node keeps running.
+// The check ends, and returns nil, once it has run for foreignGrace and sees another member of its own cluster. It
+// also ends once it has run for three times foreignGrace and sees no foreign node. A foreign node that appears
+// after the check has ended is assumed to be misconfigured, and this node keeps running.
 func (f *formation) checkForeignCluster(ctx context.Context) error {
 	tick := time.NewTicker(formationRound)
 	defer tick.Stop()

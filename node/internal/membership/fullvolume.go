@@ -21,9 +21,10 @@ const (
 	spaceInterval = 500 * time.Millisecond
 )
 
-// awaitFreeSpace is called when the node has failed to start with the error full. It waits until the volume of the
-// data directory has free space, and then returns that same error, which makes node.Serve restart the node. During
-// the wait, the admin API reports the full volume.
+// awaitFreeSpace is called when the node has failed to start because a volume is full. The argument `full` is the
+// error of that failure. awaitFreeSpace waits until the volume of the data directory has free space, and then
+// returns that same error, which makes node.Serve restart the node. During the wait, the admin API reports the
+// full volume.
 func (a *Agent) awaitFreeSpace(ctx context.Context, full error) error {
 	for {
 		err := TrySpace(a.cfg.Dir.cfg.Path)

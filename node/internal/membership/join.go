@@ -24,8 +24,9 @@ import (
 // Second, the node saves its identity and asks to join. The reply contains the cluster ID. The node enters the
 // Raft configuration only later, in Member.Join, when its registry is open.
 
-// joinOne makes one attempt to join an existing cluster. formed lists the online nodes that already belong to a
-// cluster, and must not be empty. If this node has to wait, joinOne records the reason and returns nil.
+// joinOne makes one attempt to join an existing cluster. The argument `formed` lists the online nodes that already
+// belong to a cluster, and must not be empty. If this node has to wait, joinOne records the reason and returns
+// nil.
 func (f *formation) joinOne(ctx context.Context, formed []cluster.Member) error {
 	for _, m := range formed[1:] {
 		if m.Cluster != formed[0].Cluster {
@@ -81,7 +82,7 @@ func (f *formation) requestJoin(ctx context.Context, m cluster.Member) (formRepl
 	return f.call(ctx, m.PeerAddr(), formRequest{Kind: formJoin, Node: f.self, New: true, Generation: f.Identity().CurrentGeneration()})
 }
 
-// checkName handles the name check of the joining node requester. The reply has one of three forms:
+// checkName handles the name check of a joining node, whose ID is `requester`. The reply has one of three forms:
 //
 //   - Known is the ID of another member that has the name and still has a needed drive (see hasNeededDrive).
 //   - Free and Taken are both set if another node has or had the name, but that node was removed or has no needed

@@ -30,8 +30,8 @@ type DriveLister func(context.Context, layout.NodeID) *[]datadir.PeerDrive
 
 // learnDrives sets the Drives field of the running nodes in peers, by calling drivesOf. It asks a peer once after
 // this node or the peer has started, and again whenever gossip shows a different number of drives for the peer.
-// The caller passes the same map asked to every call. For each peer, it holds the number of drives that gossip
-// showed when the peer last responded.
+// The map `asked` keeps state between calls, so the caller must pass the same map each time. For each peer, the
+// map holds the number of drives that gossip showed when the peer last responded.
 func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked map[layout.NodeID]int, drivesOf DriveLister) {
 	var due []*datadir.Peer
 	var announced []int
@@ -62,8 +62,8 @@ func (mb *Member) storedPeers(peers []datadir.Peer) []datadir.Peer {
 	return peers
 }
 
-// samePeers reports whether the current list of peers, now, equals the list that was last saved, so that
-// peers.json need not be written. If recently is true, the file was written less than seenInterval ago, and
+// samePeers reports whether the current list of peers (`now`) equals the list that was last saved, so that
+// peers.json need not be written. If `recently` is true, the file was written less than seenInterval ago, and
 // samePeers ignores changes to the last-seen times of running nodes.
 func (mb *Member) samePeers(now, saved []datadir.Peer, recently bool) bool {
 	return slices.EqualFunc(now, saved, func(a, b datadir.Peer) bool {

@@ -95,8 +95,8 @@ func (mb *Member) findOwners(ctx context.Context, drives []layout.StoreID) (*own
 }
 
 // reclaim saves the identity of the node that owns f.drives, the drives with existing data that this node found at
-// startup. It then returns ErrReclaimed. formed lists the online members of the cluster. If the identity cannot be
-// determined yet, reclaim records why the node is waiting, and returns nil.
+// startup. It then returns ErrReclaimed. The argument `formed` lists the online members of the cluster. If the
+// identity cannot be determined yet, reclaim records why the node is waiting, and returns nil.
 func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error {
 	id, err := f.identityOfDrives(ctx, formed)
 	if err != nil {
@@ -111,8 +111,8 @@ func (f *formation) reclaim(ctx context.Context, formed []cluster.Member) error 
 	return ErrReclaimed
 }
 
-// identityOfDrives asks the online members, which formed lists, which node owns f.drives. It returns the identity
-// that this process must save to become that node.
+// identityOfDrives determines which node owns f.drives, by asking the online members in `formed`. It returns the
+// identity that this process must save to become that node.
 func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Member) (id datadir.Identity, err error) {
 	if err := datadir.CheckMounted(f.dataDir); err != nil {
 		return id, err
@@ -144,9 +144,9 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 	return id, id.CheckVersion()
 }
 
-// askOwners sends a formOwners request to every online member in formed, and merges the replies. One reply is not
-// enough, because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry. A
-// member that joined after a restore, for example, has no restore hold. The result has a hold if any reply has
+// askOwners sends a formOwners request to every online member in `formed`, and merges the replies. One reply is
+// not enough, because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry.
+// A member that joined after a restore, for example, has no restore hold. The result has a hold if any reply has
 // one, the latest pause, and the longest list of predecessors.
 func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}

@@ -39,8 +39,8 @@ func (a *Agent) FoundCluster(ctx context.Context, dryRun bool) (admin.Founding, 
 const bootstrapTimeout = 20 * time.Second
 
 // requestBootstrap sets f.manual, unless dryRun is true. That makes the bootstrap loop, formation.run, propose a
-// new cluster to all online nodes, which members lists. requestBootstrap refuses if any of those nodes already
-// belongs to a cluster, or has promised to join a cluster that another node has proposed.
+// new cluster to all online nodes. The argument `members` lists those nodes. requestBootstrap refuses if any of
+// those nodes already belongs to a cluster, or has promised to join a cluster that another node has proposed.
 func (f *formation) requestBootstrap(members []cluster.Member, dryRun bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -27,8 +27,8 @@ type Member struct {
 }
 
 // NewMember returns the Member for a registry that OpenRegistry has opened. The other two arguments are used when
-// the node registers itself (see Member.Register). The Member then calls drives to list the drives to register,
-// and passes the node's new incarnation number to attempts, which generates attempt IDs.
+// the node registers itself (see Member.Register). The Member then calls the function `drives` to list the drives
+// to register, and passes the node's new incarnation number to `attempts`, the generator of attempt IDs.
 func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, drives func(context.Context) ([]metadata.Store, error)) *Member {
 	return &Member{Agent: a, registry: registry, attempts: attempts, drives: drives}
 }
@@ -36,9 +36,10 @@ func (a *Agent) NewMember(registry *metadata.Raft, attempts *object.Attempts, dr
 // Activate lets the Agent serve the requests that need the registry, such as join requests.
 func (mb *Member) Activate() { mb.member.Store(mb) }
 
-// Join makes sure that this node is in the Raft configuration. The node has to ask to be added if it is new, was
-// not among the first voters, or has discarded its copy of the registry. After a discard, Join also waits until
-// the new copy has caught up.
+// Join makes sure that this node is in the Raft configuration. The node has to ask to be added if it has discarded
+// its copy of the registry, or if it is new. The exception is a new node that was made a voter when the cluster
+// was bootstrapped, because the initial Raft configuration already lists that node. After a discard, Join also
+// waits until the new copy has caught up.
 //
 // If an operator has removed the node, the cluster refuses to add it. Join then keeps asking until ctx ends, and
 // the node continues to serve its chunks meanwhile.
@@ -53,9 +54,9 @@ func (mb *Member) Join(ctx context.Context) error {
 }
 
 // joinAs repeatedly asks the cluster to add this node with the given generation, the number that identifies the
-// node's copy of the registry. The callback added decides when to stop. joinAs calls it after each askToJoin that
-// returns no error, and passes whether a member accepted the request. joinAs returns true as soon as added returns
-// true, and false if ctx ends first.
+// node's copy of the registry. After each askToJoin that returns no error, joinAs calls the function `added`, and
+// passes whether a member accepted the request. If that function returns true, joinAs stops and returns true.
+// joinAs returns false if ctx ends first.
 func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, added func(accepted bool) bool) bool {
 	for removed := false; ; {
 		accepted, err := a.askToJoin(ctx, generation)

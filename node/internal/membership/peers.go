@@ -95,9 +95,9 @@ func (mb *Member) rememberAddress() {
 	}
 }
 
-// updatePeers returns the new list of peers, sorted by ID; known is the previous list. The new list contains the
-// members that gossip shows as alive, with their current addresses. It also keeps the offline peers from known,
-// unless the registry no longer lists them.
+// updatePeers returns the new list of peers, sorted by ID. The argument `known` is the previous list. The new list
+// contains the members that gossip shows as alive, with their current addresses. It also keeps the offline peers
+// from the previous list, unless the registry no longer lists them.
 func (mb *Member) updatePeers(known []datadir.Peer) (peers []datadir.Peer) {
 	topology, _ := mb.registry.LocalTopology()
 	now, drives := time.Now().UTC().Truncate(time.Second), map[layout.NodeID]*[]datadir.PeerDrive{}

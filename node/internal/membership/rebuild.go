@@ -79,9 +79,9 @@ func (a *Agent) markUnusable(reason error) error {
 	return a.cfg.Dir.Update(func(id *datadir.Identity) { id.Unusable = why })
 }
 
-// rebuildRegistry rebuilds the damaged registry; why describes the damage. It returns metadata.ErrDamaged if the
-// node should instead discard its copy and resync from other nodes. It returns errUnusable if a rebuild might lose
-// data.
+// rebuildRegistry rebuilds the damaged registry. The argument `why` describes the damage. It returns
+// metadata.ErrDamaged if the node should instead discard its copy and resync from other nodes. It returns
+// errUnusable if a rebuild might lose data.
 func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why string) (err error) {
 	dir, id := a.cfg.Dir.cfg.Path, a.cfg.Dir.Identity()
 	// The damaged copy is the replacement for a discarded copy, and was still resyncing. Other nodes have the
@@ -179,9 +179,10 @@ func (a *Agent) UnusableStatus() *admin.Status {
 // Recovery returns recovery instructions if the registry has no leader because its only voter has no usable copy.
 // In all other cases it returns nil. s and nodes are the status of the cluster and of its nodes.
 //
-// The command in the result always recovers the registry from this node's copy. If the damaged voter is another
-// node, this node's copy can replace the voter's, so the result has the command. If the damaged voter is this node
-// and the cluster has other nodes, their copies may be better, so the result has no command.
+// The result can include a command for the operator to run. That command recovers the registry from this node's
+// copy. If the damaged voter is another node, this node's copy can replace the voter's, so the result has the
+// command. If the damaged voter is this node and the cluster has other nodes, their copies may be better, so the
+// result has no command.
 func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	if s.Leader != nil {
 		return nil

@@ -81,7 +81,7 @@ const (
 	refusalWait    = "wait"  // the caller should try again
 )
 
-// HandleInvited serves a machine that has presented a valid join token, which expires at until. b is a
+// HandleInvited serves a machine that has presented a valid join token, which expires at the time `until`. b is a
 // tokenRequest, and the result is a joinDetails, both encoded as JSON.
 func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([]byte, error) {
 	var req tokenRequest

@@ -98,10 +98,10 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 	return context.Cause(ctx)
 }
 
-// awaitDisk is called after the registry has failed with the disk error fault. It waits until the registry's disk
-// accepts writes again, and then returns fault, which makes the node restart within its process. If the disk
-// accepts writes but a file of the registry stays unreadable, awaitDisk returns an error that wraps
-// metadata.ErrDamaged.
+// awaitDisk is called after the registry has failed with a disk error, which is passed as `fault`. It waits until
+// the registry's disk accepts writes again, and then returns that error, which makes the node restart within its
+// process. If the disk accepts writes but a file of the registry stays unreadable, awaitDisk returns an error that
+// wraps metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
 	unreadable := 0
 	for pause := RejoinPause; ; pause = min(2*pause, MaxFaultPause) {
