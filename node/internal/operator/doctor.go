@@ -104,8 +104,9 @@ func withNode(node string, checks ...admin.Check) []admin.Check {
 	return checks
 }
 
-// examineSharing warns about drives that share a physical disk and nodes that share a host. own holds the results
-// of the nodes' own checks. examineSharing omits a shared disk if those results already report it.
+// examineSharing warns about drives that share a physical disk and nodes that share a host. The argument `own`
+// holds the results of the nodes' own checks. examineSharing omits a shared disk if those results already report
+// it.
 func (o *Operator) examineSharing(ctx context.Context, own []admin.Check) (checks []admin.Check) {
 	sharing := admin.SharingOf(o.open.Status.Nodes(ctx))
 	if sharing == nil {

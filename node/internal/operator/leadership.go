@@ -11,8 +11,9 @@ import (
 	"github.com/partstore/partstore/node/internal/calls"
 )
 
-// TransferLeadership implements admin.Service. It asks the Raft leader to transfer leadership to the given node,
-// or to the best other voter if to is zero. It returns an error unless the leader has changed as requested.
+// TransferLeadership implements admin.Service. It asks the Raft leader to transfer leadership to the node with the
+// given ID. If the ID is zero, the leader chooses another voter. It returns an error unless the leader has changed
+// as requested.
 func (o *Operator) TransferLeadership(ctx context.Context, to layout.NodeID) (admin.Leadership, error) {
 	was, err := o.leadership(ctx)
 	if err != nil || was.Leader.ID == to {

@@ -143,9 +143,9 @@ type Operator struct {
 	leaving atomic.Bool // see Leaving
 }
 
-// New returns the Operator of a node whose registry is open. starting is the Local that the node has used so far.
-// The Operator embeds a copy of that Local, with the full set of metrics in place of the smaller set of a starting
-// node.
+// New returns the Operator of a node whose registry is open. The argument `starting` is the Local that the node
+// has used so far. The Operator embeds a copy of that Local, with the full set of metrics in place of the smaller
+// set of a starting node.
 func New(starting *Local, cfg OpenConfig) *Operator {
 	local := *starting
 	local.cfg.Metrics = cfg.Status.Metrics()
