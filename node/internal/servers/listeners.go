@@ -100,9 +100,10 @@ func (l *listeners) bind(cfg Config) (err error) {
 // port by default, so it may be taken.
 const DefaultS3Listen = ":9000"
 
-// bindOptional binds the address listen and stores the listener in *to. If listen is "off", it binds nothing. If
-// listen is "auto", it tries defaultAddr; a failure is then only logged, and the node runs without that listener.
-// Messages use the argument what as the name of the listener, and setting as the name of its setting.
+// bindOptional binds the address `listen` and stores the listener in `*to`. If that address is "off", it binds
+// nothing. If the address is "auto", it tries defaultAddr; a failure is then only logged, and the node runs
+// without that listener. The arguments `what` and `setting` are used only in messages: they name the listener and
+// the setting that configures it.
 func bindOptional(to *net.Listener, what, setting, listen, defaultAddr string, log *slog.Logger) (err error) {
 	switch listen {
 	case "off":

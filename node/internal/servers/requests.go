@@ -19,7 +19,7 @@ type requests struct {
 	mu        sync.Mutex
 	closed    bool
 	running   sync.WaitGroup
-	inFlight  map[context.Context]bool // the contexts of the requests between begin and end
+	inFlight  map[context.Context]bool // the contexts of the requests for which requests.begin has been called and requests.end has not
 	lastEnded time.Time                // when the most recent request ended
 }
 
@@ -78,7 +78,8 @@ func (q *requests) quiet() bool {
 	return time.Since(q.lastEnded) > quietAfter
 }
 
-// close rejects new requests, cancels those in flight, and waits for them and for all holds to end.
+// close rejects new requests, cancels those in flight, and waits until those requests and all work that
+// requests.hold has registered have ended.
 func (q *requests) close() {
 	q.mu.Lock()
 	q.closed = true
