@@ -105,9 +105,9 @@ func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quota
 	return warned
 }
 
-// update calls warn for each quota that is nearly full and not in w. It returns the new set: those quotas, and the
-// quotas in w whose usage is still at least quotaRearmAt. If warn returns false, the quota is not added, so the
-// next update calls warn for it again.
+// update calls the function `warn` for each quota that is nearly full and not in w. It returns the new set: those
+// quotas, and the quotas in w whose usage is still at least quotaRearmAt. If warn returns false, the quota is not
+// added, so the next update calls warn for it again.
 func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
 	next := quotaWarnings{}
 	for _, q := range quotas {

@@ -22,10 +22,10 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
 }
 
-// status combines the descriptions of the nodes with this node's own state. The caller must have built nodes from
-// the same topology (the registry's list of nodes, drives and placement groups) that it passes. With two different
-// topologies, the result could contradict itself. For example, it could show all placement groups as healthy, and
-// also a lost drive that a group still needs.
+// status combines the descriptions of the nodes with this node's own state. The caller must have built those
+// descriptions from the topology that it passes. A topology is the registry's list of nodes, drives and placement
+// groups. With two different topologies, the result could contradict itself. For example, it could show all
+// placement groups as healthy, and also a lost drive that a group still needs.
 func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
 	needed := *view
@@ -52,10 +52,10 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
-	// survives is the largest unit, such as a drive, node or zone, whose failure the stored data tolerates. The
-	// cluster also needs a Raft majority, so lower survives to the failure that the majority tolerates. Do not
-	// lower it for a single voter whose registry is copied to other nodes, because an operator can recover the
-	// registry from a copy. admin.Status.FaultTolerance explains that to the operator.
+	// `survives` is the largest unit, such as a drive, node or zone, whose failure the stored data tolerates. The
+	// cluster also needs a Raft majority, so reduce that value to the largest failure after which a majority of
+	// the voters remains. Do not reduce it for a single voter whose registry is copied to other nodes, because an
+	// operator can recover the registry from a copy. admin.Status.FaultTolerance explains that to the operator.
 	if len(s.Voters) > 1 || len(s.Copies) == 0 {
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
@@ -132,9 +132,9 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		// above missed it.
 		s.Damaged = append(s.Damaged, s.Node)
 	}
-	// Alone means that a sole voter refuses writes because no other node stores a second copy of them. The voter
-	// reports that only after its next write. Also infer it if the nodes that store the second copy are down and
-	// the voter has no mirror.
+	// The field Alone means that a sole voter refuses writes because no other node stores a second copy of them.
+	// The voter notices and reports this state only after its next write. Therefore also set Alone if the nodes
+	// that store the second copy are down and the voter has no mirror.
 	s.Alone = s.Alone || s.OthersDown() && s.Mirror == ""
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)

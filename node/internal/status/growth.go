@@ -87,8 +87,9 @@ func (u usageHistory) due(now time.Time) bool {
 	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
 }
 
-// with returns a copy of u with the sample last appended. It drops samples that are older than usageRetention. It
-// also drops samples whose time is at or after last.Time, which exist if the clock was set back.
+// with appends a new sample, `last`, to a copy of u, and returns that copy. It drops samples that are older than
+// usageRetention. It also drops samples whose time is at or after last.Time, which exist if the clock was set
+// back.
 func (u usageHistory) with(last usageSample) usageHistory {
 	return append(slices.DeleteFunc(slices.Clone(u), func(e usageSample) bool {
 		age := last.Time.Sub(e.Time)

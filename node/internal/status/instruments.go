@@ -87,7 +87,7 @@ func (m *Instruments) Request(a *dialect.Access) {
 }
 
 // PeerObserver returns a function that records the latency of a request to another node. That function's argument
-// do is the kind of operation, such as "read", and becomes the value of the metric's "do" label.
+// `do` is the kind of operation, such as "read", and becomes the value of the metric's "do" label.
 func (m *Instruments) PeerObserver() func(do string, took time.Duration) {
 	return observer(m.latencies.peers)
 }

@@ -42,8 +42,8 @@ func (cl *Cluster) LastSeen(ctx context.Context) map[layout.NodeID]datadir.Peer 
 	return latest
 }
 
-// Locate copies the last known address, last-seen time and drive directories of an offline node into node. last is
-// that node's entry in the result of LastSeen. Locate does nothing if the node is online.
+// Locate copies the last known address, last-seen time and drive directories of an offline node into node. The
+// argument `last` is that node's entry in the result of LastSeen. Locate does nothing if the node is online.
 func Locate(node *admin.Node, last datadir.Peer) {
 	if node.Alive {
 		return
