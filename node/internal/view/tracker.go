@@ -136,9 +136,9 @@ func (tr *Tracker) Refresh() uint64 {
 	return version
 }
 
-// observedState returns the state of a drive as this node sees it. state is what the drive's node has announced
-// through gossip. err is the error for which this node avoids writing to the drive, or nil. The zero state means
-// that the drive is offline.
+// observedState returns the state of a drive as this node sees it. The argument `state` is what the drive's node
+// has announced through gossip. err is the error for which this node avoids writing to the drive, or nil. The zero
+// state means that the drive is offline.
 //
 // A failed write overrides the announced state, because gossip may lag. A drive that is full or fenced (read-only
 // after a failed fsync) can still be read, so it stays online. Any other error makes the drive count as offline.
