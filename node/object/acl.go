@@ -18,8 +18,8 @@ type Grant struct {
 	List        bool   // allows only listing the bucket, which is what the S3 bucket ACL public-read grants
 }
 
-// allows reports whether the ACL grants the permission needs to the caller who. If who.Alone is set, grants to the
-// public do not apply to the caller.
+// allows reports whether the ACL grants the required permission, `needs`, to the caller, `who`. If who.Alone is
+// set, grants to the public do not apply to the caller.
 func (l ACL) allows(who Subject, needs permission) bool {
 	return slices.ContainsFunc(l, func(g Grant) bool {
 		applies := g.User == Everybody && !who.Alone || who.User != "" && g.User == who.User
@@ -40,7 +40,7 @@ var (
 )
 
 // listsPublicly reports whether the bucket b has the ACL public-read, and that ACL allows the listing request that
-// need describes. An ACL that cannot be parsed allows nothing.
+// `need` describes. An ACL that cannot be parsed allows nothing.
 func (j *Judge) listsPublicly(who Subject, need policy.Need, b metadata.BucketRights) bool {
 	if !listings.Has(need.Action) || need.ReachesHistory(b.Bucket) || who.Alone || !HonorsPublicRead(b) {
 		return false

@@ -10,9 +10,10 @@ import (
 )
 
 // Append implements the append operation of the QingStor API, which works only on objects that were created as
-// appendable. It adds the payload p to such an object as one more part. position must equal the object's size. d
-// names the object. If the object does not exist, Append creates it with the attributes and tags in d; for an
-// existing object, those are ignored. Versions are immutable, so a versioned bucket refuses appends.
+// appendable. It adds the payload p to such an object as one more part. The argument `position` must equal the
+// object's size. d gives the object's bucket and key. If the object does not exist, Append creates it with the
+// attributes and tags in d; for an existing object, those are ignored. Versions are immutable, so a versioned
+// bucket refuses appends.
 //
 // Each chunk is stored with a label that contains the object's upload ID and the part number. Append therefore
 // looks up the object before it stores the payload. At commit, the registry checks that the object still has the

@@ -184,10 +184,10 @@ func checkUnchanged(before, now metadata.Object) error {
 	return nil
 }
 
-// putGuarded calls Put with the precondition guard, which ensures that the object has not changed, so that the
-// offset of the append is still correct. If guard does not hold, putGuarded returns metadata.ErrPosition (wrong
-// offset). The exception is a client that has itself sent the same precondition in d.If: that client gets
-// metadata.ErrPrecondition.
+// putGuarded calls Put with the precondition `guard`, which ensures that the object has not changed, so that the
+// offset of the append is still correct. If that precondition does not hold, putGuarded returns
+// metadata.ErrPosition (wrong offset). The exception is a client that has itself sent the same precondition in
+// d.If: that client gets metadata.ErrPrecondition.
 func (s *Service) putGuarded(ctx context.Context, d Draft, guard metadata.Condition, p Payload) (metadata.Object, error) {
 	requested := d.If
 	d.If = guard

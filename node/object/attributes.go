@@ -98,8 +98,8 @@ func (a Attributes) setKey(k *CustomerKey) {
 // ErrDenied if the key is missing or wrong, and ErrInvalid if a key is given for an object without SSE-C.
 func (a Attributes) Admits(k *CustomerKey) error { return a.checkKey(k, ErrDenied) }
 
-// checkKey is like Admits, but for a missing or wrong key it returns an error that wraps kind instead of
-// ErrDenied.
+// checkKey is like Admits, but for a missing or wrong key it returns an error that wraps the argument `kind`
+// instead of ErrDenied.
 func (a Attributes) checkKey(k *CustomerKey, kind error) error {
 	switch {
 	case k == nil && !a.Encrypted():

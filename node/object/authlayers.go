@@ -94,7 +94,7 @@ func (t *verdicts) add(g layerDecision, need policy.Need) {
 	}
 }
 
-// result returns the final decision. The parameter otherwise is the layer that allows the request if no policy
+// result returns the final decision. The argument `otherwise` is the layer that allows the request if no policy
 // matches, such as ownership, or "" if there is no such layer. An explicit Deny overrides every grant, and so does
 // a limiting layer that does not allow the request.
 func (t *verdicts) result(otherwise Layer) layerDecision {
@@ -131,7 +131,7 @@ func (j *Judge) conclude(g layerDecision) error {
 }
 
 // DecidedBy returns the layer to report as having decided a request, which may have made several permission
-// checks. refused says whether the request was refused in the end.
+// checks. The argument `refused` says whether the request was refused in the end.
 //
 // If the request was refused and a check was denied, the result is the layer of the last denial. The same applies
 // if no check succeeded. In all other cases, the result is the layer of the first successful check. It is empty if

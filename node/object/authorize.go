@@ -93,9 +93,9 @@ type Judge struct {
 	registry Registry
 	service  *Service
 
-	// The next two fields are pointers so that Judge stays comparable, which is part of its released API.
-	// passed checks that depended on an object's row, to be repeated for the row that a lookup returns; see
-	// lookup.go
+	// grants lists the successful permission checks that depended on an object's row. When the request later looks
+	// up the object, those checks are repeated for the row that the lookup returns; see lookup.go. This field and
+	// the next are pointers so that Judge stays comparable, which is part of its released API.
 	grants *[]rowGrant
 	served *rowFacts // the tags and ACL of the object that the request last looked up; nil before the first lookup
 
@@ -118,7 +118,8 @@ func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string)
 	return j.Check(who, do.Need(), b, key)
 }
 
-// Check returns nil if the caller, who, has the permissions that need lists for the object key in the bucket b.
+// Check returns nil if the caller (`who`) may do what `need` describes to the object with the given key in the
+// bucket b.
 func (j *Judge) Check(who Subject, need policy.Need, b metadata.BucketRights, key string) error {
 	r, err := j.RightsFor(who, need, b)
 	if err == nil {
@@ -207,8 +208,9 @@ func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 // list the bucket. Other callers must see a plain denial.
 var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 
-// decide makes the final decision for an object key, by combining the results of all layers. It calls row to get
-// the object's tags and ACL only if the decision depends on them, and may call row once for each layer.
+// decide makes the final decision for an object key, by combining the results of all layers. It calls the function
+// `row` to get the object's tags and ACL only if the decision depends on them, and may call that function once for
+// each layer.
 func (r Rights) decide(key string, row func() (rowFacts, error)) error {
 	j := r.authorizer
 	if j == nil {

@@ -37,12 +37,12 @@ func (s *Service) BucketRights(ctx context.Context, name string) (metadata.Bucke
 }
 
 // CORSRules returns the CORS document of the bucket that the request r addresses, or nil if there is none. name is
-// the bucket's name. If the request has already looked up the bucket, found is the result of that lookup; if not,
-// as in a preflight request, found is the zero value.
+// the bucket's name. If the request has already looked up the bucket, the argument `found` is the result of that
+// lookup. If the request has not, as in a preflight request, `found` is the zero value.
 //
-// If found is the zero value, CORSRules looks up the bucket itself, with two exceptions in which it returns nil.
-// The first is that r has no Origin header. The second is that unavailable is true, which means that the request
-// has just failed to reach the registry.
+// If `found` is the zero value, CORSRules looks up the bucket itself, with two exceptions in which it returns nil.
+// The first is that r has no Origin header. The second is that the argument `unavailable` is true, which means
+// that the request has just failed to reach the registry.
 func (s *Service) CORSRules(ctx context.Context, r *http.Request, name string, found metadata.BucketRights, unavailable bool) ([]byte, error) {
 	if found.Name != "" || r.Header.Get("Origin") == "" || unavailable {
 		return found.CORS, nil

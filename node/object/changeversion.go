@@ -7,21 +7,20 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// SetTags replaces the tags of the current version of an object. It checks no permissions. A Target requires a
-// Judge, the object that authorizes a request, so SetTags passes a new Judge that has no permission checks to
-// enforce.
+// SetTags replaces the tags of the current version of an object. It checks no permissions.
 func (s *Service) SetTags(ctx context.Context, bucket, key string, tags metadata.Tags) error {
 	_, err := s.PutTags(ctx, Target{Bucket: bucket, Key: key, Judge: s.NewJudge(ctx)}, tags)
 	return err
 }
 
-// PutTags replaces the tags of the object version t, and returns the version as it was before the change.
+// PutTags replaces the tags of the object version that t identifies, and returns the version as it was before the
+// change.
 func (s *Service) PutTags(ctx context.Context, t Target, tags metadata.Tags) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{Tags: &tags})
 }
 
-// PutACL sets or clears the ACL public-read of the object version t, and returns the version as it was before the
-// change.
+// PutACL sets or clears the ACL public-read of the object version that t identifies, and returns the version as it
+// was before the change.
 func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) (metadata.Object, error) {
 	return s.changeVersion(ctx, t, metadata.VersionChange{PublicRead: &publicRead})
 }
@@ -29,9 +28,10 @@ func (s *Service) PutACL(ctx context.Context, t Target, publicRead bool) (metada
 // changeVersion modifies an object version in place, keeping its ID and modification time.
 //
 // Permissions can depend on a version's tags and ACL, so the change must apply to the same state that was
-// authorized. Service.Stat looks up the version and checks the request's permissions against it. The registry then
-// applies the change only if the version still equals the result of Stat. If the version has changed in between,
-// both steps are repeated. Service.copyFrom provides that retry loop; despite its name, it copies nothing.
+// authorized. Service.Stat looks up the version, and repeats those of the request's earlier permission checks that
+// depend on the version's tags or ACL. The registry then applies the change only if the version still equals the
+// result of Stat. If the version has changed in between, both steps are repeated. Service.copyFrom provides that
+// retry loop; despite its name, it copies nothing.
 func (s *Service) changeVersion(ctx context.Context, t Target, c metadata.VersionChange) (metadata.Object, error) {
 	find := func(ctx context.Context) (metadata.Object, error) { return s.Stat(ctx, t) }
 	return s.copyFrom(ctx, find, func(o metadata.Object) (metadata.Object, error) {

@@ -101,7 +101,7 @@ func PartOf(chunk chunkstore.Info) (metadata.OwnedPart, error) {
 	}}, err
 }
 
-// Relabel returns the encoded label b with its scheme, group and slots replaced by the values in to.
+// Relabel returns the encoded label b with its scheme, group and slots replaced by those of the given layout.
 func Relabel(b []byte, to layout.Layout) ([]byte, error) {
 	l, err := decodeLabel(b)
 	l.scheme, l.group, l.slots = to.Scheme, to.Group, to.Slots

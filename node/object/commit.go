@@ -13,22 +13,23 @@ import (
 	"github.com/partstore/partstore/node/erasure"
 )
 
-// stored is a part (the data of one PUT) whose erasure-coded chunks are durable on their drives, but whose record
-// has not been committed to the registry yet.
+// The type stored describes a part (the data of one PUT) whose erasure-coded chunks are durable on their drives,
+// but whose record has not been committed to the registry yet.
 type stored struct {
 	metadata.Part
 	place layout.Placement // the drives that the chunks were written to
 	label label
 }
 
-// record commits a stored part by calling propose, which sends a command to the registry.
+// record commits a stored part by calling the function `propose`, which sends a command to the registry.
 //
 // A part record locates each chunk by its slot in a placement group. The registry refuses the part with
-// metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. record then writes
-// the part again from its existing chunks, so the client does not have to resend it, and calls propose again.
+// metadata.ErrSlotsMoved if too many slots were reassigned to other drives during the write. This method then
+// writes the part again from its existing chunks, so the client does not have to resend it, and calls propose
+// again.
 //
-// Before each rewrite, record calls renew with the label, the metadata that is stored with each chunk. A caller
-// that needs a new upload ID for the next command sets that ID in the label.
+// Before each rewrite, this method calls the function `renew` with the label, the metadata that is stored with
+// each chunk. A caller that needs a new upload ID for the next command sets that ID in the label.
 func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Part) error, renew func(*label) error) error {
 	for try := 1; ; try++ {
 		if err := checkCommit(ctx); err != nil {
@@ -56,7 +57,7 @@ func (s *Service) record(ctx context.Context, p stored, propose func(metadata.Pa
 	}
 }
 
-// sameOwner is a renew argument for record that leaves the label, and so the upload ID, unchanged.
+// sameOwner can be passed to Service.record as `renew`. It leaves the label, and so the upload ID, unchanged.
 func sameOwner(*label) error { return nil }
 
 // storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as

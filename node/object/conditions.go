@@ -62,7 +62,7 @@ func given(lists []string) bool { return len(lists) > 0 && lists[0] != "" }
 
 // matchesETag reports whether etag matches an entity tag in lists. Each element of lists is a comma-separated list
 // of tags. Tags without quotes are accepted, because some responses contain unquoted tags, and clients send those
-// back. A weak tag (W/"...") matches only if weak is set.
+// back. A weak tag (W/"...") matches only if the argument `weak` is true.
 func matchesETag(lists []string, etag string, weak bool) bool {
 	for tag := range strings.SplitSeq(strings.Join(lists, ","), ",") {
 		tag = strings.TrimSpace(tag)
@@ -83,8 +83,8 @@ func matchesETag(lists []string, etag string, weak bool) bool {
 }
 
 // modifiedSince reports whether o was modified after date, the value of a conditional header. If date is empty or
-// invalid, modifiedSince returns absent. The header must be ignored in that case, so callers pass the value that
-// makes their condition hold.
+// invalid, modifiedSince returns the argument `absent`. The header must be ignored in that case, so callers pass
+// the value that makes their condition hold.
 func modifiedSince(date string, o metadata.Object, absent bool) bool {
 	t, err := http.ParseTime(date)
 	if err != nil {

@@ -39,7 +39,7 @@ type Copy struct {
 	Tags metadata.Tags
 	// Owner is the user that owns the copy, or "" for the owner of its bucket.
 	Owner string
-	// If is a condition on the object that the copy replaces.
+	// The field If holds a precondition on the object that the copy replaces.
 	If metadata.Condition
 	// Checksum is the checksum algorithm of the copy, or 0 to use the source's algorithm.
 	Checksum checksum.Algorithm
@@ -110,7 +110,8 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 	})
 }
 
-// attributes returns the attributes of the copy. itself is set if the object is copied onto itself.
+// attributes returns the attributes of the copy. The argument `itself` is true if the object is copied onto
+// itself.
 func (c Copy) attributes(source metadata.Object, itself bool) Attributes {
 	a := Attributes{}
 	if c.Attributes != nil {
@@ -148,9 +149,9 @@ func (s *Service) Move(ctx context.Context, bucket, key string, source func(cont
 	})
 }
 
-// move commits a move, provided that the source is unchanged and the precondition guard holds for the destination.
-// receipt identifies a request of Service.Rename, or is empty. It is stored with the object, so that Rename can
-// recognize a retry of that request.
+// move commits a move, provided that the source is unchanged and the precondition `guard` holds for the
+// destination. receipt identifies a request of Service.Rename, or is empty. It is stored with the object, so that
+// Rename can recognize a retry of that request.
 //
 // If the source is a stub, whose data a migration has not fetched yet, move only fetches the data. It then returns
 // metadata.ErrObjectChanged, so that the caller starts over.
@@ -179,8 +180,8 @@ func (s *Service) move(ctx context.Context, source metadata.Object, to Target, g
 	})
 }
 
-// copyFrom calls find to look up an object, and passes the result to copy. If copy fails with
-// metadata.ErrObjectChanged, it repeats both steps, up to maxCopyTries times in total.
+// copyFrom calls the function `find` to look up an object, and passes the result to the function `copy`. If `copy`
+// fails with metadata.ErrObjectChanged, copyFrom repeats both steps, up to maxCopyTries times in total.
 func (s *Service) copyFrom(ctx context.Context, find func(context.Context) (metadata.Object, error), copy func(source metadata.Object) (metadata.Object, error)) (metadata.Object, error) {
 	for try := 1; ; try++ {
 		source, err := find(ctx)
@@ -250,8 +251,8 @@ func (s *Service) CopyPart(ctx context.Context, ref metadata.UploadRef, number l
 }
 
 // UploadPartCopy stores a range of the source object as a part of an upload, and returns the part and the range.
-// bytes is an HTTP range, or "" for the whole object. The data is always rewritten, because a part cannot share
-// the chunks of another part.
+// The argument `bytes` is an HTTP range, or "" for the whole object. The data is always rewritten, because a part
+// cannot share the chunks of another part.
 func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number layout.PartNumber, source *Reader, bytes string, encryption *CustomerKey) (metadata.Part, Span, error) {
 	copied := Span{0, source.info.Size}
 	key, err := s.partKey(ctx, u, encryption)
@@ -274,10 +275,10 @@ func (s *Service) UploadPartCopy(ctx context.Context, u metadata.Upload, number 
 	return part, copied, err
 }
 
-// FirstSource finds the source of a copy whose name in the request is ambiguous. readings lists the possible
-// interpretations of the name, the most likely first. FirstSource calls open for each, and returns the first
-// result that exists and that the client may read. If there is no such result, it returns the error for the first
-// interpretation.
+// FirstSource finds the source of a copy whose name in the request is ambiguous. The argument `readings` lists the
+// possible interpretations of the name, the most likely first. FirstSource calls the function `open` for each
+// interpretation, and returns the first result that exists and that the client may read. If there is no such
+// result, it returns the error for the first interpretation.
 func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err error) {
 	var first error
 	for _, reading := range readings {

@@ -31,9 +31,9 @@ func (b *lazyBody) close() {
 	}
 }
 
-// payload returns the range s of the object as the Payload (the body) of a write, which copies that range. The
-// write reserves the memory for reading the range together with its own memory. The caller must call done after
-// the write.
+// payload returns a Payload, the body of a write, that reads the range s of the object. A copy passes that Payload
+// to the write of its destination. When the write reserves memory, it includes the memory for reading the range.
+// The caller must call the function `done` after the write.
 func (o *Reader) payload(ctx context.Context, s Span) (p Payload, done func()) {
 	body := &lazyBody{open: func() (io.ReadCloser, error) { return o.openRange(ctx, s.Offset, s.Length, true) }}
 	return Payload{Body: body, Size: s.Length, source: erasure.Copy(o.widest, s.Length)}, body.close
