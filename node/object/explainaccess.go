@@ -11,8 +11,9 @@ import (
 )
 
 // This file explains to an operator why a request would be allowed or denied. A layer is one source of permissions
-// or restrictions, such as the bucket policy, an ACL, or ownership of the bucket. Explain runs the same Judge that
-// authorizes real requests, and the Judge reports the result of each layer to an Explanation.
+// or restrictions, such as the bucket policy, an ACL, or ownership of the bucket. A Judge makes the permission
+// checks of one request. Explain uses a Judge as a real request does, and the Judge reports the result of each
+// layer to an Explanation.
 
 // Question describes a hypothetical request, for which Service.Explain determines whether it would be allowed.
 type Question struct {

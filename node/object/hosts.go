@@ -14,8 +14,8 @@ import (
 // This file decides which user controls a host name. A name can be claimed in three ways:
 //
 //   - The node's settings list the name.
-//   - A bucket that is configured as a website has the name BUCKET.DOMAIN, where DOMAIN is a website domain. It
-//     also has its own name as a host name, as with a bucket called www.example.com.
+//   - A bucket that is configured as a website is served at BUCKET.DOMAIN, where DOMAIN is a website domain. It
+//     also claims the host name that equals its bucket name, such as www.example.com.
 //   - A binding in the registry assigns the name to a bucket as a custom domain.
 //
 // A new claim that conflicts with an existing one is refused. Conflicts can still arise from concurrent requests,
@@ -124,9 +124,9 @@ func (s *Service) admitName(ctx context.Context, b metadata.Bucket) error {
 	return Refuse(metadata.ErrBucketExists, "The bucket name is not available, because it is a host name that is bound to a bucket of another user.")
 }
 
-// removeConflictingBinding removes the existing binding was, so that its host name can be bound to bucket instead.
-// It does nothing unless two conditions hold: the existing binding has no effect, and the owner of bucket also
-// owns a bucket whose name is the host name.
+// removeConflictingBinding removes the existing binding `was`, so that its host name can be bound to `bucket`
+// instead. It does nothing unless two conditions hold: the existing binding has no effect, and the owner of
+// `bucket` also owns a bucket whose name is the host name.
 func (s *Service) removeConflictingBinding(ctx context.Context, was metadata.Domain, bucket string) error {
 	if conflict, err := s.BindingConflict(was); err != nil || conflict == "" {
 		return err

@@ -71,7 +71,7 @@ type IdleUploads struct {
 
 // seenUpload is what the leader remembers about an upload between passes.
 type seenUpload struct {
-	first, receiving time.Time // first, the time of the first check; receiving, the last time that a part was in flight
+	first, receiving time.Time // when the leader first checked the upload; when it last saw a part being received
 	pass             int       // number of the last pass that listed the upload
 }
 

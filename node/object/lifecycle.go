@@ -19,7 +19,7 @@ import (
 
 const (
 	lifecycleInterval = time.Hour // minimum time between the starts of two passes
-	lifecycleSpacing  = 200       // passes start at least this many times their working time apart; see passPeriod
+	lifecycleSpacing  = 200       // minimum ratio of the time between passes to a pass's working time; see passPeriod
 	lifecyclePage     = 1000
 )
 
@@ -157,9 +157,9 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 	}
 }
 
-// passPeriod returns the time from the start of one pass to the start of the next. worked is the duration of the
-// first pass without its pauses. The period limits scanning to 0.5% of a core, but is at least an hour and at most
-// a day.
+// passPeriod returns the time from the start of one pass to the start of the next. `worked` is how long the
+// earlier of the two passes took, without its pauses. The period limits scanning to 0.5% of a core, but is at
+// least an hour and at most a day.
 func passPeriod(worked time.Duration) time.Duration {
 	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }
@@ -176,8 +176,8 @@ type lifecyclePass struct {
 	first int // index of the first bucket to scan, modulo the number of buckets
 
 	now    time.Time     // the time that the nodes agreed on at the start
-	paused time.Duration // total time spent in wait
-	busy   time.Duration // duration of the last batch of deletes; reset to 0 by wait
+	paused time.Duration // total time spent in the method wait
+	busy   time.Duration // duration of the last batch of deletes; the method wait resets it to 0
 	locked int64
 	failed []error
 }
@@ -238,8 +238,8 @@ func (p *lifecyclePass) applyRules(ctx context.Context) error {
 	return nil
 }
 
-// abort aborts the uploads under prefix for which due returns true. It calls check before each page of the
-// listing, and stops if check returns an error.
+// abort aborts the uploads under prefix for which the function `due` returns true. It calls the function `check`
+// before each page of the listing, and stops if that returns an error.
 func (p *lifecyclePass) abort(ctx context.Context, bucket, prefix string, check func(context.Context) error, due func(*metadata.Upload) bool) error {
 	q, afterID := metadata.ListQuery{Prefix: prefix, Limit: lifecyclePage}, ""
 	for {

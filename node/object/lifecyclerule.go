@@ -41,9 +41,9 @@ type LifecycleRule struct {
 // correct a mistake before data is deleted.
 func (r LifecycleRule) Ready(now time.Time) bool { return !r.Off && now.Sub(r.Given) >= day }
 
-// KeepGiven sets Given in each of a bucket's new rules that is unchanged from the previous rules in before. A rule
-// is unchanged if all fields except Given are equal. Storing a rule again therefore does not restart the one-day
-// delay of Ready.
+// KeepGiven compares a bucket's new rules with its previous rules, which are in `before`. For each rule that is
+// unchanged, it copies the field Given from the previous rule. A rule is unchanged if all its other fields are
+// equal. Storing a rule again therefore does not restart the one-day delay of Ready.
 func KeepGiven(rules, before []LifecycleRule) {
 	given := map[LifecycleRule]time.Time{}
 	for _, r := range before {
@@ -104,7 +104,7 @@ func (r *LifecycleRule) keyDue(current *metadata.Object, now time.Time) bool {
 	return r.AllVersions && reached(r.expires(current), now)
 }
 
-// noncurrentDue reports whether a noncurrent version has expired. newer is the number of noncurrent versions of
+// noncurrentDue reports whether a noncurrent version has expired. `newer` is the number of noncurrent versions of
 // the same key that are newer than v.
 func (r *LifecycleRule) noncurrentDue(v *metadata.ListedVersion, newer int, now time.Time) bool {
 	return (r.NoncurrentDays > 0 || r.KeepNoncurrent > 0) && newer >= r.KeepNoncurrent &&
@@ -133,8 +133,8 @@ type ruleGroup struct {
 	rules  []LifecycleRule
 }
 
-// groupRules sorts the rules for which wanted returns true into groups with disjoint prefixes, so that no key is
-// listed twice.
+// groupRules selects the rules for which the function `wanted` returns true. It sorts them into groups with
+// disjoint prefixes, so that no key is listed twice.
 func groupRules(rules []LifecycleRule, wanted func(*LifecycleRule) bool) (groups []ruleGroup) {
 	rules = slices.DeleteFunc(slices.Clone(rules), func(r LifecycleRule) bool { return !wanted(&r) })
 	slices.SortFunc(rules, func(a, b LifecycleRule) int { return strings.Compare(a.Prefix, b.Prefix) })

@@ -41,12 +41,12 @@ type bucketScan struct {
 
 	started    bool
 	versioned  bool
-	replicated bool                       // the bucket is the source of a replication, as of the last call of check
+	replicated bool                       // the bucket is the source of a replication; updated by the method check
 	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
 	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // groups still to be scanned; the scan of the first continues after the key in after
+	objects    []ruleGroup                // groups of rules for objects that are still to be scanned; the first is in progress
 	uploads    []ruleGroup
-	after      string // the last key that was finished
+	after      string // the last finished key of the group in progress; the scan continues after it
 
 	key     keyScan
 	pending []metadata.VersionDelete
@@ -91,7 +91,7 @@ func (s *bucketScan) start(ctx context.Context) error {
 		}
 		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
 		if b.Replica && r.Knows(metadata.Version8) {
-			s.replica, _ = r.(retainedDeleter) // if this is nil, check ends the scan
+			s.replica, _ = r.(retainedDeleter) // if s.replica stays nil, the method check ends the scan
 		}
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })

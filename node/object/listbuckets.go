@@ -8,7 +8,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// Buckets returns a page of the buckets that the caller, who, may see in a listing, and their total number. It
+// Buckets returns a page of the buckets that the caller `who` may see in a listing, and their total number. It
 // ignores q.Owner. A caller without identity policies sees only buckets that it owns. Identity policies can make
 // the buckets of other users visible too.
 func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery) ([]metadata.Bucket, int, error) {

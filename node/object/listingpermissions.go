@@ -12,8 +12,9 @@ import (
 // describesAtOnce limits the concurrent requests that DescribeStubs sends to the source of a migration.
 const describesAtOnce = 16
 
-// ToListed returns nil if the action that r was evaluated for is allowed on o, a version from a listing. Unlike
-// Rights.To, it takes the tags and the ACL from o, and does not look the version up again.
+// ToListed completes a permission check for o, a version from a listing. r holds the permissions of one caller for
+// one action in one bucket, and ToListed returns nil if they allow that action on o. Unlike Rights.To, it takes
+// the tags and the ACL from o, and does not look the version up again.
 //
 // The version may be a stub: a placeholder for an object that a migration has not copied yet. If the decision
 // depends on tags or an ACL that have not been fetched for that stub, ToListed returns metadata.ErrStub. The

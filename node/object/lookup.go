@@ -16,7 +16,8 @@ import (
 // permissions again for the row that they return. If the request then changes or copies the object, the registry
 // applies that command only if the row is still the same.
 
-// Target identifies the object or version that a request operates on.
+// Target identifies the object or version that a request operates on. It is unrelated to the targets of
+// notifications and replication.
 type Target struct {
 	Bucket, Key string
 	VersionID   metadata.VersionID // "" for the current version
@@ -122,9 +123,10 @@ func (t Target) authorize(o metadata.Object, lookup error) error {
 	return t.markerError(o, lookup)
 }
 
-// To completes a permission check: r was evaluated for a caller, an action and a bucket, and To returns nil if the
-// action is allowed on the object key. If the permission depends on the object's row, To records it in the Judge.
-// Later lookups with the same Judge check it again for the row that they return.
+// To completes a permission check. r holds the permissions of one caller for one action in one bucket, and To
+// returns nil if they allow that action on the object with the given key. If the permission depends on the
+// object's row, To records the permission in the Judge. Later lookups with the same Judge check it again for the
+// row that they return.
 func (r Rights) To(key string) error {
 	var used rowFacts
 	err := r.decide(key, func() (_ rowFacts, err error) {

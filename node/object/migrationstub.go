@@ -45,9 +45,9 @@ var _ stubRegistry = (*metadata.Raft)(nil)
 // SetSource sets the Source for stubs. Until it is called, reading a stub fails with status 503.
 func (s *Service) SetSource(source Source) { s.source.Store(&source) }
 
-// askSource calls ask with the Source. If ask fails, askSource logs the error and returns metadata.ErrStub
-// instead, which the APIs report as status 503. The client must not mistake the source's error for a 404 or for a
-// fault in its own request, and must not learn the source's address.
+// askSource calls the function `ask` with the Source. If that function fails, askSource logs the error and returns
+// metadata.ErrStub instead, which the APIs report as status 503. The client must not mistake the source's error
+// for a 404 or for a fault in its own request, and must not learn the source's address.
 func (s *Service) askSource(ctx context.Context, stub *metadata.Object, ask func(Source) error) error {
 	source := s.source.Load()
 	if source == nil {

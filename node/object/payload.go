@@ -58,8 +58,8 @@ func (p Payload) verify(size int64, sums digest.Sums) error {
 	return nil
 }
 
-// sum arranges for a checksum with the algorithm by to be stored with the data. It does nothing if by is 0. If the
-// client has sent a checksum with another algorithm, it returns ErrOtherChecksum.
+// sum arranges for a checksum with the given algorithm to be stored with the data. It does nothing if the
+// algorithm is 0. If the client has sent a checksum with another algorithm, it returns ErrOtherChecksum.
 func (p *Payload) sum(by checksum.Algorithm) error {
 	switch {
 	case by == 0:

@@ -13,7 +13,7 @@ import (
 // them for one key. Widen and Relax change the selected statements, so that the result for one random key stands
 // for the whole prefix.
 
-// CheckPrefix returns nil if the caller, who, has a permission on every key that starts with prefix, whatever the
+// CheckPrefix returns nil if the caller `who` has a permission on every key that starts with prefix, whatever the
 // tags and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny
 // access that is in fact allowed.
 func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRights, prefix string) error {

@@ -15,8 +15,8 @@ import (
 )
 
 // This file implements the write path; see "Writing a part" in docs/design/architecture.md. A Payload is the body
-// of a write. storePayload writes it to the drives as chunks, and returns a value of the type stored, which holds
-// the part record. Service.record (in commit.go) then commits that record to the registry.
+// of a write. storePayload writes it to the drives as chunks, and returns a `stored` struct, which holds the part
+// record. Service.record (in commit.go) then commits that record to the registry.
 //
 // Every chunk is stored with a label, which says to which upload and part number the chunk belongs.
 
@@ -47,8 +47,9 @@ func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layo
 	return s.storePart(ctx, u, number, p)
 }
 
-// partKey returns the key to encrypt the parts of u with, or nil if u is unencrypted. customer is the SSE-C key in
-// the request, or nil. partKey returns an error unless customer matches the key that the upload was started with.
+// partKey returns the key to encrypt the parts of u with, or nil if u is unencrypted. `customer` is the SSE-C key
+// in the request, or nil. partKey returns an error unless that key matches the one that the upload was started
+// with.
 func (s *Service) partKey(ctx context.Context, u metadata.Upload, customer *CustomerKey) (*CustomerKey, error) {
 	if err := Attributes(u.Headers).checkKey(customer, ErrInvalid); err != nil {
 		return nil, err
@@ -149,8 +150,8 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 // commitPut creates an object from one stored part. key is the key that the part is encrypted with, or nil.
 //
 // If the registry refuses the part because its slots were reassigned, Service.record writes the part again and
-// retries. Before each retry, it calls the second function, which gives the object a new upload ID. An SSE-S3 data
-// key is encrypted together with that ID, so the function also encrypts the data key again.
+// retries. Before each retry, it calls the second callback below, which gives the object a new upload ID. An
+// encrypted SSE-S3 data key is valid only for one upload ID, so the callback also encrypts the data key again.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
 		put.Part, put.Checksum = is, is.Checksum

@@ -33,8 +33,8 @@ func (o *Reader) Range(ctx context.Context, offset, length int64) (io.ReadCloser
 	return o.openRange(ctx, offset, length, false)
 }
 
-// openRange implements Range. reserved is true if the read is the source of a server-side copy. The write of that
-// copy has already reserved the memory for reading (see erasure.Copy), so the reader reserves none.
+// openRange implements Range. `reserved` is true if the read is the source of a server-side copy. The write of
+// that copy has already reserved the memory for reading (see erasure.Copy), so the reader reserves none.
 func (o *Reader) openRange(ctx context.Context, offset, length int64, reserved bool) (io.ReadCloser, error) {
 	if length == 0 {
 		return http.NoBody, nil
@@ -203,7 +203,7 @@ func (r *rangeReader) prefetch() {
 	next := make(chan opened, 1)
 	ctx, cancelPrefetch := context.WithCancel(r.ctx)
 	r.next, r.cancelPrefetch = next, cancelPrefetch
-	go func() { // advance or drop receives the result
+	go func() { // the method advance or drop receives the result
 		piece, err := r.object.service.openPiece(ctx, p)
 		next <- opened{piece, err}
 	}()

@@ -11,8 +11,8 @@ import (
 
 // The chunks of a part can disappear during a long read: re-encoding replaces them with new ones, and draining a
 // drive moves them to other drives. This file lets a rangeReader, which streams a byte range of an object,
-// continue from the new location. A layout is the part of a part record that says where the chunks are. A piece is
-// a byte range within one part.
+// continue from the new location. A layout is the field of a part record that says where the chunks are. A piece
+// is a byte range within one part.
 
 // partRows reads part records from this node's copy of the registry, without a linearizable read. Old chunks are
 // deleted only a grace period after their record has changed. By the time a read misses them, the local copy

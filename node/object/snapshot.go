@@ -42,8 +42,8 @@ func isGone(err error) bool {
 
 // Open returns a reader for a range of the snapshot. It first looks the version up again. If the version still has
 // the snapshot's data, Open uses the current part records, because the parts may have been re-encoded and the
-// chunks in v.Parts deleted. If the version has been replaced or deleted, Open uses v.Parts, and returns
-// ErrReplaced if those chunks cannot be read.
+// chunks that v.Parts references may have been deleted. If the version has been replaced or deleted, Open uses
+// v.Parts, and returns ErrReplaced if their chunks cannot be read.
 func (v *Snapshot) Open(ctx context.Context, offset, size int64) (io.ReadCloser, error) {
 	if size == 0 {
 		return http.NoBody, nil

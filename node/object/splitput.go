@@ -116,7 +116,7 @@ type splitter struct {
 	payload  Payload
 	partSize int64
 	whole    *verifyingReader
-	source   *bufio.Reader // wraps whole, with lookahead to detect its end
+	source   *bufio.Reader // wraps the field `whole`, and looks ahead to detect the end of the payload
 
 	parts int   // number of parts started so far
 	left  int64 // bytes that still fit in the current part

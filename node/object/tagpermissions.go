@@ -20,10 +20,10 @@ import (
 
 var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that this request sets, so the request requires s3:PutObjectTagging")
 
-// CheckTags checks that the caller, who, may set the tags of a write that has passed all other checks. Judge.Check
+// CheckTags checks that the caller `who` may set the tags of a write that has passed all other checks. Judge.Check
 // calls it if the request's policy.Need says that the write sets tags.
 func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
-	tagging := *j // use a copy with its own work limit and recorded denials, because a denial may be ignored
+	tagging := *j // check on a copy of the Judge, so that a denial that is ignored below does not affect j
 	tagging.Effort = *NewEffort()
 	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)
 	if refusal == nil {

@@ -62,6 +62,6 @@ func (j *Judge) noteForwarder(who Subject, r *policy.Ruling) {
 	}
 }
 
-// UntrustedProxies returns the addresses that forwarders has recorded in the last hour. They are probably proxies
-// that should be added to trusted_proxies. The list may be incomplete; see maxForwarders.
+// UntrustedProxies returns the addresses that s.forwarders has recorded in the last hour. They are probably
+// proxies that should be added to trusted_proxies. The list may be incomplete; see maxForwarders.
 func (s *Service) UntrustedProxies() []netip.Addr { return s.forwarders.recent(s.Now()) }

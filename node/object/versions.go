@@ -64,7 +64,8 @@ func (s *Service) ListVersions(ctx context.Context, bucket string, q metadata.Ve
 	return s.versions().ObjectVersions(ctx, bucket, q)
 }
 
-// isVersioned reports whether versioning was ever enabled or suspended in a bucket.
+// isVersioned reports whether the registry keeps versions in a bucket, which it does once versioning has been
+// enabled or suspended. A suspension below cluster version 7 does not count; see suspendedDocument.
 func (s *Service) isVersioned(ctx context.Context, bucket string) (bool, error) {
 	b, err := s.cfg.Registry.Bucket(ctx, bucket)
 	return b.Versioning != metadata.Unversioned, err
