@@ -26,7 +26,7 @@ func deriveToken(secret string) (string, error) {
 // node, the intended node, and the token that proves knowledge of the cluster secret.
 type credentials struct {
 	cluster  layout.ClusterID // zero if the caller has not joined a cluster yet
-	from, to layout.NodeID    // to is zero if the caller knows only an address
+	from, to layout.NodeID    // the calling node and the intended node; `to` is zero if the caller knows only an address
 	token    string
 }
 

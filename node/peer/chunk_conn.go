@@ -18,11 +18,11 @@ import (
 
 // chunkConn is the client's end of a chunk connection: a connection that is upgraded from HTTP to transfer chunks
 // (see "Messages" in DESIGN.md). It carries one exchange at a time. An exchange is the read or the write of one
-// chunk. It starts with remoteStore.begin and ends with keep or drop.
+// chunk. It starts with remoteStore.begin and ends with chunkConn.keep or chunkConn.drop.
 //
-// During an exchange, a links.Stream watches the connection. The client calls the stream's Wait before each read
-// or write, and Done after it. The stream interrupts an operation that makes no progress for too long. Its Admit
-// method limits the bytes in flight to the peer.
+// During an exchange, a links.Stream watches the connection. The client calls Stream.Wait before each read or
+// write, and Stream.Done after it. The stream interrupts an operation that makes no progress for too long.
+// Stream.Admit limits the bytes in flight to the peer.
 type chunkConn struct {
 	client *Client
 	to     target
@@ -32,7 +32,7 @@ type chunkConn struct {
 	reused bool
 	idle   time.Time // when the connection was returned to the pool
 
-	release func() bool   // stops the exchange's context from closing the connection
+	release func() bool   // cancels the callback that closes the connection when the exchange's context ends
 	stream  *links.Stream // tracks the exchange's progress and enforces the timeout
 	vector  net.Buffers
 }

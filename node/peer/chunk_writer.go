@@ -67,7 +67,7 @@ type remoteWriter struct {
 	message *[messageSize]byte // buffers the request, label and first block; nil once they are sent
 	buf     []byte             // the part of message that is filled
 	conn    *chunkConn         // nil until the chunk is being sent as a stream
-	agreed  bool               // the server has sent headAgreed
+	agreed  bool               // the server has sent headAgreed, so the drive has accepted the label
 	framing []byte             // record heads and checksums of the blocks being sent
 	pieces  [][]byte           // the buffers of the current vectored write
 	err     error              // the first error; later calls return it too
@@ -180,8 +180,9 @@ func (w *remoteWriter) refusal(broken error) error {
 	}
 }
 
-// awaitResponse reads responses until it gets want, which is headAgreed or headDone. For a stream, the server
-// sends headAgreed exactly once, before headDone. Any other order is an error.
+// awaitResponse reads responses until it gets the one in `want`, which is headAgreed or headDone. For a stream,
+// the server sends headAgreed once the drive is ready for the blocks, and headDone once the drive has committed
+// the chunk. A second headAgreed is an error, and so is a headDone while headAgreed is awaited.
 func (w *remoteWriter) awaitResponse(want uint32) error {
 	for {
 		head, err := w.conn.readResponse()

@@ -159,7 +159,7 @@ func (c *Client) ping(ctx context.Context, node layout.NodeID) bool {
 	return err == nil || errors.Is(err, ErrUnknownService)
 }
 
-// observe reports the time since began to ClientConfig.Observe.
+// observe reports the duration of a request that started at the given time to ClientConfig.Observe.
 func (c *Client) observe(do string, began time.Time) {
 	if c.cfg.Observe != nil {
 		c.cfg.Observe(do, time.Since(began))

@@ -34,7 +34,8 @@ type Invitation struct {
 	key   [17]byte
 }
 
-// NewInvitation returns the join token for a cluster secret that expires at until, rounded down to the minute.
+// NewInvitation derives a join token from the cluster secret. The token expires at the given time, rounded down to
+// the minute.
 func NewInvitation(secret string, until time.Time) (i Invitation, err error) {
 	i.until = uint32(until.Unix() / 60)
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, "partstore invitation 1 "+strconv.Itoa(int(i.until)), len(i.key))
@@ -79,8 +80,8 @@ func ParseInvitation(text string) (i Invitation, err error) {
 }
 
 // invitationName is the suffix of the TLS server name that a joining machine requests. The full name is the
-// token's expiry followed by this suffix. The node reads the expiry from the name, and derives the token from it
-// and the cluster secret. The certificates of both ends contain the full name.
+// token's expiry followed by this suffix. The node reads the expiry from the name, and derives the token from the
+// expiry and the cluster secret. The certificates of both ends contain the full name.
 const invitationName = ".invitation.partstore"
 
 func (i Invitation) name() string { return strconv.Itoa(int(i.until)) + invitationName }

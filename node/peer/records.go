@@ -27,7 +27,7 @@ type records struct {
 	blocks  int64 // blocks read so far
 	head    [headSize]byte
 	started bool
-	ahead   []byte // bytes of an end or failure record that the method run has already read from r
+	ahead   []byte // bytes of an end or failure record that records.run has already read from the stream
 }
 
 // errEndOfRecords reports that the stream is complete.
@@ -45,8 +45,9 @@ func (r *records) begin() error {
 	return nil
 }
 
-// next returns the payload size of the next block, which the caller must then read with frame or payload. At a
-// valid end record it returns errEndOfRecords, and at a failure record it returns the peer's error.
+// next returns the payload size of the next block, which the caller must then read with records.frame or
+// records.payload. At a valid end record it returns errEndOfRecords, and at a failure record it returns the peer's
+// error.
 func (r *records) next() (int, error) {
 	if err := r.begin(); err != nil {
 		return 0, err
@@ -63,12 +64,12 @@ func (r *records) next() (int, error) {
 	}
 }
 
-// frame reads the frame of a block with size payload bytes into the start of buf, without verifying it. buf must
-// have headSize bytes of spare capacity after the frame. If the head of the next record has begun to arrive, frame
-// reads that head too, which saves a system call.
+// frame reads the frame of a block into the start of buf, without verifying it. `size` is the size of the block's
+// payload. buf must have headSize bytes of spare capacity after the frame. If the head of the next record has
+// begun to arrive, the method reads that head too, which saves a system call.
 //
-// frame does not wait for a head that has not begun to arrive. buf may be a drive's write buffer, and a slow
-// sender would then keep the drive from releasing that buffer.
+// It does not wait for a head that has not begun to arrive. buf may be a drive's write buffer, and a slow sender
+// would then keep the drive from releasing that buffer.
 func (r *records) frame(buf []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
@@ -83,8 +84,8 @@ func (r *records) frame(buf []byte, size int) error {
 	return r.fill(r.head[copy(r.head[:], buf[n:got]):])
 }
 
-// payload reads a block with size payload bytes directly into buf, and verifies its checksum. It also reads the
-// head of the next record.
+// payload reads a block's payload of the given size directly into buf, and verifies its checksum. It also reads
+// the head of the next record.
 func (r *records) payload(buf []byte, size int) error {
 	var tail [chunkstore.ChecksumSize + headSize]byte
 	if err := r.fill(buf[:size]); err != nil {

@@ -26,8 +26,8 @@ func newChunkConns() *chunkConns {
 	return &chunkConns{open: map[net.Conn]*connState{}, empty: make(chan struct{})}
 }
 
-// add registers a connection, and returns a context that is canceled when remove or end closes the connection. It
-// returns false if the server is shutting down.
+// add registers a connection, and returns a context that is canceled when chunkConns.remove or chunkConns.end
+// closes the connection. It returns false if the server is shutting down.
 func (c *chunkConns) add(ctx context.Context, conn net.Conn) (context.Context, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +69,7 @@ func (c *chunkConns) shutdown(ctx context.Context) error {
 	}
 }
 
-// end refuses new connections and aborts the idle ones. If all is set, it aborts the busy ones too.
+// end refuses new connections and aborts the idle ones. If `all` is true, it aborts the busy ones too.
 func (c *chunkConns) end(all bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

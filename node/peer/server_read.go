@@ -72,8 +72,8 @@ type outgoing struct {
 	next int64 // number of the next block
 }
 
-// appendNext reads the next block from in, and appends its record to buf. buf must have at least maxRecordSize
-// bytes of spare capacity.
+// appendNext reads the next block from the given reader, and appends its record to buf. buf must have at least
+// maxRecordSize bytes of spare capacity.
 func (o *outgoing) appendNext(buf []byte, in chunkstore.Reader) ([]byte, error) {
 	head := len(buf)
 	space := buf[head+headSize : head+maxRecordSize]

@@ -150,7 +150,8 @@ func (c *serverConn) write(ctx context.Context, store chunkstore.Store, request 
 	return out.Commit()
 }
 
-// receive copies blocks from the connection to out, up to the end record.
+// receive copies blocks from the connection to the writer `out`, until it reads the record that marks the end of
+// the chunk.
 func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error {
 	in := records{r: c.in, seal: seal}
 	for {
@@ -170,9 +171,9 @@ func (c *serverConn) receive(seal chunkstore.Seal, out chunkstore.Writer) error 
 	}
 }
 
-// copyBlock reads a block with size payload bytes and writes it to out. If out is a chunkstore.FrameWriter, the
-// payload and its checksum are read directly into the drive's buffer, and the drive verifies them. For any other
-// writer, copyBlock verifies the block itself.
+// copyBlock reads a block whose payload has the given size, and passes it to the writer `out`. If that is a
+// chunkstore.FrameWriter, the payload and its checksum are read directly into the drive's buffer, and the drive
+// verifies them. For any other writer, copyBlock verifies the block itself.
 func (r *records) copyBlock(out chunkstore.Writer, size int) error {
 	read := func(dst []byte) error {
 		if err := r.frame(dst, size); err != nil {

@@ -39,7 +39,7 @@ type issuer struct {
 	key      ed25519.PrivateKey
 
 	mu      sync.Mutex
-	cluster layout.ClusterID // the cluster ID that the certificate in the field current was created for
+	cluster layout.ClusterID // the cluster ID in the certificate below
 	current *tls.Certificate // nil until the first certificate is created
 }
 
@@ -99,8 +99,9 @@ func (i *issuer) certificate(cluster layout.ClusterID) (tls.Certificate, error) 
 	return *i.current, nil
 }
 
-// config returns a TLS configuration, for a client or a server, that presents this node as a member of cluster.
-// crypto/tls verifies the signature on the other end's certificate, and check validates the IDs in it.
+// config returns a TLS configuration, for a client or a server, that presents this node as a member of the given
+// cluster. crypto/tls verifies the signature on the other end's certificate, and the function `check` validates
+// the IDs in that certificate.
 func (i *issuer) config(cluster layout.ClusterID, check func(node layout.NodeID, cluster layout.ClusterID) error) (*tls.Config, error) {
 	cert, err := i.certificate(cluster)
 	if err != nil {
@@ -216,9 +217,9 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 	return secured, nil
 }
 
-// secure performs the client's TLS handshake on conn. It verifies that the server is the node want, unless want is
-// zero. It also verifies that the server is in the client's cluster, own, unless own is zero. It converts known
-// handshake failures to the errors of this package.
+// secure performs the client's TLS handshake on conn. `want` is the ID that the server's node must have, and `own`
+// is the client's cluster, to which the server must belong. A zero ID skips the respective check. secure converts
+// known handshake failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
 	config, err := i.config(own, func(node layout.NodeID, callee layout.ClusterID) error {
 		if !want.IsZero() && node != want {

@@ -110,8 +110,8 @@ func readLabel(r io.Reader, seal chunkstore.Seal) ([]byte, error) {
 	return b[:size], seal.Verify(chunkstore.LabelNumber, b[:size], b[size:])
 }
 
-// appendHead appends the head of the record of a block with size payload bytes. The block's payload and checksum
-// must follow it.
+// appendHead appends the head of a block's record, which states the size of the block's payload. The payload and
+// its checksum must follow the head.
 func appendHead(dst []byte, size int) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(size))
 }
