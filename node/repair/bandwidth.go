@@ -19,7 +19,7 @@ import (
 // stored in the registry as the repair policy.
 
 // Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. If
-// copied is true, the chunk is read once from another drive. If not, k other chunks are read to rebuild it.
+// `copied` is true, the chunk is read once from another drive. If not, k other chunks are read to rebuild it.
 func Moved(l layout.Layout, copied bool) int64 {
 	return movedPerByte(l.Scheme, copied) * l.Scheme.ChunkSize(l.Size)
 }
@@ -46,7 +46,8 @@ type pacedWriter struct {
 	began time.Time       // when work on the next block began
 }
 
-// paced wraps w in a pacedWriter that counts moved bytes for each byte written.
+// paced wraps w in a pacedWriter. `moved` is how many bytes count against the bandwidth limit for each byte
+// written.
 func (t *turn) paced(ctx context.Context, w chunkstore.Writer, moved int64) *pacedWriter {
 	return &pacedWriter{Writer: w, turn: t, ctx: ctx, moved: moved, began: time.Now()}
 }
@@ -64,9 +65,9 @@ func (w *pacedWriter) WriteBlock(block []byte) error {
 	return t.yield(w.ctx)
 }
 
-// waitForBandwidth waits until the bandwidth limit allows for the transfer of a whole part. moved is the number of
-// bytes read and written for the part, and began is when the transfer started. It reserves one second's worth of
-// bytes at a time, so that chunks can be healed in between and a new limit takes effect immediately.
+// waitForBandwidth waits until the bandwidth limit allows for the transfer of a whole part. `moved` is the number
+// of bytes read and written for the part, and `began` is when the transfer started. It reserves one second's worth
+// of bytes at a time, so that chunks can be healed in between and a new limit takes effect immediately.
 func (h *Healer) waitForBandwidth(ctx context.Context, began time.Time, moved int64) error {
 	for moved > 0 {
 		some := min(moved, cmp.Or(h.bandwidth(), moved))
@@ -114,15 +115,15 @@ type Pacer struct {
 
 	mu        sync.Mutex
 	busy      time.Time // the time until which the bandwidth is reserved
-	bandwidth int64     // the limit with which busy was computed
+	bandwidth int64     // the bandwidth limit with which that time was computed
 
-	window   float64   // the window, before the guaranteed minimum is applied
+	window   float64   // the window; Pacer.currentWindow raises it to the minimum that healing is guaranteed
 	adjusted time.Time // when the window was last updated
 	peak     int       // the most concurrent turns since that update
 
 	demand   [critical + 1]int // turns that are waiting or in progress, by urgency
 	first    chan struct{}     // a lock that queues the waiting turns; the first in line holds it
-	changed  chan struct{}     // wakes the turn that holds first
+	changed  chan struct{}     // wakes the turn that is first in line
 	making   int               // turns in progress
 	memory   int64             // buffer memory of the turns in progress
 	ended    time.Time         // when the last turn ended
@@ -130,7 +131,7 @@ type Pacer struct {
 
 	waited [LimitHardware]time.Time // for each Limit, when work last had to wait because of it
 
-	view    *layout.View // the view for which holding, the result of sharers, was computed
+	view    *layout.View // the cluster view for which Pacer.sharers last ran; `holding` is its cached result
 	holding int
 }
 
@@ -152,9 +153,9 @@ func (p *Pacer) Making() int {
 	return p.making
 }
 
-// rest reserves bandwidth for moved bytes, whose transfer started at began, and waits until the reservation ends.
-// The reservation comes after all earlier ones. If the limit changes during the wait, rest makes a new reservation
-// with the new limit.
+// rest reserves bandwidth for a transfer of `moved` bytes that started at the time `began`, and waits until the
+// reservation ends. The reservation comes after all earlier ones. If the limit changes during the wait, rest makes
+// a new reservation with the new limit.
 func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidth func() int64) error {
 	limit := bandwidth()
 	for until := p.reserve(began, moved, limit); time.Until(until) > 0; {
@@ -171,7 +172,7 @@ func (p *Pacer) rest(ctx context.Context, began time.Time, moved int64, bandwidt
 	return ctx.Err()
 }
 
-// reserve reserves bandwidth for moved bytes, and returns the time at which the reservation ends.
+// reserve reserves bandwidth for a transfer of `moved` bytes, and returns the time at which the reservation ends.
 func (p *Pacer) reserve(began time.Time, moved, bandwidth int64) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -205,7 +206,7 @@ func (h *Healer) whilePaused(ctx context.Context) error {
 type stopwatch struct {
 	mu      sync.Mutex
 	running int
-	since   time.Time // when running last became positive
+	since   time.Time // when the number of running activities last rose from 0
 	sum     time.Duration
 }
 

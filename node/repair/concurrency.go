@@ -37,8 +37,8 @@ func chunkMemory(l layout.Layout) int64 {
 }
 
 // takeTurn blocks until the node may work on one more chunk of a part with layout l. Callers are served in order
-// of arrival. A caller whose urgency is moving or lower joins the queue only once reservedForHealing returns
-// false.
+// of arrival. A caller that only moves a chunk or re-encodes a part joins the queue only once reservedForHealing
+// returns false.
 func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *turn, err error) {
 	p, t := h.cfg.Pacer, &turn{h: h, urgency: u, memory: chunkMemory(l)}
 	for u <= moving && p.reservedForHealing() {
@@ -87,8 +87,8 @@ func (h *Healer) takeTurn(ctx context.Context, u urgency, l layout.Layout) (_ *t
 	}
 }
 
-// reservedForHealing reports whether moves and re-encoding must wait. That is the case if the window is below
-// steppedWindow, and a turn that restores redundancy is waiting or in progress.
+// reservedForHealing reports whether moves and re-encoding must wait. That is the case if the window has shrunk
+// below the constant steppedWindow, and a turn that restores redundancy is waiting or in progress.
 func (p *Pacer) reservedForHealing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,8 +136,8 @@ func (t *turn) takeMemory() bool {
 	return true
 }
 
-// restAfter returns how long the work on a chunk must rest after it has run for the time worked. chunks is the
-// number of chunks in progress. If they all rest this long, the average number that are being worked on stays
+// restAfter returns how long the work on a chunk must rest after it has run for the duration `worked`. `chunks` is
+// the number of chunks in progress. If they all rest this long, the average number that are being worked on stays
 // within the window. The result is at most maxYield.
 func restAfter(worked time.Duration, chunks int, window float64) time.Duration {
 	return min(time.Duration(max(float64(chunks)/window-1, 0)*float64(worked)), maxYield)

@@ -20,11 +20,11 @@ type Check struct {
 }
 
 // checkState is the state from which Check is computed. It is guarded by notes.mu, so that a healing pass can take
-// the notes and read serial atomically. By comparing serial at its end, the pass can tell whether a walk has found
-// more missing chunks in the meantime.
+// the notes and read the field `serial` atomically. If that field has changed by the end of the pass, a walk has
+// found more missing chunks in the meantime.
 type checkState struct {
 	returns uint64 // how often the drive has come back, including the first start
-	checked uint64 // the value of returns when the last complete walk began
+	checked uint64 // the value of the field `returns` when the last complete walk began
 	missing int
 	serial  uint64 // incremented by each walk that finds missing chunks
 }
@@ -60,17 +60,17 @@ func (n *notes) returns() uint64 {
 	return n.check.returns
 }
 
-// setMissingAtLeast raises the number of missing chunks to chunks, if it is lower. A healing pass calls it while
-// it is still running, to report early the chunks that it could not heal.
+// setMissingAtLeast raises the number of missing chunks to the given value, unless it is higher already. A healing
+// pass calls it while it is still running, to report early the chunks that it could not heal.
 func (n *notes) setMissingAtLeast(chunks int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.check.missing = max(n.check.missing, chunks)
 }
 
-// healed is called at the end of a healing pass. taken is the notes that the pass took, and left is the number of
-// chunks that it could not heal. If chunks are being reported as missing, healed sets their number to left. It
-// changes nothing if a walk has found missing chunks since the notes were taken, because the pass has not seen
+// healed is called at the end of a healing pass. `taken` holds the notes that the pass took, and `left` is the
+// number of chunks that it could not heal. If chunks are being reported as missing, their number becomes `left`.
+// Nothing changes if a walk has found missing chunks since the notes were taken, because the pass has not seen
 // those chunks.
 func (n *notes) healed(taken noted, left int) {
 	n.mu.Lock()
@@ -80,9 +80,9 @@ func (n *notes) healed(taken noted, left int) {
 	}
 }
 
-// untilNextPass returns wait, the maximum time until the next healing pass. That is the configured interval if no
-// chunks are missing. While chunks are missing, the wait starts at firstHealRetry and doubles with each call, up
-// to the interval. The caller must pass the result retry as the argument last of the next call.
+// untilNextPass returns in `wait` the maximum time until the next healing pass. That is the configured interval if
+// no chunks are missing. While chunks are missing, the time starts at firstHealRetry and doubles with each call,
+// up to the interval. The caller must pass the result `retry` to the next call.
 func (h *Healer) untilNextPass(last time.Duration) (wait, retry time.Duration) {
 	if h.Check().Missing == 0 {
 		return h.cfg.Interval, 0

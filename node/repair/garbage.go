@@ -76,12 +76,12 @@ type Collector struct {
 
 	// gone has a bit mask of the deleted chunks of each part that is still in the queue. A part stays in the queue
 	// while one of its drives is unreachable, and the mask keeps later sweeps from deleting its other chunks
-	// again. Guarded by turn.
+	// again. Guarded by `turn`.
 	gone map[layout.AttemptID]uint32
 
-	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by turn
-	checked checked           // cached results of Queue.StillNamed; guarded by turn
-	stuck   stuck             // counts of the entries that could not be freed, and when to retry; guarded by turn
+	cursor  *metadata.Garbage // the last entry that a sweep has processed, or nil; guarded by `turn`
+	checked checked           // cached results of Queue.StillNamed; guarded by `turn`
+	stuck   stuck             // counts of the entries that could not be freed, and when to retry; guarded by `turn`
 
 	surveys  sync.Mutex // guards the fields below
 	survey   Survey
@@ -165,8 +165,8 @@ func (c *Collector) Sweep(ctx context.Context) (Swept, error) {
 	return c.sweep(ctx, map[layout.StoreID]bool{})
 }
 
-// sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in
-// unreachable. The caller must hold c.turn.
+// sweep frees the entries after the cursor whose grace period is over. It does not contact the drives in the set
+// `unreachable`. The caller must hold c.turn.
 func (c *Collector) sweep(ctx context.Context, unreachable map[layout.StoreID]bool) (Swept, error) {
 	s := sweep{Collector: c, unreachable: unreachable}
 	refused, fromHead := c.stuck.refused, c.cursor == nil

@@ -16,7 +16,7 @@ import (
 // hardly delay the collection of new garbage. They are retried immediately when an offline drive responds again.
 
 const (
-	// maxRetryIntervals is where the back-off stops doubling, as a multiple of the time between sweeps.
+	// maxRetryIntervals is the back-off at which doubling stops, as a multiple of the time between sweeps.
 	maxRetryIntervals = 8
 	// retryPausePerPart is the minimum back-off for each waiting part. It is about 20 times the time needed to
 	// examine one part, so retries take about 5% of the time even if many parts are waiting.

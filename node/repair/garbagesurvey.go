@@ -26,7 +26,7 @@ type Survey struct {
 	Entries int                        `json:"entries"`
 	Parts   int                        `json:"parts"`
 	Waiting Amount                     `json:"waiting"`
-	Due     Amount                     `json:"due"` // the part of Waiting whose grace period is over
+	Due     Amount                     `json:"due"` // the portion of Waiting whose grace period is over
 	Stores  map[layout.StoreID]*Amount `json:"stores"`
 	Oldest  layout.RegistryTime        `json:"oldest"` // how long the first entry has waited
 }

@@ -150,9 +150,9 @@ func (h *Healer) rebuild(ctx context.Context, t *turn, l layout.Layout, i int, s
 // beginFunc creates the chunk with the given label, and returns a writer that observes the healing speed limits.
 type beginFunc func(label []byte) (erasure.BlockWriter, error)
 
-// write creates chunk i with start, and makes it durable. fill produces the contents: it must call the beginFunc
-// that it is given, and write the blocks to the resulting writer. moved is how many bytes count against the
-// bandwidth limit for each byte written.
+// write creates chunk i by calling `start`, and makes it durable. The callback `fill` produces the contents: it
+// must call the beginFunc that it is given, and write the blocks to the resulting writer. `moved` is how many
+// bytes count against the bandwidth limit for each byte written.
 func (h *Healer) write(ctx context.Context, t *turn, l layout.Layout, i int, start createFunc, moved int64, fill func(beginFunc) error) error {
 	var w chunkstore.Writer
 	defer func() {

@@ -20,9 +20,10 @@ import (
 // A Sweep is a pass that reads all records. If the node has a Walker, which scans the records once for all its
 // drives, most passes read only the parts that are known to need work (see routine.go).
 
-// PartRecords is the part of the registry that a Healer uses. Widen and Reencode both switch a part's record to a
-// re-encoded copy. Widen is for a narrow part, and Reencode is for other cases, such as a scheme change. Knows
-// reports whether the cluster version is at least v.
+// PartRecords is the part of the registry that a Healer uses. Widen and Reencode both switch a part's record to
+// re-encoded chunks. Widen is for a narrow part, which was written with fewer shards than usual because drives
+// were offline. Reencode is for other cases, such as a scheme change. Knows reports whether the cluster version is
+// at least v.
 type PartRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 	Garbage(after *metadata.Garbage, limit int) ([]metadata.Garbage, error)
@@ -119,9 +120,9 @@ type Healer struct {
 	cfg  HealerConfig
 	turn sync.Mutex       // held during a pass, so that only one runs at a time
 	work sync.RWMutex     // read-locked while a chunk is healed; write-locked while moved chunks are deleted
-	same [1024]sync.Mutex // one is locked, chosen by attempt ID, so that a chunk is not healed twice at once
+	same [1024]sync.Mutex // healing a chunk locks the mutex that its attempt ID selects, so that it is not healed twice at once
 
-	narrowRewriter rewriter // re-encodes narrow parts; guarded by turn
+	narrowRewriter rewriter // re-encodes narrow parts; guarded by `turn`
 	walker         *Walker  // if nil, every pass is a Sweep
 	notes          notes
 
@@ -200,10 +201,10 @@ func (h *Healer) Run(ctx context.Context) error {
 	}
 }
 
-// pause returns the minimum time until the next pass, given the previous pause and how long this pass took. The
-// result is 0 if the pass healed a chunk or settled a slot. If it did neither, the result is twice the previous
-// pause, capped at a minute, or took if that is longer. Without this pause, a moving slot whose chunks are
-// unavailable would cause constant scanning.
+// pause returns the minimum time until the next pass. `last` is the previous pause, and `took` is the duration of
+// this pass. The result is 0 if the pass healed a chunk or settled a slot. If it did neither, the result is twice
+// the previous pause, capped at a minute, but at least the duration of the pass. Without this pause, a moving slot
+// whose chunks are unavailable would cause constant scanning.
 func (h Healed) pause(last, took time.Duration) time.Duration {
 	if h.Settled+h.Rebuilt > 0 {
 		return 0

@@ -68,12 +68,12 @@ func (h *Healer) examine(list []healItem, p metadata.OwnedPart, healed *Healed) 
 	return list
 }
 
-// healAll heals the listed chunks, and adds the results to healed. It starts with the parts that have the least
-// redundancy left. Parts with equal redundancy are healed in the order in which they were written, which is
-// usually also their order on the drives.
+// healAll heals the listed chunks, and adds the results to the counts in `healed`. It starts with the parts that
+// have the least redundancy left. Parts with equal redundancy are healed in the order in which they were written,
+// which is usually also their order on the drives.
 //
-// If a chunk cannot be healed but a former holder may still have it, healAll records in a that the chunk's slot
-// must not be settled.
+// `a` tracks the slots that are moving to this drive. If a chunk cannot be healed but a former holder may still
+// have it, healAll records there that the chunk's slot must not be settled.
 func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, healed *Healed) error {
 	if len(list) > 0 {
 		h.healing.Add(1)
@@ -87,7 +87,7 @@ func (h *Healer) healAll(ctx context.Context, list []healItem, a *arrivals, heal
 			a.part.Modified.Compare(b.part.Modified),
 		)
 	})
-	var mu sync.Mutex // guards a and healed
+	var mu sync.Mutex // guards `a` and `healed`
 	workers, work := errgroup.WithContext(ctx)
 	running := semaphore.NewWeighted(int64(h.cfg.AtOnce) * largeChunkWeight)
 	ahead := prefetcher{Healer: h, list: list}

@@ -3,7 +3,7 @@ package repair
 import "time"
 
 // The Healers of a node's drives share one Pacer, which makes their work wait when a limit is reached. This file
-// lets the Pacer report the reason for the node's status.
+// lets the Pacer report which limit that is, so that the node's status can show it.
 
 // Limit is the reason why a node does not heal faster.
 type Limit uint8

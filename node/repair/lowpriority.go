@@ -17,8 +17,8 @@ const (
 	CopyStores = 2
 )
 
-// Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. stores is how
-// many drives the work on one chunk or part keeps busy. The factor ranges from 1 without clients to
+// Slowdown estimates the factor by which client load, from 0 to 1, slows down low-priority work. `stores` is the
+// number of drives that are busy with the work on one chunk or part. The factor ranges from 1 without clients to
 // yieldShare*stores at full load.
 //
 // The load enters the formula twice. A higher load makes it more likely that the work delays a client's request,

@@ -35,8 +35,8 @@ type stray struct {
 func (s stray) id() layout.ChunkID { return s.part.Layout.Chunk(s.index) }
 func (s stray) slot() slotID       { return slotID{s.in, s.part.Layout.Slots[s.index]} }
 
-// group returns the stray's group in topology t. same is false if the group is no longer in use, for example
-// because it was split. It is also false if the slot has a different holder than when the stray was found.
+// group returns the stray's group in topology t. The result `same` is false if the group is no longer in use, for
+// example because it was split. It is also false if the slot has a different holder than when the stray was found.
 func (s stray) group(t metadata.Topology) (group layout.Group, same bool) {
 	id := s.slot()
 	if int64(id.group) >= int64(len(t.Groups)) || t.Groups[id.group].Ended || t.Groups[id.group].Slots[id.slot] != s.holder {
@@ -95,9 +95,9 @@ func (a *arrivals) mayDelete(t metadata.Topology, s stray) bool {
 	return same && !group.Unsettled(slot) && group.Move(slot).Settled+layout.RegistryTime(a.cfg.Grace.Milliseconds()) <= a.cfg.Now()
 }
 
-// askHolders empties a.strays, and returns the strays that their holders confirm they have. It is not enough that
-// the slot is settled. In a registry that was restored from a backup, the holder may be a drive that passed the
-// slot on after the backup, and has deleted its chunks.
+// askHolders empties a.strays, and returns those strays for which the holder confirms that it has the chunk. It is
+// not enough that the slot is settled. A registry that was restored from a backup may name an outdated holder: a
+// drive that lost the slot after the backup was taken, and has since deleted its chunks.
 func (a *arrivals) askHolders(ctx context.Context) (confirmed []stray) {
 	slots := map[slotID][]stray{}
 	for _, s := range a.strays {

@@ -52,7 +52,7 @@ type noted struct {
 	fresh    bool // some notes have not been seen by any pass
 	unlisted int  // number of chunks that could not be healed, and were not noted because the notes were full
 
-	serial uint64 // identifies the last walk that had found missing chunks when a pass took the notes
+	serial uint64 // the count of walks that had found missing chunks when a pass took these notes
 }
 
 func (n *noted) add(id partID, limit int) bool {
@@ -91,8 +91,8 @@ func (h *Healer) receive(f findings) {
 	}
 }
 
-// retry adds a part to the notes for the next pass. lacks says that the part's chunk on this drive is missing or
-// damaged. If lacks is true and the notes are full, retry increments n.unlisted instead.
+// retry adds a part to the notes for the next pass. `lacks` is true if the part's chunk on this drive is missing
+// or damaged. If such a part does not fit in the notes, retry increments n.unlisted instead.
 func (n *notes) retry(id partID, lacks bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -101,7 +101,7 @@ func (n *notes) retry(id partID, lacks bool) {
 	}
 }
 
-// wantSweep makes the next pass a Sweep. If now is true, it also starts that pass immediately.
+// wantSweep makes the next pass a Sweep. If `now` is true, it also starts that pass immediately.
 func (n *notes) wantSweep(now bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -119,8 +119,8 @@ func (n *notes) state() (sweep, fresh bool) {
 	return n.sweep, n.fresh
 }
 
-// take removes the notes and returns them for a pass. all must be true for a Sweep. If all is false, the fields
-// sweep and unlisted stay in the notes, because only a Sweep can find the work that they stand for.
+// take removes the notes and returns them for a pass. `all` must be true for a Sweep. If it is false, n.sweep and
+// n.unlisted keep their values, because only a Sweep can find the work that they stand for.
 func (n *notes) take(all bool) noted {
 	n.mu.Lock()
 	defer n.mu.Unlock()

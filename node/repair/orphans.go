@@ -36,7 +36,8 @@ type OrphansConfig struct {
 	// Freed is called with the size of each deleted chunk.
 	Freed func(bytes int64)
 	// Interval is the time between two passes over the drive. A pass that reads all labels collects possible
-	// orphans and asks the registry about them in batches. Interval also limits how long it collects one batch.
+	// orphans and asks the registry about them in batches. Interval also limits the time spent collecting one
+	// batch.
 	Interval time.Duration
 	// Schedule remembers across restarts when the next pass is due.
 	Schedule schedule.Task

@@ -13,10 +13,10 @@ import (
 // It finds three kinds of work:
 //
 //   - Chunks to heal, which it collects in toHeal.
-//   - Strays, which are chunks that have moved to other drives and can be deleted here. arrivals collects them,
-//     and also tracks the slots that are moving to this drive.
-//   - Narrow parts, which were written with fewer shards than usual and must be re-encoded. narrowParts collects
-//     them.
+//   - Strays, which are chunks that have moved to other drives and can be deleted here. The field `arrivals`
+//     collects them, and also tracks the slots that are moving to this drive.
+//   - Narrow parts, which were written with fewer shards than usual and must be re-encoded. The field narrowParts
+//     collects them.
 type pass struct {
 	*Healer
 	arrivals    *arrivals
@@ -34,8 +34,9 @@ func (h *Healer) newPass(a *arrivals) *pass {
 	return &pass{Healer: h, arrivals: a, narrowParts: &narrowParts{Healer: h}, discards: NewDiscardFilter(h.cfg.Records), factor: restFactor}
 }
 
-// read examines the parts that list returns, until list returns none. Each call of list gets the last part of the
-// previous page, or nil at the start. If wanted is not nil, parts for which it returns false are skipped.
+// read calls the function `list` for one page of parts at a time and examines them, until it gets an empty page.
+// Each call receives the last part of the previous page, or nil at the start. If the filter `wanted` is not nil,
+// parts for which it returns false are skipped.
 func (p *pass) read(ctx context.Context, list func(after *metadata.OwnedPart) ([]metadata.OwnedPart, error), wanted func(metadata.OwnedPart) bool) error {
 	for last := (*metadata.OwnedPart)(nil); ; {
 		if err := p.whilePaused(ctx); err != nil {

@@ -31,8 +31,8 @@ type prefetcher struct {
 	*Healer
 	list    []healItem
 	due     int           // the position in list at which the next batch is requested
-	end     int           // the position in list at which the last requested batch ends
-	pending chan struct{} // closed when the last request has ended; nil before the first
+	end     int           // the position in list at which the most recently requested batch ends
+	pending chan struct{} // closed when the most recent request has ended; nil before the first request
 }
 
 // reach requests the next batch if it is due. Call it before healing the chunk at the given position in the list.
@@ -58,7 +58,7 @@ func (p *prefetcher) unthrottled() bool {
 	return pacer.window == maxWindow && (bandwidth == 0 || bandwidth >= 4*prefetchBytes)
 }
 
-// wait blocks until the last request has ended.
+// wait blocks until the most recent request has ended.
 func (p *prefetcher) wait() {
 	if p.pending != nil {
 		<-p.pending

@@ -33,9 +33,9 @@ type Suspects struct {
 	known map[Suspect]time.Time
 }
 
-// NewSuspects returns an empty queue for up to limit chunks. The duration again is how long a chunk cannot be
-// queued after it has been checked. Without that delay, every client read of a chunk that cannot be healed now
-// would trigger another check, which reads the whole chunk.
+// NewSuspects returns an empty queue for up to `limit` chunks. After a chunk has been checked, it cannot be queued
+// for the duration `again`. Without that delay, every client read of a chunk that cannot be healed now would
+// trigger another check, which reads the whole chunk.
 func NewSuspects(limit int, again time.Duration) *Suspects {
 	return &Suspects{limit: limit, again: again, now: time.Now, wake: make(chan struct{}, 1), known: map[Suspect]time.Time{}}
 }
@@ -60,7 +60,7 @@ func (s *Suspects) Add(x Suspect) bool {
 	return true
 }
 
-// forget removes the chunks that may be queued again from s.known, to free capacity.
+// forget frees capacity in s.known by removing the checked chunks whose delay is over.
 func (s *Suspects) forget() {
 	now := s.now()
 	maps.DeleteFunc(s.known, func(_ Suspect, until time.Time) bool { return !until.IsZero() && !now.Before(until) })

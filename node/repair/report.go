@@ -11,7 +11,7 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// causes counts the chunks that a healing pass wrote, by the reason why the drive lacked them. The field lost
+// causes counts the chunks that a healing pass wrote, by the reason why the drive lacked them. The field `lost`
 // counts chunks that the drive once had, and that went missing or were damaged. Only those indicate a fault of the
 // drive.
 type causes struct {

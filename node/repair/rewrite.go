@@ -65,7 +65,9 @@ func (w *rewriter) store(ctx context.Context, p metadata.OwnedPart, from partSou
 	if err != nil {
 		return 0, err
 	}
-	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size) // the ID comes first: the registry compares its time with that of later slot moves
+	// the ID must be created before this placement, because the registry uses the time in the ID to detect slots
+	// that moved afterwards
+	place, ok := layout.PlaceFull(w.cfg.View(), id, p.Layout.Size)
 	if !ok {
 		return 0, errNoWritableGroup
 	}
@@ -133,7 +135,7 @@ func (h *Healer) sink(l layout.Layout, label []byte) erasure.Sink {
 }
 
 // commit proposes the switch to a layout whose chunks are durable. If the outcome is unknown, it keeps the
-// proposal in w.unrecorded, so that store repeats it before re-encoding anything else.
+// proposal in w.unrecorded, so that rewriter.store repeats it before re-encoding anything else.
 func (w *rewriter) commit(ctx context.Context, x metadata.WidenedPart) error {
 	w.unrecorded = &x
 	err := w.swap(ctx, x)

@@ -39,10 +39,10 @@ type Salvage struct {
 	SalvageConfig
 
 	discards *DiscardFilter
-	read     time.Time // when discards was created; zero if it has not been
+	read     time.Time // when the filter above was created; zero if there is none yet
 
 	mu          sync.Mutex
-	lastFoundOn map[slotID]layout.StoreID // for each slot, the drive on which find last found a chunk
+	lastFoundOn map[slotID]layout.StoreID // for each slot, the drive on which Salvage.find most recently found a chunk
 }
 
 // NewSalvage returns a Salvage for one drive.
@@ -89,9 +89,9 @@ func (s *Salvage) Needs(ctx context.Context, info chunkstore.Info) (bool, error)
 	return s.rescue(ctx, p, l, info.Label)
 }
 
-// rescue re-encodes part p from the orphans that the layout from describes. It returns false only if their data
-// does not match the part's record. Even after a success, it reports that the orphans are still needed. They are
-// released by a later call of Needs, which finds that the part is intact.
+// rescue re-encodes part p from orphans. `from` is the layout that those orphans were written with. rescue returns
+// false only if their data does not match the part's record. Even after a success, it reports that the orphans are
+// still needed. They are released by a later call of Needs, which finds that the part is intact.
 func (s *Salvage) rescue(ctx context.Context, p metadata.OwnedPart, from layout.Layout, label []byte) (needed bool, err error) {
 	policy, err := s.cfg.Records.RepairPolicy()
 	if err != nil || policy.Paused || !s.cfg.Records.Knows(metadata.Version3) {
@@ -164,8 +164,8 @@ func (s *Salvage) count(ctx context.Context, l layout.Layout, enough int) (here 
 	return here
 }
 
-// survey searches all drives for the chunks of a layout that no record references. It returns the lowest chunk
-// index found, the number of chunks found, and the number of chunks that may be on unreachable drives.
+// survey searches all drives for the chunks of l, the layout of an orphan. It returns the lowest chunk index
+// found, the number of chunks found, and the number of chunks that may be on unreachable drives.
 func (s *Salvage) survey(ctx context.Context, l layout.Layout) (first, here, unreachable int) {
 	first = -1
 	for i := range l.Slots {

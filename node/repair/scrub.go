@@ -23,9 +23,9 @@ import (
 type Scrub struct {
 	cfg ScrubConfig
 
-	told     int           // the value of now.Damaged when the last event was recorded; used only by Run
+	told     int           // the value of ScrubState.Damaged when the last event was recorded; used only by Run
 	saved    ScrubState    // the last state saved; used only by Run
-	worked   time.Duration // reading time since the last pause for clients; used only by Run
+	worked   time.Duration // time spent reading since the scrub last paused to let client requests through; used only by Run
 	verified atomic.Int64  // bytes found intact
 
 	mu        sync.Mutex
@@ -48,7 +48,8 @@ type ScrubConfig struct {
 	Capacity func() int64
 	// Now returns the wall-clock time. If it is nil, time.Now is used.
 	Now func() time.Time
-	// Sort sorts chunks by their position on the disk. If it is nil, chunks are read in the order of their IDs.
+	// Sort sorts the chunks of one batch by their position on the disk, to avoid seeks. If it is nil, the chunks
+	// within a batch are also read in the order of their IDs.
 	Sort func([]layout.ChunkID)
 	// Load returns the client load, from 0 to 1. If it is nil, the scrub does not slow down for clients.
 	Load func(context.Context) float64
@@ -69,7 +70,7 @@ type ScrubConfig struct {
 // are wall-clock times.
 type ScrubState struct {
 	Position layout.ChunkID `json:"-"`
-	After    string         `json:"after"` // Position as text; "" at the start of a pass
+	After    string         `json:"after"` // Position as text; "" if Position is zero, as it is between passes and just after wrapping around
 	// From is the random position at which the pass started, as text. After the drive's last chunk, the pass sets
 	// Wrapped, continues with the drive's first chunk, and ends at From.
 	From    string    `json:"from,omitempty"`
@@ -80,8 +81,8 @@ type ScrubState struct {
 	// drive.
 	Read  int `json:"read,omitempty"`
 	Total int `json:"total,omitempty"`
-	// Verified is when the last complete pass began, or zero if none has completed. Every chunk that was on the
-	// drive at that time has been read or deleted since.
+	// Verified is when the last complete pass began, or zero if none has completed. That pass tried to read every
+	// chunk that was on the drive at that time, unless the chunk was deleted first.
 	Verified time.Time `json:"verified"`
 	Damaged  int       `json:"damaged"` // damaged chunks found since the drive's first scrub
 	// BatchRead is how many chunks of the current batch have been read, and BatchSum is a checksum of their IDs.
@@ -185,7 +186,7 @@ func (s *Scrub) pass(ctx context.Context) error {
 	}
 }
 
-// begin starts a pass at a random position among the total chunks of the drive.
+// begin starts a pass at a random position. `total` is the number of chunks on the drive.
 func (s *Scrub) begin(total int) {
 	at, _ := s.skip(s.cfg.Pick(total + 1))
 	s.advance(func(n *ScrubState) {
@@ -241,7 +242,8 @@ func (s *Scrub) save() {
 	}
 }
 
-// scrub verifies one chunk and has it healed if it is damaged. It is not an error if the chunk has disappeared or
+// scrub verifies one chunk and has it healed if it is corrupt. It returns an error only if the drive is
+// unavailable or ctx has ended. It passes over a chunk that has disappeared, cannot be read for another reason, or
 // cannot be healed now. The Healer's own passes and the next scrub pass deal with such chunks.
 func (s *Scrub) scrub(ctx context.Context, info chunkstore.Info) error {
 	err := Verify(ctx, s.cfg.Store, info.ID, info.Size)

@@ -19,8 +19,8 @@ const (
 	// A pass is divided into steps, which are spread evenly over the period. There is one step a day, but at least
 	// minScrubSteps in total. The disk can spin down between steps.
 	minScrubSteps = 7
-	// The scrub is overdue if the last complete pass began more than overduePeriods periods ago. On schedule, that
-	// time stays below two periods.
+	// The scrub is overdue if the last complete pass began more than overduePeriods periods ago. If the scrub
+	// keeps to its schedule, that pass began less than two periods ago.
 	overduePeriods = 3
 	// scrubStartDelay delays the scrub after the node starts, because healing a damaged chunk needs an up-to-date
 	// registry.

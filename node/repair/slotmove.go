@@ -27,9 +27,9 @@ type slotID struct {
 // arrivalCheck is the minimum interval between two checks for slots that are moving to this drive.
 const arrivalCheck = 250 * time.Millisecond
 
-// await blocks until the next healing pass is due, which is normally after the time wait. It returns earlier if a
-// slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. It does not
-// return early until at least the time pause has passed.
+// await blocks until the next healing pass is due, which is normally after the duration `wait`. It returns earlier
+// if a slot is moving to this drive, or if new work has been added to h.notes, the Healer's list of work. Such an
+// early return happens only after the duration `pause`.
 func (h *Healer) await(ctx context.Context, pause, wait time.Duration) error {
 	due, done := context.WithTimeout(ctx, wait)
 	defer done()

@@ -39,7 +39,8 @@ func (r *readBack) note(err error) error {
 }
 
 // Verify reads a whole chunk. It checks the header, the label (the metadata stored with the chunk) and every
-// block, and that the payload has want bytes. For any kind of damage, the error wraps chunkstore.ErrCorrupt.
+// block. It also checks the size of the payload, which must be `want` bytes. For any kind of damage, the error
+// wraps chunkstore.ErrCorrupt.
 func Verify(ctx context.Context, s chunkstore.Store, id layout.ChunkID, want int64) (err error) {
 	r, err := s.Open(ctx, id, 0, -1)
 	if err != nil {
@@ -57,8 +58,8 @@ const readRun = 4
 
 var runs = sync.Pool{New: func() any { return new([readRun * layout.BlockBufferSize]byte) }}
 
-// readWhole passes each block of a chunk to take, and finally checks that the chunk had want bytes. The reader
-// verifies the checksums.
+// readWhole passes each block of a chunk to the function `take`, and finally checks that the chunk's size is
+// `want` bytes. The reader verifies the checksums.
 func readWhole(r chunkstore.Reader, id layout.ChunkID, want int64, take func(block []byte) error) error {
 	buf := runs.Get().(*[readRun * layout.BlockBufferSize]byte)
 	defer runs.Put(buf)

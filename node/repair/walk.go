@@ -42,8 +42,8 @@ type driveCheck struct {
 	unmarked []layout.ChunkID // all unmarked chunks; collected only if request is set
 }
 
-// newWalk prepares a walk that serves all pending orphan requests. If heals is true, the walk covers all drives.
-// Otherwise it covers only those that made a request.
+// newWalk prepares a walk that serves all pending orphan requests. If `heals` is true, the walk covers all drives
+// and passes its findings to their Healers. If not, it covers only the drives that made a request.
 func (w *Walker) newWalk(heals bool) *walk {
 	w.mu.Lock()
 	requests := w.requests
@@ -86,10 +86,10 @@ func (k *walk) run(ctx context.Context) error {
 	return err
 }
 
-// rest adds the time since began to k.worked, and sleeps. A walk normally sleeps restFactor times as long as it
-// worked. It sleeps only as long as it worked if an orphan request is urgent, or if a drive has come back and has
-// not been checked yet. rows is the number of records or chunks just read, which caps the working time that
-// counts.
+// rest sleeps after a piece of work that started at the time `began`, and adds the duration of that work to
+// k.worked. The sleep is normally restFactor times as long as the work. It is only as long as the work if an
+// orphan request is urgent, or if a drive has come back and has not been checked yet. `rows` is the number of
+// records or chunks just read. For the sleep, the work counts as at most maxRowTime for each of them.
 func (k *walk) rest(ctx context.Context, began time.Time, rows int) error {
 	took := time.Since(began)
 	k.worked += took

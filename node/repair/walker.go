@@ -88,8 +88,8 @@ const (
 	walkRetry = 10 * time.Second
 )
 
-// counted returns the working time to use for limiting the rate of scans: worked, but at most maxRowTime for each
-// of the rows that were read.
+// counted returns the working time to use for limiting the rate of scans. That is the measured time `worked`, but
+// at most maxRowTime for each record or chunk that was read.
 func counted(worked time.Duration, rows int) time.Duration {
 	return min(worked, time.Duration(rows)*maxRowTime)
 }
@@ -217,8 +217,8 @@ func (w *Walker) asked() (asked, urgent bool) {
 	return len(w.requests) > 0, urgent
 }
 
-// orphansOf waits for a walk that begins after the call, and returns the orphans that it found on
-// a drive. A signal on hurry makes the request urgent.
+// orphansOf waits for a walk that begins after the call, and returns the orphans that the walk found on a drive. A
+// signal on the channel `hurry` makes the request urgent.
 func (w *Walker) orphansOf(ctx context.Context, d *drive, urgent bool, hurry <-chan struct{}) (Pass, []layout.ChunkID, error) {
 	if d.chunks() == 0 {
 		return Pass{}, nil, nil

@@ -57,9 +57,9 @@ func (c Clients) trickle() bool { return c.UsualLoad < trickleLoad && c.Load < b
 // exceeds reports whether more than the given share of the requests, rounded to whole requests, were late.
 func (c Clients) exceeds(share float64) bool { return c.Late > share*c.Requests+0.5 }
 
-// nextWindow returns the new window after a second in which at most peak chunks were in progress. When it shrinks
-// the window, it starts from peak if that is smaller than the window. Shrinking the window to a value that is
-// still above peak would not relieve the clients.
+// nextWindow returns the new window after one second. `peak` is the most chunks that were in progress at once
+// during that second. If the window must shrink, nextWindow first lowers it to that peak, because a window that is
+// still above the peak would not relieve the clients.
 func nextWindow(window float64, peak int, c Clients) float64 {
 	used := min(window, float64(max(peak, 1)))
 	switch {
@@ -87,7 +87,7 @@ const (
 // minWindows is the guaranteed window for work of each urgency, however slow client requests are.
 var minWindows = [...]float64{reencoding: 1.0 / 32, moving: 1.0 / (yieldShare * CopyStores), reduced: 0.25, degraded: 0.5, critical: 1}
 
-// urgencyOf returns the urgency of healing a part that can survive spare further failures.
+// urgencyOf returns the urgency of healing a part. `spare` is how many further failures the part can survive.
 func urgencyOf(spare int) urgency { return critical - urgency(min(max(spare, 0), 2)) }
 
 // minWindow returns the guaranteed window of the most urgent work that is waiting or in progress. The caller must
