@@ -100,7 +100,7 @@ type Pool struct {
 
 	mu             sync.Mutex
 	free           int64
-	users          map[account]int64 // total held by each user; addresses has the total of each address
+	users          map[account]int64 // total held by each user; the next field has the total held by each network address
 	addresses      map[account]int64
 	waiting        map[account][]*waiter // the waiters of each account, in the order in which they are served
 	growing        *Lease                // the one growing lease that may use the last quarter, or nil
@@ -158,9 +158,9 @@ func (p *Pool) allows(c account, n int64) bool {
 	return n <= p.free && (held == 0 || p.free-n >= p.total/4 || held+n <= p.free/4)
 }
 
-// admits is like allows, but has two more conditions for a lease that is growing. An eighth of the pool must stay
-// free, and the total of all General leases plus n must not exceed half of the pool. The conditions keep capacity
-// in reserve, so that the one lease that nextGrowing exempts from them can finish.
+// admits is like Pool.allows, but has two more conditions for a lease that is growing. An eighth of the pool must
+// stay free, and the total of all General leases plus n must not exceed half of the pool. The conditions keep
+// capacity in reserve, so that the one lease that nextGrowing exempts from them can finish.
 func (p *Pool) admits(l *Lease, n int64) bool {
 	return p.allows(l.client, n) && (l.held == 0 || p.free-n >= p.total/8 && p.general+n <= p.total/2)
 }
@@ -226,9 +226,9 @@ func (p *Pool) serve() {
 	}
 }
 
-// nextGrowing returns a waiter whose lease may grow although admits refuses it, or nil. It considers the first
-// waiter of each account, if that waiter's lease already holds something and its request fits into the free
-// amount. A lease may grow beyond half of the pool only if the method allows permits that.
+// nextGrowing returns a waiter whose lease may grow although Pool.admits refuses it, or nil. It considers the
+// first waiter of each account, if that waiter's lease already holds something and its request fits into the free
+// amount. A lease may grow beyond half of the pool only if Pool.allows returns true for the request.
 //
 // If the lease p.growing is among these candidates, it is chosen. Another lease is chosen only if p.growing is
 // nil, or if p.growing has not grown for growthPause and a quarter of the pool is free. The choice is then the

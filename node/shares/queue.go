@@ -54,7 +54,7 @@ func (l *Lease) Wait(ctx context.Context, n int64, timeout time.Duration) error 
 	return l.wait(ctx, n, func(w *waiter) time.Duration { return timeout - time.Since(w.since) })
 }
 
-// wait implements Wait and Queue. The function left returns the remaining time to wait, and is called with the
+// wait implements Wait and Queue. The callback `left` returns the remaining time to wait, and is called with the
 // pool's lock held.
 func (l *Lease) wait(ctx context.Context, n int64, left func(*waiter) time.Duration) error {
 	p := l.pool

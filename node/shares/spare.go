@@ -1,7 +1,7 @@
 package shares
 
-// Spare lends capacity that no client needs at the moment from a Pool, such as the node's memory for requests. It
-// is safe for concurrent use.
+// Spare lends out the capacity of a Pool, such as the node's memory for requests, while no client needs it. It is
+// safe for concurrent use.
 type Spare struct{ lease Lease }
 
 // Spare returns a Spare that lends from p. Use it for optional buffers that only improve speed.
