@@ -10,7 +10,7 @@ import (
 
 // This file limits how much repair work a node does concurrently. Before a Healer works on a chunk, it takes a
 // turn from the Pacer that all Healers of the node share. The main limit is the "window", the number of chunks
-// that the node may work on at a time. window.go adapts the window to the clients' latency. A window below 1 means
+// that the node may work on at a time. throttle.go adapts the window to the clients' latency. A window below 1 means
 // one chunk at a time, with pauses, called rests, in between.
 //
 // Each turn has an urgency. Moving chunks and re-encoding parts are the least urgent, because they restore no

@@ -93,7 +93,7 @@ type HealerConfig struct {
 	// Prefetch, if not nil, tells a drive which chunks are about to be read. It may reorder the slice.
 	Prefetch func(context.Context, layout.StoreID, []layout.ChunkID) error
 	// Clients describes the recent client requests in the cluster, so that healing can slow down for them; see
-	// window.go. Healing is guaranteed a minimum speed, and aboveMinimum says whether it is running faster than
+	// throttle.go. Healing is guaranteed a minimum speed, and aboveMinimum says whether it is running faster than
 	// that. If Clients is nil, Load is used instead.
 	Clients func(ctx context.Context, aboveMinimum bool) Clients
 	// Load returns the client load of the cluster, from 0 to 1; see ClientsAt. If Load is nil too, Served and

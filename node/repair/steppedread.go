@@ -9,7 +9,7 @@ import (
 // A spinning drive reads up to 8 MiB ahead for each reader, and a client's request has to wait behind all of that.
 // While healing has slowed down for clients, it therefore requests only stepBlocks blocks of a chunk at a time,
 // which limits the read-ahead. Healing counts as slowed down if its window, the number of chunks that it may work
-// on at a time (see window.go), is below steppedWindow.
+// on at a time (see throttle.go), is below steppedWindow.
 const (
 	steppedWindow = 8
 	stepBlocks    = 8

@@ -15,7 +15,7 @@ import (
 // This file enforces the bandwidth limit for healing, and the operator's pause of healing. Each drive has a
 // Healer, and the Healers of a node share one Pacer. The Pacer also holds the state for two related limits. The
 // "window" is the number of chunks that a node may work on at a time; it shrinks when healing slows clients down
-// (see window.go). A "turn" is the permission to work on one chunk (see concurrency.go). The operator's limits are
+// (see throttle.go). A "turn" is the permission to work on one chunk (see concurrency.go). The operator's limits are
 // stored in the registry as the repair policy.
 
 // Moved returns how many bytes are read and written to heal one chunk of a part. The chunk is written once. If
