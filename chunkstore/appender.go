@@ -58,11 +58,12 @@ var zeros = sync.OnceValue(func() []byte { return vfs.AlignedBuffer(16 * unitSiz
 
 // zeroAhead makes later syncs cheaper by writing zeros to the space that later runs will use. Segments are
 // preallocated, and the first write to preallocated space makes the next sync commit the file system's journal.
-// That costs a second flush and two seeks. Writing data over zeros that were written earlier has no such cost.
+// That costs an extra flush of the drive's cache and two seeks. Writing data over zeros that were written earlier
+// has no such cost.
 //
 // zeroAhead appends the zeros to the last run, if that run is short and extends beyond the space that was zeroed
-// before. The zeros cover space that appender.add has not reserved, so no other goroutine may append to the lane
-// until appender.write returns.
+// before. The zeros go into unreserved space, where they could overwrite the data of another goroutine. No other
+// goroutine may therefore append to the lane until appender.write returns.
 func (a *appender) zeroAhead() {
 	last := a.runs[len(a.runs)-1]
 	s := last.segment

@@ -9,8 +9,8 @@ import (
 // batch runs the operation for the whole batch, and the others wait for it. A batch accepts items until it is
 // closed; later items go to the next batch.
 type batcher[T any] struct {
-	// do processes a batch. It may collect items early with batch.take. Before it reports success, it must call
-	// batch.close and also process the items that batch.close returns.
+	// do processes a batch. It may call batch.take to get items while the batch is still open. Before it returns
+	// nil, it must call batch.close and also process the items that batch.close returns.
 	do func(*batch[T]) error
 
 	running sync.Mutex // held while do runs
@@ -21,7 +21,7 @@ type batcher[T any] struct {
 type batch[T any] struct {
 	of      *batcher[T]
 	items   []T           // items that take has not returned yet; guarded by of.mu
-	arrived chan struct{} // set by a waiting take, and closed when the next item arrives; guarded by of.mu
+	arrived chan struct{} // created when take starts to wait, and closed when the next item arrives; guarded by of.mu
 	done    chan struct{}
 	err     error // set before done is closed
 }

@@ -106,8 +106,8 @@ func (s *Sequence) Add(size int) error {
 	return nil
 }
 
-// FrameWriter is a Writer that also accepts blocks as frames. The checksum that the sending node computed is then
-// stored unchanged.
+// FrameWriter is a Writer that also accepts blocks as frames. This lets a block from another node be stored with
+// the checksum that the sender computed.
 type FrameWriter interface {
 	Writer
 	// WriteFrame is like WriteBlock, but for a frame of size bytes. It calls read with a buffer of size+FrameSpare
@@ -129,21 +129,21 @@ type RunWriter interface {
 	WriteRun(blocks [][]byte) error
 }
 
-// RunReader is a Reader that also returns several blocks at a time.
+// RunReader is a Reader that can also return several blocks in one call.
 type RunReader interface {
 	Reader
 	// NextRun reads the next blocks into buf, verifies them, and appends them to dst as subslices of buf. Each
 	// block needs layout.BlockBufferSize bytes of buf.
 	//
-	// NextRun returns at least one block, or the error that Next would return. It returns further blocks only if
-	// they are readily available, so a short result does not mean that the range has ended.
+	// NextRun returns at least one block, or the error that Next would return. It may return fewer blocks than fit
+	// into buf even if more blocks remain to be read.
 	NextRun(buf []byte, dst [][]byte) ([][]byte, error)
 }
 
 // FrameReader is a Reader that also returns blocks as frames.
 type FrameReader interface {
 	Reader
-	// NextFrame is like Next, but reads the whole frame, including the checksum, which it has verified. buf must
+	// NextFrame is like Next, but reads the whole frame into buf: the verified payload and its checksum. buf must
 	// hold MaxFrameSize bytes.
 	NextFrame(buf []byte) (int, error)
 }

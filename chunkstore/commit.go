@@ -14,8 +14,8 @@ import (
 
 const (
 	// measureEvery makes gather skip its wait for one batch in 16, in order to measure the drive's write rate.
-	// gather derives its wait from the estimated rate, so a batch that waits merely confirms the estimate. Only a
-	// batch that does not wait can show that the drive is faster.
+	// gather waits as long as the writes would take at the estimated rate, and the measurement includes that wait.
+	// Only a batch that does not wait can therefore show that the drive is faster than estimated.
 	measureEvery = 16
 	// maxGather limits how long gather keeps a batch open for more records.
 	maxGather = 250 * time.Millisecond

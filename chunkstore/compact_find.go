@@ -15,7 +15,7 @@ import (
 // one pass of compaction over several segments. This file finds the chunks that a round must move.
 
 const (
-	// scanPage is how many index entries are examined each time that Disk.mu is locked.
+	// scanPage is how many entries of the drive's in-memory index are examined before Disk.mu is unlocked again.
 	scanPage = 1024
 	// maxScanned limits the number of chunks that one call of scanIndex collects. A later round finds the
 	// remaining chunks.
@@ -85,8 +85,10 @@ func (s *segment) footerChunks() (ids []layout.ChunkID, _ error) {
 }
 
 // chunksWithDataIn returns the chunks in ids that have live data in s, and reports whether they account for all
-// live data in s. Some of those chunks have their record in another segment, and compaction must rewrite that
-// record too. The function stores the total size of such records in s.compaction.outside.
+// live data in s.
+//
+// It also sets s.compaction.outside to the total size of those chunks' records that are in other segments.
+// Compaction must rewrite these records too, because they hold the positions of the pieces that it moves.
 func (d *Disk) chunksWithDataIn(s *segment, ids []layout.ChunkID) (found []layout.ChunkID, complete bool) {
 	var inside, outside int64
 	for page := range slices.Chunk(ids, scanPage) {
@@ -157,6 +159,6 @@ func (r *round) scanIndex() error {
 		more = len(entries) > 0
 	}
 	r.scanTime = time.Since(began)
-	r.resumed = r.resumed.Add(r.scanTime) // round.yield pauses in proportion to the time since r.resumed; leave out the scan, which did no I/O
+	r.resumed = r.resumed.Add(r.scanTime) // the scan did no I/O, so exclude it from the working time on which round.yield bases its next pause
 	return d.closing.Err()
 }

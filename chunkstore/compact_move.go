@@ -23,13 +23,13 @@ const (
 	maxBatchPieces = 64
 )
 
-// mover moves chunks out of a source segment, in batches that share their syncs. It copies only those pieces of a
-// chunk that are in the source segment. It then writes a new record that references the copies and the chunk's
-// other pieces.
+// mover moves chunks out of a source segment. It works in batches of chunks that are synced together. It copies
+// only those pieces of a chunk that are in the source segment. It then writes a new record that references the
+// copies and the chunk's other pieces.
 //
-// A chunk is claimed (locked against deletion and replacement) only while its batch is being committed. While it
-// copies, the mover calls yield, which may pause to leave the drive to clients. Deletes therefore never wait for
-// such a pause.
+// While it copies, the mover calls yield, which may pause so that clients can use the drive. The mover claims a
+// chunk (locks it against deletion and replacement) only afterwards, while it commits the batch. A delete
+// therefore never waits for such a pause.
 type mover struct {
 	disk  *Disk
 	yield func() error
@@ -61,9 +61,11 @@ func newMover(d *Disk, yield func() error) *mover {
 }
 
 // empty moves the given chunks out of a segment. The result `stuck` is true if any chunk had to stay because it is
-// damaged or unreadable. If damagedToo is set, chunks with wrong checksums are copied as they are. Callers set
-// damagedToo only after an earlier attempt to empty the segment got stuck, so that a transient read error does not
-// become permanent damage.
+// damaged or unreadable.
+//
+// If damagedToo is set, chunks with wrong checksums are copied as they are. If the drive returned wrong bytes only
+// temporarily, such a copy makes the damage permanent. Callers therefore set damagedToo only after an earlier
+// attempt to empty the segment has returned `stuck`.
 func (m *mover) empty(from *segment, ids []layout.ChunkID, damagedToo bool) (stuck bool, _ error) {
 	defer m.reset()
 	m.from = from
@@ -211,8 +213,9 @@ func (m *mover) commit() error {
 		mv.copied = nil // a record on the drive may now reference these pieces, so reset must not free them
 	}
 	if err := m.write(s, records); err != nil {
-		// Some of the new records may have reached the drive. Mark them as deleted. A later delete of the chunk
-		// would mark only the old record, so a restart could otherwise find a new record and bring the chunk back.
+		// Some of the new records may have reached the drive, so mark them all as deleted. Otherwise a later
+		// delete of a chunk would mark only its old record, and a restart could find the new record and bring the
+		// deleted chunk back.
 		d.addOrDeferTombstones(tombstonesOf(records))
 		return err
 	}
@@ -264,9 +267,11 @@ func (m *mover) place(records []*record) (*segment, error) {
 }
 
 // write makes the records durable. It then writes and syncs an interim footer, a list of records that a restart
-// accepts without verifying them. A restart verifies each record that no footer lists, and treats any damaged
-// block as a sign of an interrupted write. Without the footer, it would therefore discard a whole chunk that was
-// moved with one damaged block.
+// accepts without verifying them.
+//
+// The footer protects chunks that were moved with a damaged block. A restart verifies each record that no footer
+// lists, and treats any damage as a sign of an interrupted write. It would discard the whole chunk, including the
+// intact blocks.
 func (m *mover) write(s *segment, records []*record) error {
 	var buffers [][]byte
 	for _, r := range records {
@@ -309,7 +314,7 @@ func (m *mover) freeOld(moved []*move, records []*record) {
 	d.mu.RLock()
 	for _, r := range records {
 		for _, s := range r.emptied {
-			if s.live == 0 { // otherwise the segment still holds pieces that the new record references
+			if s.live == 0 { // recheck, because r.emptied was computed without the new record, which may reference pieces in s
 				emptied = append(emptied, s)
 			}
 		}

@@ -11,15 +11,15 @@ import (
 )
 
 // Chunks are appended to files called segments. On most file systems, deleting a chunk frees its space by punching
-// a hole in the segment. On the others, only compaction frees space: it moves the live (undeleted) chunks out of a
-// segment, and deletes the file. Lengths are in units of 4 KiB.
+// a hole in the segment. On other file systems, only compaction frees space: it moves the live (undeleted) chunks
+// out of a segment, and deletes the file. Lengths are in units of 4 KiB.
 
 const (
 	// retryDamaged is how long compaction skips a segment after one of its chunks could not be moved.
 	retryDamaged = time.Hour
 	// workSlice is how long compaction works before it checks whether clients are using the drive.
 	workSlice = 100 * time.Millisecond
-	// maxYield limits the length of one pause in favor of clients.
+	// maxYield limits how long compaction pauses at a time to let clients use the drive.
 	maxYield = 10 * time.Second
 	// gainTime is how long checkGain waits for the file system to free the space of a deleted segment.
 	gainTime = 40 * time.Second
@@ -40,10 +40,10 @@ type round struct {
 	left    []candidate                 // segments still to compact, starting with the current one
 	found   map[uint32][]layout.ChunkID // by segment number, the chunks with data in that segment; nil until scanIndex runs
 	mover   *mover
-	resumed time.Time // when yield last checked for clients
-	written int64     // the value of compactor.written (total units written by clients) at that check
+	resumed time.Time // when the round started or yield last checked for client activity
+	written int64     // the value of compactor.written (total units written by clients) when yield last checked it
 
-	progress   bool // a segment was deleted, or was closed for appends so that the next round can compact it
+	progress   bool // the round emptied a segment, or stopped appends to a segment so that the next round can compact it
 	unfinished bool // work remains for a later round
 	scanTime   time.Duration
 }
@@ -94,13 +94,13 @@ func (r *round) compactAll() error {
 	return nil
 }
 
-// urgent reports whether the drive is short of free space, and only compaction can free more. In that case r.share
-// is below its usual value.
+// urgent reports whether the drive is short of free space, and only compaction can free more. round.space sets
+// r.share below maxShare only in that case.
 func (r *round) urgent() bool { return r.share < maxShare }
 
 // space returns the file system's free space, and sets r.share from it: the less space is free, the lower the
 // share. A copy-on-write file system frees deleted data only after a delay. If such a file system is nearly full,
-// this method makes it free that data now, and measures again.
+// this method asks it to free that data immediately, and then measures the free space again.
 func (r *round) space() (vfs.Space, error) {
 	d := r.disk
 	space, err := d.fs.Space(d.cfg.Dir)
@@ -117,9 +117,9 @@ func (r *round) space() (vfs.Space, error) {
 // fits reports whether there is enough free space to copy the given number of 4 KiB units.
 //
 // The reserve (DiskConfig.ReserveBytes) is free space that new chunks may not use. Compaction may use it only on
-// file systems where punching holes does not free space. Even there, compaction leaves some space free: the
-// registry and deletes need space too, and a sync that fails for lack of space permanently stops all writes to the
-// drive.
+// file systems where punching holes does not free space. Even on those, compaction leaves some space free, for two
+// reasons. The registry and deletes need space too. And if a sync fails for lack of space, the drive permanently
+// stops accepting writes.
 func (d *Disk) fits(units int64, space vfs.Space) bool {
 	keep := max(min(space.Free, d.reserve())/4, minSegmentBytes/4)
 	switch {
@@ -211,9 +211,9 @@ func (r *round) checkGain(before vfs.Space, written int64) error {
 	return errNoGain
 }
 
-// yield pauses if clients have used the drive since the last check. The pauses limit compaction to 50% of the time
-// on a drive that is fast or short of space, and to 20% on any other drive. The caller must not have any chunk
-// claimed (locked in Disk.claimed), because a delete of that chunk would wait for the pause.
+// yield pauses if clients have used the drive since yield last checked. The pauses limit compaction to 50% of the
+// time on a drive that is fast or short of space, and to 20% on any other drive. The caller must not hold the lock
+// on any chunk (see Disk.claimed), because a delete of that chunk would have to wait until the pause ends.
 func (r *round) yield() error {
 	d, c := r.disk, &r.disk.compactor
 	worked := time.Since(r.resumed)

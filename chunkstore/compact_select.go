@@ -17,10 +17,11 @@ import (
 // Lengths are in units of 4 KiB. See "Compaction" in DESIGN.md.
 const (
 	// holesShare is the share on file systems where a delete has already freed the dead space, by punching a hole
-	// in the file. There, compaction only reduces the number of segments and of tombstones (markers of deleted
-	// chunks).
+	// in the file. On those file systems, compaction only reduces the number of segments and of tombstones
+	// (markers of deleted chunks).
 	holesShare = 3.0 / 4
-	// On other file systems, the share is twice the fraction of the drive that is free, within these limits.
+	// maxShare and minShare limit the share on file systems where holes do not free space. Within these limits,
+	// the share is twice the fraction of the drive that is free.
 	maxShare, minShare = 1.0 / 2, 1.0 / 16
 
 	// minDeadUnits is the least dead space that makes a segment sparse. A segment's own metadata counts as dead,
@@ -46,11 +47,12 @@ func (d *Disk) deadShare(space vfs.Space) float64 {
 	return min(max(2*float64(free)/float64(space.Capacity), minShare), maxShare)
 }
 
-// copyUnits estimates how many units compacting s would copy. That is the live data of s plus
-// s.compaction.outside. A long chunk can span segments, and ends with a record that lists where its other blocks
-// are. Moving those blocks means rewriting the record, even if it is in another segment. s.compaction.outside is
-// the total size of such records outside s, which the estimate caps at twice the live data. The caller holds
-// Disk.mu.
+// copyUnits estimates how many units compacting s would copy. The caller holds Disk.mu.
+//
+// Besides the live data of s, compaction may have to copy data from other segments. A long chunk can span
+// segments, and ends with a record that lists where its other blocks are. Moving those blocks means rewriting the
+// record, even if it is in another segment. s.compaction.outside is the total size of such records. The estimate
+// includes that size, but only up to twice the live data of s.
 func (s *segment) copyUnits() int64 { return s.live + min(s.compaction.outside, 2*s.live) }
 
 // sparse reports whether a sealed segment has enough dead space to be compacted. The caller holds Disk.mu.
@@ -103,8 +105,8 @@ func (d *Disk) candidates(share float64) (found []candidate, more bool) {
 
 // retireIfSparse makes the lane stop appending to its current segment if much of that segment is dead, and reports
 // whether it did. A lane is a stream of appends that fills one segment at a time. The retired segment is sealed,
-// and can then be compacted. On a drive with few writes, the segment could take indefinitely long to become full
-// and be sealed in the usual way.
+// and can then be compacted. Otherwise it would be sealed only once it is full, which may never happen on a drive
+// with few writes.
 func (l *lane) retireIfSparse(share float64) (retired bool) {
 	d := l.disk
 	l.mu.Lock()

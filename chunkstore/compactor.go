@@ -30,18 +30,18 @@ type compactor struct {
 
 	reading atomic.Bool  // a client has read from the drive since a round last checked whether to pause for clients
 	written atomic.Int64 // number of 4 KiB units that clients have appended
-	freed   atomic.Bool  // data was deleted that the file system may still count as used
+	freed   atomic.Bool  // set when data is deleted; the file system may still count that data's space as used
 
 	mu      sync.Mutex
 	started bool
 	timer   *time.Timer // nil unless a round is scheduled
 	due     time.Time
-	rested  time.Time // no round is scheduled to start before this time
+	rested  time.Time // earliest time at which the next background round may start; see scanRest
 
 	// The following fields may be used only while the semaphore `running` is held.
 	stale       []extent      // old locations of moved chunks, where no hole has been punched yet
 	loss        int64         // bytes of free space that compaction has consumed and not regained; see round.checkGain
-	pause       time.Duration // how long compaction was last suspended because of such a loss; 0 once it frees space again
+	pause       time.Duration // length of the last suspension that such a loss caused; reset to 0 once compaction frees space again
 	pausedUntil time.Time
 }
 
@@ -111,7 +111,7 @@ func (d *Disk) compactInBackground() {
 	c.timer = nil
 	resting := time.Now().Before(c.rested)
 	c.mu.Unlock()
-	if resting { // this round was scheduled before the previous round set c.rested, so postpone it until then
+	if resting { // the previous round moved c.rested forward after this round was scheduled, so reschedule for c.rested
 		d.compactIn(0)
 		return
 	}
@@ -129,8 +129,8 @@ func (d *Disk) compactInBackground() {
 	}
 }
 
-// Settle runs the background work, such as compaction and freeing the space of deleted chunks, immediately and
-// waits for it to finish.
+// Settle immediately runs the store's background work, such as compaction and freeing the space of deleted chunks,
+// and waits for it to finish.
 func (d *Disk) Settle() { d.compactNow(false) }
 
 // Compact is like Settle, but compacts as aggressively as it would on a full drive.

@@ -10,8 +10,9 @@ import "github.com/partstore/partstore/internal/vfs"
 // deadSet is the set of sequence numbers of deleted records. The set is built from the tombstones file when a
 // drive is opened.
 //
-// The set is a sparse bitmap in blocks of deadBlock bits. The tombstones file only needs entries for segments that
-// still exist, and the records in one segment have similar sequence numbers, so few blocks are needed.
+// The set is a sparse bitmap, allocated in blocks of deadBlock bits. Few blocks are needed, because the numbers
+// are clustered: most tombstones belong to segments that still exist, and the records of one segment have sequence
+// numbers that are close together.
 type deadSet map[uint64]*[deadBlock / 64]uint64
 
 const deadBlock = 1024

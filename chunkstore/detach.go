@@ -10,8 +10,8 @@ var errDetached = fmt.Errorf("%w: it was closed", ErrUnavailable)
 //
 // The returned channel is closed when all files are closed. If the drive hangs, that may never happen.
 func (d *Disk) Detach() <-chan struct{} {
-	// Refuse writes first. Revoke makes all further file operations fail, and those errors must not be reported as
-	// a drive failure.
+	// Refuse writes before calling Revoke. Revoke makes all further file operations fail, and a store that still
+	// accepted writes could report those errors as a drive failure.
 	d.fence.raise(errDetached)
 	d.stop()
 	return d.access.Revoke()
@@ -22,7 +22,9 @@ func (d *Disk) Reading() bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, s := range d.segments {
-		if !s.mu.TryLock() { // the lock's holder is probably opening the file for a read; do not wait, because that may hang
+		// another goroutine is probably opening the file to read it; do not wait for the lock, because the open
+		// may hang
+		if !s.mu.TryLock() {
 			return true
 		}
 		readers := s.readers

@@ -34,8 +34,8 @@ const (
 	probeName      = "probe" + tempSuffix
 )
 
-// Default and limits of DiskConfig.SegmentBytes. minSegmentBytes must be at least the length of the longest single
-// append (see maxRecordUnits).
+// Default and limits of DiskConfig.SegmentBytes. minSegmentBytes must be at least maxRecordUnits × unitSize, so
+// that the longest record (the structure that ends a chunk) fits into one segment.
 const (
 	defaultSegmentBytes = 256 << 20
 	minSegmentBytes     = 1 << 20
@@ -52,8 +52,8 @@ var (
 	ErrBadStore = errors.New("cannot identify the drive")
 )
 
-// DiskConfig says how to open a Disk. The zero value of every optional field is
-// a working default; required fields are marked.
+// DiskConfig says how to open a Disk. Fields are optional unless they are marked as required. The zero value of an
+// optional field selects its default.
 type DiskConfig struct {
 	// FS is the file system that holds the store. Default: vfs.OS.
 	FS vfs.FS
@@ -86,14 +86,16 @@ type DiskConfig struct {
 
 	// Budget, if set, lends memory to writers for two purposes:
 	//
-	//   - On a slow drive, each of several concurrent writers collects up to 8 MiB before it writes. Without a
-	//     Budget they do not collect, so their chunks are interleaved on the drive and take more seeks to read.
+	//   - On a slow drive, each of several concurrent writers buffers up to 8 MiB before it writes. Without a
+	//     Budget they write in smaller steps, so their chunks are interleaved on the drive and take more seeks to
+	//     read.
 	//   - A writer whose data arrives slowly must borrow the memory for its buffer, or else write the buffer out
 	//     early. Without a Budget every such writer keeps its buffer, so their total memory is unlimited.
 	Budget Budget
 
-	// Type says whether to treat the drive as fast (SSD) or slow (HDD). A slow drive gets longer writes, one at a
-	// time, and read-ahead, to avoid seeks. Default: DriveAuto, which decides by measuring how long syncs take.
+	// Type says whether to treat the drive as fast (SSD) or slow (HDD). To avoid seeks on a slow drive, the store
+	// makes its writes longer, issues them one at a time, and reads ahead. Default: DriveAuto, which decides by
+	// measuring how long syncs take.
 	Type DriveType
 
 	// OnFence, if set, is called once, with the reason, when the store fences itself after an I/O failure. It must
@@ -166,9 +168,10 @@ type Disk struct {
 	fence        fence
 	free         spaceCache
 
-	short, long      lane // streams of appends: `short` takes chunks of up to 512 KiB, and `long` takes the others
+	// streams of appends, each to its own segment: `short` for chunks of up to 512 KiB, and `long` for larger ones
+	short, long      lane
 	tombstoneFile    tombstoneFile
-	pruneChecked     atomic.Bool          // set when pruneTombstones looks for obsolete tombstones; cleared whenever a segment is removed
+	pruneChecked     atomic.Bool          // pruneTombstones has looked for obsolete tombstones since a segment was last deleted
 	tombstoneBatches batcher[[]tombstone] // lets concurrent deletes share one sync; tombstoneBatches.running guards tombstoneFile
 	files            openFiles
 	ahead            readAhead
@@ -184,7 +187,7 @@ type Disk struct {
 	index              index
 	segments           map[uint32]*segment
 	unusable           map[uint32]bool // segments that are too damaged to use; their files are left untouched
-	removing           map[uint32]bool // segments that have left the segments map, but whose files may still exist
+	removing           map[uint32]bool // segments that were removed from the `segments` map, but whose files may still exist
 	lastSegment        uint32
 	liveUnits          int64
 	claimed            map[layout.ChunkID]bool        // chunks that a goroutine has locked in order to commit, move or delete them
@@ -253,7 +256,7 @@ func (d *Disk) writable() error { return d.fence.Err() }
 
 // syncDir syncs a directory of the store, and fences the store if that fails. There are two exceptions: the
 // directory does not exist, or no file descriptor is available. No sync was attempted in those cases, so syncDir
-// only returns ErrUnavailable.
+// returns ErrUnavailable without fencing the store.
 //
 // If the store is already fenced, syncDir fails without trying, because after a failed sync a later one can
 // succeed although data was lost.
@@ -316,9 +319,9 @@ func (d *Disk) Usage() Usage {
 	return Usage{Chunks: d.index.count, LiveBytes: d.liveUnits * unitSize, Segments: len(d.segments)}
 }
 
-// Close ends each segment that was still being appended to with a footer, a list of its chunks that speeds up the
-// next OpenDisk. It then releases the lock on the directory. Close may be called more than once. The caller must
-// first close all Readers and stop using all Writers, except that Writer.Abort may still be called.
+// Close writes a footer to each segment that was still growing, and then releases the lock on the directory. A
+// footer lists the segment's chunks, which speeds up the next OpenDisk. Close may be called more than once. The
+// caller must first close all Readers and stop using all Writers, except that Writer.Abort may still be called.
 func (d *Disk) Close() error {
 	d.stop()
 	if d.lock == nil {

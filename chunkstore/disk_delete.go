@@ -41,8 +41,8 @@ func (d *Disk) DeleteAll(ctx context.Context, ids []layout.ChunkID) []error {
 	return errs
 }
 
-// maxDeletes is the largest number of chunks that are deleted with one sync. That many tombstones fit into the
-// space that the tombstones file reserves for use on a full drive.
+// maxDeletes is the largest number of chunks that are deleted with one sync. The tombstones file keeps enough
+// space reserved for that many tombstones, so that chunks can be deleted from a full drive.
 const maxDeletes = 512
 
 // deleteBatch deletes the chunks in ids, which must be sorted, and adds any errors to the map `failed`.
@@ -63,8 +63,9 @@ func (d *Disk) deleteBatch(ctx context.Context, ids []layout.ChunkID, failed map
 		defer d.unclaim(id)
 		entries, dead = append(entries, e), append(dead, tombstone{id, e.at.segment, e.sequence})
 	}
-	// On a full drive, the space reserved for tombstones may be too small for the whole batch. Halve the batch
-	// until it fits. Deleting those chunks frees space for the tombstones of the rest.
+	// On a full drive, the reserved space that remains in the tombstones file may be too small for the whole
+	// batch. Halve the batch until it fits. Deleting that smaller batch frees space for the tombstones of the
+	// other chunks.
 	for size := len(dead); len(dead) > 0; size = min(size, len(dead)) {
 		err := d.addTombstones(dead[:size]...)
 		switch {
@@ -174,8 +175,8 @@ func (d *Disk) writeTombstones(tombstones []tombstone) error {
 }
 
 // writeOrSyncError takes an error from writing or syncing the tombstones file or a segment's footer (its list of
-// records), and converts it to one of the errors of the Store interface. It permanently stops all writes to the
-// store if data may have been lost.
+// records), and converts it to one of the errors of the Store interface. If the error means that data may have
+// been lost, writeOrSyncError also fences the store, which permanently stops all writes.
 func (d *Disk) writeOrSyncError(err error) error {
 	if _, ok := errors.AsType[*syncError](err); ok {
 		return d.repeatableSyncError(err)
@@ -183,9 +184,9 @@ func (d *Disk) writeOrSyncError(err error) error {
 	return d.writeError(err)
 }
 
-// pruneTombstones rewrites the tombstones file without the tombstones of deleted segments, once there are at least
-// minObsolete of those and they make up at least half of the file. It first syncs the segment directory, so that a
-// crash cannot bring back a segment whose tombstones are gone.
+// pruneTombstones rewrites the tombstones file without the obsolete tombstones, which are those of deleted
+// segments. It does so only if there are at least minObsolete of them and they make up at least half of the file.
+// It first syncs the segment directory, so that a crash cannot bring back a segment whose tombstones are gone.
 func (d *Disk) pruneTombstones() error {
 	if d.pruneChecked.Swap(true) {
 		return nil
@@ -204,7 +205,7 @@ func (d *Disk) pruneTombstones() error {
 		return nil
 	}
 	if space, err := d.fs.Space(d.cfg.Dir); err == nil && space.Free < 2*int64(total-obsolete)*tombstoneSize {
-		return nil // there is no space for the rewritten file; this is checked again after the next segment is deleted
+		return nil // no space for the rewritten file; pruning is tried again after the next segment is deleted
 	}
 	if err := d.syncDir(d.segmentsDir()); err != nil {
 		return err
@@ -227,8 +228,9 @@ func (d *Disk) drop(s *segment) {
 	d.removing[s.number] = true
 	d.mu.Unlock()
 	if s.inUse() {
-		// Compaction may have moved the chunks to another segment while readers are still using this one. Open the
-		// file before it is removed, so that they can finish. If opening fails, their reads report the error.
+		// Compaction may have moved the chunks to another segment while readers are still using this one. Readers
+		// open the file only when they first read it, so open it for them now, before it is removed. If opening
+		// fails, their reads report the error.
 		_, _ = s.file()
 	}
 	s.remove()
@@ -253,8 +255,8 @@ func (d *Disk) drop(s *segment) {
 }
 
 // notFoundError returns the error for a chunk that is not in the index. Normally that is ErrNotFound. But if the
-// file that holds the store's ID is inaccessible too, the drive may be disconnected. The error is then
-// ErrUnavailable, which does not say whether the chunk exists.
+// file that holds the store's ID is inaccessible, the drive may be disconnected. The error is then ErrUnavailable,
+// which tells the caller that the chunk may or may not exist.
 func (d *Disk) notFoundError() error {
 	if _, err := d.fs.Stat(path.Join(d.cfg.Dir, identityName)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

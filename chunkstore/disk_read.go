@@ -18,8 +18,8 @@ import (
 // label (opaque metadata from the writer) and a header. doc.go describes the format.
 
 // chunk is a reader's handle on a committed chunk. Until release is called, the data stays readable at the
-// locations in the handle, even if compaction moves the chunk to other segments. Only deleting or replacing the
-// chunk frees the data earlier.
+// locations in the handle, even if compaction moves the chunk to other segments. If the chunk is deleted or
+// replaced, however, its data may be freed while the handle is still in use.
 type chunk struct {
 	entry
 	table    []place
@@ -119,9 +119,9 @@ func (d *Disk) stat(ctx context.Context, id layout.ChunkID) (Info, error) {
 	return Info{ID: id, Size: c.size, Label: label}, nil
 }
 
-// label reads and verifies the table, label and header at the end of the record, and returns the label. The index
-// already has the table and the header. Their copies on the drive are verified anyway, because the index may have
-// to be rebuilt from them when the drive is next opened.
+// label reads and verifies the table, label and header at the end of the record, and returns the label. It
+// verifies the table and the header on the drive even though the index has copies of both, because the index may
+// have to be rebuilt from the drive when the store is next opened.
 func (c *chunk) label() ([]byte, error) {
 	table, label, err := c.readTail()
 	if err == nil && !slices.Equal(table, c.table) {
@@ -153,7 +153,7 @@ func (c *chunk) readTail() (table []place, label []byte, err error) {
 	return c.parseTail(b)
 }
 
-// Open implements Store. It does not wait for the drive, because the index has the locations of the blocks.
+// Open implements Store. It does not read from the drive, because the index has the locations of the blocks.
 func (d *Disk) Open(ctx context.Context, id layout.ChunkID, first, count int64) (Reader, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("open chunk %s: %w", id, err)
@@ -188,7 +188,7 @@ type diskReader struct {
 	next, end int64
 	closed    bool
 	windowed  bool  // the reader asks the kernel to read its blocks ahead of time; see readahead.go
-	requested int64 // the first block that has not been read ahead
+	requested int64 // number of the first block that the kernel has not yet been asked to read ahead
 }
 
 // Next implements Reader. It reads the payload straight into buf.

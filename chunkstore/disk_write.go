@@ -80,7 +80,9 @@ type diskWriter struct {
 	staging *staging // nil once the writer has ended
 	filled  int      // number of bytes of staging that are in use
 	pieces  pieceWriter
-	moving  bool       // the chunk replaces an existing one; replaceWriter.Commit, not this writer, then locks the chunk's ID
+	// the chunk replaces an existing one, so replaceWriter.Commit locks the chunk's ID and diskWriter.Commit must
+	// not
+	moving  bool
 	emptied []*segment // segments that hold no chunks any more after the replacement
 	err     error      // the first error, which all later calls return
 }
@@ -147,7 +149,8 @@ func (w *diskWriter) begin(size int) (int64, error) {
 		w.disk.awaitSpills()
 	}
 	w.staging = w.staging.grow(need, w.filled)
-	if size == layout.BlockSize { // a short block is the last one, so the commit follows immediately
+	// a short block is the last one and is committed right away, so there is no need to watch for slow input
+	if size == layout.BlockSize {
 		w.watch()
 	}
 	return number, nil
@@ -186,9 +189,9 @@ func (w *diskWriter) flush() (err error) {
 	return err
 }
 
-// QueueMoved returns when the drive last finished a write that this writer may have been queued behind, or the
-// zero time if there was none. Callers use the time to tell a busy drive from a hung one. QueueMoved is safe for
-// concurrent use.
+// QueueMoved returns when the queue of writers for this drive last made progress, which is when a queued write
+// last finished. It returns the zero time if none has. Callers use the time to tell a busy drive from a hung one.
+// QueueMoved is safe for concurrent use.
 //
 // Writers queue in two cases. On a slow drive, the writers of chunks that have pieces take turns (see
 // lane.takeTurn). On any drive, only a few writers at a time may write out a partly filled buffer (see spill.go).

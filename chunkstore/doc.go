@@ -1,10 +1,11 @@
 // Package chunkstore stores chunks behind the Store interface: on a drive (Disk), in memory
 // (Memory) or, through package node/peer, on another node.
 //
-// Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss, and uncommitted
-// chunks are gone when the store is reopened. A chunk that a read or a listing returns is durable too: when a
-// writable store opens, it syncs any unsynced chunks before it serves them. Every read verifies the checksum of
-// each block, so it returns the correct bytes or an error that wraps ErrCorrupt, never a premature EOF.
+// Chunks are immutable. Writer.Commit returns only when the chunk would survive a power loss. If Commit was
+// never called, the chunk is gone when the store is reopened. A crash during Commit can leave a chunk that is
+// complete but not synced. A writable store syncs such chunks when it opens, so a chunk that a read or a listing
+// returns is durable too. Every read verifies the checksum of each block, so it returns the correct bytes or an
+// error that wraps ErrCorrupt, never a premature EOF.
 //
 // The first failed sync fences a Disk: it refuses writes permanently, even after a restart, and
 // continues to serve reads. fence.go explains why.
@@ -66,8 +67,8 @@
 // # Chunk
 //
 // A frame is a block and its CRC. A chunk's frames are stored in pieces of 8, which may be in
-// any segment. The last 0 to 8 frames are in the record, whose presence commits the chunk. A
-// chunk of 512 KiB or less has only a record.
+// any segment. The last 0 to 8 frames are in the record. The chunk is committed once its pieces
+// and its record are durable. A chunk of 512 KiB or less has only a record.
 //
 //	piece    +---------+-----+-   -+---------+-----+-------+
 //	         | block 0 | CRC | ... | block 7 | CRC | zeros |
@@ -135,7 +136,7 @@
 // records since the previous one. Those records were durable before the footer was written, so after
 // a crash only the data after the last interim footer has to be scanned. The "end" structure of an
 // interim footer has the magic "PSSI" and, at offset 24, the first unit that the footer covers
-// (4 bytes). Releases that do not know interim footers read the whole segment.
+// (4 bytes). Older releases ignore interim footers and scan the whole segment.
 //
 // # Tombstones
 //
@@ -179,9 +180,9 @@
 //
 // # Damage
 //
-// A damaged block causes ErrCorrupt for any range that includes it. A damaged table, label or
-// header causes ErrCorrupt for Stat. An unknown version with a valid checksum causes
-// ErrUnavailable, because a newer release wrote it.
+// Reading a damaged block returns ErrCorrupt. Stat returns ErrCorrupt if the table, label or
+// header is damaged. A structure with a valid checksum but an unknown format version is not
+// damaged: a newer release wrote it, and reading it returns ErrUnavailable.
 //
 // # Write order
 //

@@ -14,22 +14,22 @@ type DriveType string
 // The drive types. An empty DriveType means DriveAuto.
 const (
 	DriveAuto DriveType = "auto" // fast or slow, chosen by measuring how long syncs take
-	DriveSSD  DriveType = "ssd"  // fast: writes run concurrently, and a sync is not delayed so that more chunks can share it
-	DriveHDD  DriveType = "hdd"  // slow: writes and reads are long and take turns, to avoid seeks
+	DriveSSD  DriveType = "ssd"  // fast: writes run concurrently, and each sync starts without waiting for more chunks
+	DriveHDD  DriveType = "hdd"  // slow: each read or write transfers more data, and they take turns, to avoid seeks
 )
 
 // Valid reports whether t is a known type.
 func (t DriveType) Valid() bool { return t == "" || t == DriveAuto || t == DriveSSD || t == DriveHDD }
 
 const (
-	// A drive that was slow when it was opened is classified again periodically. Each such review waits until
-	// reviewTime has passed and at least reviewSyncs syncs have been measured.
+	// A drive that was slow when it was opened is classified again periodically; this is called a review. A review
+	// is due when reviewTime has passed and at least reviewSyncs syncs have been measured since the previous one.
 	reviewTime, reviewSyncs = 30 * time.Second, 16
 
 	// diskUnitTime is how long a good spinning drive takes to write a unit (4 KiB), at 250 MB/s.
 	diskUnitTime = 16 * time.Microsecond
-	// If a write of at least rateUnits takes less time per unit than the current estimate, the measured time
-	// replaces the estimate for rateLifetime. After that, the estimate returns to diskUnitTime.
+	// If a write of at least rateUnits units takes less time per unit than medium.unitTime estimates, the measured
+	// time becomes the estimate. After rateLifetime, the estimate returns to diskUnitTime.
 	rateLifetime = time.Minute
 	rateUnits    = 4 << 20 / unitSize
 )
@@ -41,8 +41,8 @@ type medium struct {
 
 	mu sync.Mutex
 	// measured is the classification that was measured when the drive was opened. If it is Fast, the drive is
-	// never classified again. If the configured type is not DriveAuto, this field keeps its zero value, Fast,
-	// which only serves to turn the reviews off.
+	// never classified again. If the configured type is not DriveAuto, this field stays Fast (its zero value)
+	// whatever the drive's speed, so that the configured type is never overridden.
 	measured    vfs.Medium
 	since       time.Time
 	syncs, fast int
@@ -65,9 +65,9 @@ func (m *medium) open(t DriveType, measured vfs.Medium) {
 	m.current.Store(uint32(measured))
 }
 
-// noteSync records the duration of a sync, and reports whether the drive's classification has changed. A drive
-// becomes fast if most of its syncs since the last review were fast. It becomes slow again only if none of them
-// were fast, because a busy SSD has many slow syncs too.
+// noteSync records the duration of a sync, runs a review if one is due, and reports whether the drive's
+// classification has changed. A drive becomes fast if most of its syncs since the last review were fast. It
+// becomes slow again only if all of them were slow, because even an SSD has many slow syncs when it is busy.
 func (m *medium) noteSync(took time.Duration) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

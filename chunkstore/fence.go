@@ -58,9 +58,10 @@ func (d *Disk) raiseFence(cause error) error {
 // repeatableSyncError handles a failed sync of data whose loss is harmless, because the data will be written and
 // synced again before anything depends on it. An example is the header of a new file.
 //
-// It fences the store, with one exception. Network and copy-on-write file systems may not notice that they are
-// full until a sync, so there a "no space" error only results in ErrFull. On other file systems, "no space" from a
-// sync means that a thinly provisioned device has lost writes, so the store is fenced.
+// It fences the store, unless the error is "no space" on a file system that may not notice until a sync that it is
+// full, such as a network or copy-on-write file system. In that case it only returns ErrFull. On other file
+// systems, "no space" from a sync does fence the store, because it means that a thinly provisioned device has lost
+// writes.
 func (d *Disk) repeatableSyncError(err error) error {
 	if d.can.fullAtSync && vfs.IsFull(err) {
 		return d.writeError(err)
@@ -83,9 +84,9 @@ func (d *Disk) loadFence() error {
 	return nil
 }
 
-// writeError converts an error from a write, but not from a sync, to one of the errors of the Store interface. It
-// fences the store after an I/O error or if the file system has become read-only, because data may have been lost,
-// as after a failed sync.
+// writeError converts an error from a write to one of the errors of the Store interface. It must not be used for
+// errors from a sync. It fences the store after an I/O error or if the file system has become read-only, because
+// data may have been lost in both cases.
 func (d *Disk) writeError(err error) error {
 	switch {
 	case errors.Is(err, ErrFenced), errors.Is(err, ErrUnavailable), errors.Is(err, ErrFull):

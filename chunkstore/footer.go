@@ -83,7 +83,7 @@ type footerEnd struct {
 	body   int
 	unit   uint32
 	sum    uint32
-	start  uint32 // for an interim footer, the first unit of the range that it lists
+	start  uint32 // for an interim footer, the offset from which it lists the segment's records
 }
 
 // parseFooterEnd parses and verifies b, the last headerSize bytes of a footer. The argument `units` is the

@@ -87,8 +87,8 @@ func (h header) encode(b []byte, salt uint64, unit uint32) {
 	binary.LittleEndian.PutUint32(b[60:], placedSum(b[:60], salt, unit))
 }
 
-// parseHeader parses and verifies b, the header of a record. It takes the position of the record's last unit, and
-// also returns the position of the record's first unit.
+// parseHeader parses and verifies b, the header of a record. The argument `last` is the position of the record's
+// last unit, which contains the header. The result `first` is the position of the record's first unit.
 func parseHeader(b []byte, salt uint64, last uint32) (h header, first uint32, err error) {
 	if len(b) != headerSize || string(b[:4]) != headerMagic {
 		return header{}, 0, fmt.Errorf("no chunk header: %w", ErrCorrupt)
@@ -161,7 +161,8 @@ func parsePlaces(b []byte) []place {
 	return places
 }
 
-// placedSum returns a checksum of b that also covers its position: the salt of its segment, and a unit.
+// placedSum returns a checksum of b and of the position where b belongs. The position consists of the segment's
+// salt (a random value that identifies the segment) and an offset in units.
 func placedSum(b []byte, salt uint64, unit uint32) uint32 {
 	var seed [12]byte
 	binary.LittleEndian.PutUint64(seed[0:], salt)

@@ -116,7 +116,8 @@ func Relabel(fsys vfs.FS, dir string, from, to layout.ClusterID) (err error) {
 }
 
 // newStore creates a store in an empty directory. It writes the identity file last, so a directory with an
-// identity file is a complete store. A crash before that leaves a directory that CheckEmpty still accepts.
+// identity file is a complete store. If a crash happens before that file is written, CheckEmpty still accepts the
+// directory, so creation can be retried.
 func newStore(cfg DiskConfig) (identity, error) {
 	if !cfg.ID.IsZero() && !cfg.Make {
 		return identity{}, fmt.Errorf("%w: drive %s was not found (is the drive mounted?)", ErrWrongStore, cfg.ID)

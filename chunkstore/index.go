@@ -25,7 +25,7 @@ type index struct {
 	scratch []row // reusable buffer for re-encoding pages
 }
 
-// search returns the page n and the row i at which k is found or would be inserted.
+// search returns the position at which k is found or would be inserted: row i of x.pages[n].
 func (x *index) search(k *key) (n, i int, found bool) {
 	if len(x.pages) == 0 {
 		return 0, 0, false
@@ -91,8 +91,8 @@ func (x *index) put(e entry, table []place) {
 		return
 	}
 	// The page is full, so split it. Each coordinator creates chunk IDs in ascending order, so an insert near the
-	// end of a page is likely to be followed by inserts of higher IDs. In that case, leave the first of the two
-	// pages nearly full, because it is unlikely to grow.
+	// end of a page is likely to be followed by inserts of higher IDs. Those will go into the second of the two
+	// new pages, so in that case leave the first one nearly full.
 	cut := pageRows / 2
 	if i >= pageRows-pageRows/8 {
 		cut = pageRows - pageRows/8
@@ -127,8 +127,8 @@ func (x *index) remove(id layout.ChunkID) {
 	x.reuse(rows)
 }
 
-// searchAfter returns the page n and the row i of the first key after k. n is len(x.pages) if there is no such
-// key.
+// searchAfter returns the position of the first key after k: row i of x.pages[n]. n is len(x.pages) if there is no
+// such key.
 func (x *index) searchAfter(k *key) (n, i int) {
 	n, i, found := x.search(k)
 	if found {

@@ -17,9 +17,9 @@ import (
 const sortBatchRows = 16 << 10
 
 // indexBuilder builds the index from records that arrive in any order. It sorts them in batches, compresses each
-// batch into pages, and finally merges the batches. It therefore needs little more memory than the finished index.
-// Inserting each record separately would be slow if the records are not in ID order, as on a drive that was filled
-// by healing.
+// batch into pages, and finally merges the batches. Only one batch is uncompressed at a time, so the builder needs
+// little more memory than the finished index. Inserting each record into the index separately would be slow if the
+// records are not in ID order, as on a drive that was filled by healing.
 type indexBuilder struct {
 	batch  []row
 	order  []*row
@@ -94,15 +94,15 @@ func (h *cursorHeap) Pop() any {
 	return last
 }
 
-// precedesOthers reports whether all rows of p sort before the current row of every cursor except h[0]. The
-// smallest of those cursors is one of the two children of the heap's root, so it is enough to check the children.
+// precedesOthers reports whether all rows of p sort before the current row of every cursor except h[0]. It checks
+// only h[1] and h[2], the children of the heap's root, because one of them has the smallest row of those cursors.
 func (h cursorHeap) precedesOthers(p *page) bool {
 	last := p.key(p.len() - 1)
 	return !slices.ContainsFunc(h[1:min(3, len(h))], func(c *cursor) bool { return c.row.key().compare(&last) <= 0 })
 }
 
-// builtPageBytes is the target size of a page's rows. It is a size class of the Go allocator, so no memory is lost
-// to rounding.
+// builtPageBytes is the target size of a page's packed rows, in bytes. It is one of the sizes that the Go
+// allocator rounds allocations up to, so no memory is lost to rounding.
 const builtPageBytes = 3072
 
 // pageBuilder builds pages from rows that arrive in key order. Of several rows with the same chunk ID, it keeps
@@ -120,7 +120,7 @@ func (b *pageBuilder) add(r *row) {
 		if r.values[colSequence] > last.values[colSequence] {
 			old, *last = *last, *r
 		}
-		if e := old.entry(); e.sequence != last.values[colSequence] { // equal numbers mean that the same record was found twice, and it must not be deleted
+		if e := old.entry(); e.sequence != last.values[colSequence] { // equal sequence numbers mean that the same record was found twice, and it must not be deleted
 			b.older = append(b.older, tombstone{e.id, e.at.segment, e.sequence})
 		}
 		return
@@ -140,9 +140,10 @@ func (b *pageBuilder) lastWith(k *key) *row {
 	return nil
 }
 
-// addPage adds p as it is, without re-encoding its rows, and reports whether it did. It refuses if p, or the page
-// made from the pending rows, would have fewer than minPageRows rows. It also refuses if p starts with the ID of
-// the last pending row. Rows that are added later must not have an ID that is in p.
+// addPage adds p as it is, without re-encoding its rows, and reports whether it did. Any pending rows are first
+// packed into pages of their own. addPage refuses if it would create a page with fewer than minPageRows rows,
+// either from p or from the pending rows. It also refuses if p starts with the ID of the last pending row. Rows
+// that are added later must not have an ID that is in p.
 func (b *pageBuilder) addPage(p *page) bool {
 	if n := len(b.pending); p.len() < minPageRows || n > 0 && n < minPageRows || b.lastWith(&p.first) != nil {
 		return false

@@ -56,7 +56,7 @@ type savedSegment struct {
 	Number     uint32
 	Footer     uint32 // offset of the segment's footer, in 4 KiB units
 	Salt       uint64
-	Tombstones uint64 // number of deletions that had been recorded for the segment
+	Tombstones uint64 // number of deletions that the tombstones file listed for the segment when the index file was written
 	Stamp      fileStamp
 }
 

@@ -31,8 +31,9 @@ func stampOf(info vfs.Info, live int64) fileStamp {
 // chunks. `now` describes the file's current state, and `freed` is how many of the s.Live units have been deleted
 // since the stamp was taken.
 //
-// Punching a hole changes the modification time. So a different time is accepted if there is a sign of punching,
-// and the file still has enough space allocated for its remaining chunks.
+// Punching a hole changes the modification time. A different time is therefore accepted if chunks were deleted or
+// the file's allocated space has shrunk, provided that the allocated space is still enough for the remaining
+// chunks.
 func (s fileStamp) matches(now vfs.Info, freed int64) bool {
 	if s.Size == 0 || now.Size != s.Size {
 		return false
@@ -53,7 +54,7 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			d.log.Warn("cannot use the index file of a drive; reading all segment footers instead", "dir", d.cfg.Dir, "err", err)
-			d.saver.changes.Add(minChanges) // count enough changes that the index file is rewritten soon; see indexsave.go
+			d.saver.changes.Add(minChanges) // minChanges is the smallest count that triggers a rewrite of the index file; see indexsave.go
 		}
 		return nil
 	}
@@ -70,10 +71,12 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 	for _, s := range scans {
 		byNumber[s.segment.number] = s
 	}
-	// A segment on the drive may be a newer file that has reused the number of a saved segment. The random salt in
-	// the segment's header tells the two apart, but reading every header would be slow. A number is reused only
-	// after that segment and all segments with higher numbers have been deleted. So compare the salts from the
-	// highest number downwards. Once a salt matches, no lower number can have been reused.
+	// A segment on the drive may be a newer file that has reused the number of a segment in the index file. The
+	// random salt in the segment's header tells the two apart, but reading every header would be slow. A new
+	// segment gets a higher number than all existing ones, so a number can be reused only after all segments with
+	// that or a higher number have been deleted. Therefore compare the salts from the highest number downwards,
+	// and stop comparing at the first match: that segment was never deleted, so no lower number can have been
+	// reused.
 	mayBeReused := true
 	for _, saved := range slices.Backward(segments) {
 		s := byNumber[saved.Number]
@@ -81,8 +84,9 @@ func (d *Disk) loadIndexFile(scans []*scan, tombstones *tombstoneSummary) []*pag
 		case s == nil:
 			d.saver.changes.Add(1)
 		case uint64(tombstones.bySegment[saved.Number]) < saved.Tombstones:
-			// The tombstones file has lost deletions that the index file reflects, so the two disagree about which
-			// chunks exist. Read the segment's footer instead.
+			// The tombstones file lists fewer deletions for this segment than when the index file was written, so
+			// the two files disagree about which chunks exist. Leave s.saved unset, so that the caller reads the
+			// segment's footer.
 		case mayBeReused && !s.hasSalt(saved.Salt):
 		default:
 			mayBeReused = false

@@ -20,8 +20,8 @@ const (
 // page is a sorted, non-empty section of a drive's in-memory index of chunks. It has one row for each chunk;
 // indexrow.go defines the columns, of which the first few form the key (the chunk ID). A column's base is its
 // lowest value when the page was built. Each value is stored as its difference from the base, in as many bits as
-// the largest difference needs. All rows have the same length, so a page can be searched and changed without
-// unpacking it.
+// the column's largest difference needs. All rows have the same length, so a page can be searched and changed
+// without unpacking it.
 //
 // A long chunk is stored on the drive as several pieces of eight blocks. Each row has a table, a byte string that
 // encodes the positions of those pieces. Tables vary in length, so they are stored apart from the rows.
@@ -65,7 +65,8 @@ func newPages(rows []row) (pages []*page) {
 	return pages
 }
 
-// newBytes returns a slice of n bytes whose capacity is rounded up to the size that the allocator uses anyway.
+// newBytes returns a slice of n bytes. The Go allocator rounds sizes up, and the slice's capacity includes that
+// extra space.
 func newBytes(n int) []byte { return slices.Grow([]byte(nil), n)[:n] }
 
 // splice replaces b[from:to] by insert. Unlike slices.Replace, it reallocates b when necessary to keep the unused
@@ -102,10 +103,10 @@ func (p *page) pack(b []byte, r *row) {
 	binary.LittleEndian.PutUint64(b, word)
 }
 
-// value returns a column of row i.
+// value returns the value of row i in the given column.
 func (p *page) value(i, column int) uint64 { return p.unpack(p.packed[i*p.stride():], column) }
 
-// unpack returns a column of the row at the start of b.
+// unpack is like value, but for the packed row at the start of b.
 func (p *page) unpack(b []byte, column int) uint64 {
 	at, shift, width := p.offset[column]/8, uint(p.offset[column]%8), p.width(column)
 	v := binary.LittleEndian.Uint64(b[at:]) >> shift

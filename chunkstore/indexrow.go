@@ -13,9 +13,9 @@ import (
 // back.
 
 // The columns of the in-memory index, which has one row for each chunk. The first four columns are the components
-// of the chunk ID. A page of the index (see indexpage.go) stores each value as its difference from the lowest
-// value in the column. Neighboring IDs differ little in each component, so splitting the ID keeps those
-// differences small.
+// of the chunk ID. The index is divided into pages of consecutive rows (see indexpage.go). To save memory, a page
+// stores each value as its difference from the lowest value that the column has in that page. The ID is split into
+// components because neighboring IDs differ little in each component, which keeps those differences small.
 const (
 	colIncarnation = iota
 	colTime
@@ -83,27 +83,27 @@ func (r *row) entry() entry {
 	}
 }
 
-// piecesOf returns the number of pieces in a chunk of size payload bytes. The on-disk format allows no other
-// number for that size (see header.valid), so the index does not need to store the number.
+// piecesOf returns the number of pieces in a chunk that has `size` bytes of payload. In the on-disk format, the
+// size determines the number of pieces (see header.valid), so the index does not store that number.
 func piecesOf(size int64) int { return int(max(size-1, 0) / (pieceBlocks * layout.BlockSize)) }
 
-// encodeTable (see below) encodes each gap between a chunk's pieces as one to three varints. These flags are the
-// low bits of the first varint. The remaining bits of that varint are the length of the gap in units, unless
-// gapJumps is set.
+// The successor of a piece is the chunk's next piece or, for the last piece, the chunk's record. A piece has a gap
+// if it does not lie directly before its successor. encodeTable encodes each gap as one to three varints. These
+// flags are the low bits of the first varint. The remaining bits of that varint are the length of the gap in
+// units, unless gapJumps is set.
 const (
-	// another varint follows: the number of contiguous pieces between the previously encoded gap and this one
+	// gapAfterRun means that a second varint follows. It counts the pieces without a gap that encodeTable has
+	// skipped since it encoded the previous gap, or since it started.
 	gapAfterRun = 1 << iota
-	// gapJumps means that the piece is in another segment than the chunk's next piece (or its record), or lies
-	// after it. The remaining bits are then the piece's own offset, and a last varint holds the difference between
-	// the two segment numbers.
+	// gapJumps means that the piece is in a different segment from its successor, or lies after its successor. The
+	// remaining bits of the first varint are then the piece's offset in its segment. A final varint holds the
+	// successor's segment number minus the piece's segment number.
 	gapJumps
 	gapFlagBits = iota
 )
 
-// encodeTable compresses table, the positions of a chunk's pieces. The successor of a piece is the chunk's next
-// piece or, for the last piece, the chunk's record. A piece has a gap if it does not lie directly before its
-// successor. encodeTable goes from the last piece to the first, and encodes only the gaps. A chunk that is stored
-// contiguously therefore needs no bytes.
+// encodeTable compresses table, the positions of a chunk's pieces. It goes from the last piece to the first, and
+// encodes only the gaps, as defined above. For a chunk that is stored contiguously, the result is therefore empty.
 func encodeTable(table []place, record place) (b []byte) {
 	next, run := record, uint64(0)
 	for i := len(table) - 1; i >= 0; next, i = table[i], i-1 {

@@ -106,9 +106,10 @@ func (d *Disk) removeUnfinishedIndex() error {
 	return nil
 }
 
-// writeIndex writes the index file while the index may be changing. The file lists only segments that were sealed
-// before the copy began. A sealed segment gets no new records, so the copy includes all its undeleted records. The
-// copy may also have entries for segments that the file does not list; those are ignored when the file is loaded.
+// writeIndex copies the in-memory index to the index file, while other goroutines may be changing the index. The
+// file also lists the segments for which the copy is complete. Only a segment that was sealed before the copy
+// began can be listed: it gets no new records, so the copy cannot miss any of its undeleted records. The copy may
+// also have entries for segments that are not listed; those entries are ignored when the file is loaded.
 func (d *Disk) writeIndex(w *syncingWriter) error {
 	d.mu.RLock()
 	sealed := slices.DeleteFunc(slices.Collect(maps.Values(d.segments)), func(s *segment) bool { return !s.sealed })
@@ -143,12 +144,13 @@ func (d *Disk) writeIndex(w *syncingWriter) error {
 }
 
 // segmentsWithDeferredTombstones returns the segments that hold an obsolete record whose tombstone could not be
-// written yet. Such a record is left over from moving or replacing a chunk, so the function first waits for the
+// written yet. A record becomes obsolete when its chunk is moved or replaced, so the function first waits for the
 // moves and replacements in progress.
 //
-// The index file must not list these segments, because the index does not have the obsolete record. When the drive
-// is next opened, it then reads the segment's footer, finds the record and writes the tombstone. Without a
-// tombstone, the obsolete record could bring the chunk back after its newer record is deleted.
+// The index file must not list these segments. The obsolete record is not in the index, so the next time the drive
+// is opened, the record can be found only in the segment's footer. The footer is read only if the segment is not
+// listed. Finding the record lets the drive write the missing tombstone. Without that tombstone, the obsolete
+// record could bring the chunk back after its newer record is deleted.
 func (d *Disk) segmentsWithDeferredTombstones() map[uint32]bool {
 	segments := map[uint32]bool{}
 	add := func(deferred []tombstone) {

@@ -113,8 +113,8 @@ func (d *Disk) inspect(s *segment, dead deadSet, verify bool) (InspectedSegment,
 	return found, nil
 }
 
-// inspectChunk verifies a whole chunk and returns its label. The argument may come from the segment's footer
-// instead of the record itself, so inspectChunk also checks that the record's header agrees with the argument.
+// inspectChunk verifies a whole chunk and returns its label. The description in `found` may have been read from
+// the segment's footer, so inspectChunk also checks that it agrees with the header in the chunk's record.
 func (d *Disk) inspectChunk(found foundChunk) ([]byte, error) {
 	c := chunk{entry: found.entry}
 	defer c.release()

@@ -25,14 +25,18 @@ type lane struct {
 	commits  batcher[*record]
 	unsynced atomic.Int64              // units of pieces written since the last sync
 	writers  atomic.Int32              // number of open writers whose chunks have at least one piece
-	turn     sync.Mutex                // see takeTurn
-	turned   atomic.Pointer[time.Time] // when the last turn (see takeTurn) ended
-	shared   time.Time                 // when a commit last overlapped with another writer; guarded by commits.running
-	gathers  int                       // counts the batches that commit.gather could hold open for more records; guarded by commits.running
+	turn     sync.Mutex                // gives one writer at a time access to a slow drive; see takeTurn
+	turned   atomic.Pointer[time.Time] // when a writer last finished a turn or a spill (see spill.go); read by diskWriter.QueueMoved
+	// when a batch last had several records, or was committed while the lane had several open writers; guarded by
+	// commits.running
+	shared time.Time
+	// counts the batches for which commit.gather considered waiting for more records; see measureEvery; guarded by
+	// commits.running
+	gathers int
 
 	mu      sync.Mutex // guards the fields below
 	segment *segment   // the growing segment; nil until reserve needs one
-	drained time.Time  // when the drive is expected to have stored all writes so far; see backlog
+	drained time.Time  // when the drive is expected to have flushed the lane's writes so far from its cache; see backlog
 
 	written      int64 // units written since the last call of takeWritten
 	writtenSince time.Time
@@ -42,14 +46,15 @@ type lane struct {
 type record struct {
 	header
 	label []byte
-	// body is the writer of the chunk's pieces. It has been stopped, and any pieces that are still in its memory
-	// are written together with the record.
+	// body is the writer of the chunk's pieces. It no longer writes on its own (see pieceWriter.stop). The commit
+	// writes any pieces that body still holds in memory, together with the record.
 	body *pieceWriter
-	// buf holds the record's bytes, in whole units. The metadata after the blocks is filled in once the record's
-	// position is known.
-	buf     []byte
-	moving  bool       // the record supersedes an existing record of the same chunk
-	emptied []*segment // set by publish: sealed segments that had no live data left once the superseded record was removed
+	// buf holds the record's bytes; its length is a multiple of 4 KiB. The metadata that follows the chunk's last
+	// blocks is filled in once the record's position in a segment is known.
+	buf    []byte
+	moving bool // the record supersedes an existing record of the same chunk
+	// set by publish: the sealed segments that have no live data left after the superseded record is removed
+	emptied []*segment
 	at      place
 }
 
@@ -95,7 +100,7 @@ func (l *lane) take(units uint32) error {
 	if err := l.disk.allocate(s, s.next+units); err != nil {
 		return l.disk.writeError(err)
 	}
-	l.disk.free.bytes.Add(-int64(units) * unitSize) // keeps the cached free space current until it is next refreshed
+	l.disk.free.bytes.Add(-int64(units) * unitSize) // adjust the cached free space, so that it stays accurate until the file system is queried again
 	l.disk.totalUnits.Add(int64(units))
 	if l != &l.disk.moves {
 		l.disk.compactor.written.Add(int64(units))
@@ -105,18 +110,19 @@ func (l *lane) take(units uint32) error {
 	return nil
 }
 
-// Segments are preallocated in steps. A step is the larger of the store's live data and the segment's current
-// allocation, but at least minAhead and at most maxAhead. An empty store therefore uses little space, and a busy
-// store needs few steps. A step is also at most 1/aheadShare of the drive's capacity, so that on a small drive it
-// does not consume the reserved free space (DiskConfig.ReserveBytes).
+// Segments are preallocated in steps. The size of a step is the store's total live data or the space already
+// preallocated in the segment, whichever is larger, but at least minAhead and at most maxAhead units. An empty
+// store therefore uses little space, and a store with much data needs few steps. A step is also at most
+// 1/aheadShare of the drive's capacity, so that on a small drive it does not consume the reserved free space
+// (DiskConfig.ReserveBytes).
 const (
 	minAhead   = 1 << 20 / unitSize
 	maxAhead   = 16 << 20 / unitSize
 	aheadShare = 1024
 )
 
-// allocate preallocates s up to at least the given offset. It does nothing on file systems where preallocation
-// does not help.
+// allocate preallocates space in s up to at least the offset `end`, in units. It does nothing on file systems
+// where preallocation does not help.
 func (d *Disk) allocate(s *segment, end uint32) error {
 	if !d.can.allocate || end <= s.allocated {
 		return nil
@@ -140,8 +146,9 @@ func (d *Disk) allocate(s *segment, end uint32) error {
 // footer has to be scanned.
 const interimUnits = 16 << 20 / unitSize
 
-// interim reserves space for an interim footer in the lane's segment and returns the footer, or nil if none is
-// due. The footer lists records of earlier batches, which are already durable.
+// interim reserves space for an interim footer in the lane's segment, and returns the footer for the caller to
+// write. It returns nil if no footer is due. The footer lists only records that earlier batches have committed, so
+// they are already durable.
 func (l *lane) interim() (*run, error) {
 	d := l.disk
 	l.mu.Lock()
@@ -177,11 +184,13 @@ func (l *lane) close() {
 	}
 }
 
-// earlySyncUnits is how much can be written to a lane without a commit before syncEarly starts a sync.
+// earlySyncUnits is how many units of pieces may be written to a lane since its last sync before syncEarly starts
+// another.
 const earlySyncUnits = 16 << 20 / unitSize
 
-// loneSyncUnits replaces earlySyncUnits if the lane has only one writer. It is lower, to leave less data for the
-// commit to sync. With a single upload, the node has no other work to do while it waits for that sync.
+// loneSyncUnits is used instead of earlySyncUnits if the lane has only one writer. It is lower, so that less data
+// is left for the commit to sync. That matters most with a single upload, because the node is then idle while the
+// commit waits for its sync.
 const loneSyncUnits = 2 << 20 / unitSize
 
 // syncEarly counts a piece that was written to s, and starts a background sync if enough unsynced data has
@@ -192,22 +201,25 @@ const loneSyncUnits = 2 << 20 / unitSize
 // for that WaitGroup.
 func (l *lane) syncEarly(s *segment, syncs *sync.WaitGroup) {
 	if l.disk.medium.get() != vfs.Fast {
-		return // a slow drive has a small cache, and each sync costs seeks
+		return // an early sync does not pay on a slow drive: its write cache is small, and each sync costs seeks
 	}
 	due := int64(earlySyncUnits)
 	if l.writers.Load() == 1 {
 		due = loneSyncUnits
 	}
 	// The kernel reports a write error to only one sync. If a commit's sync ran concurrently with the early sync,
-	// the early sync could get the error while the commit reports success for lost data. Holding l.commits.running
-	// prevents that: a commit runs only after a failed early sync has stopped all writes to the drive.
+	// the early sync could get the error, and the commit would report success for lost data. So the early sync
+	// holds l.commits.running, which blocks commits. If it fails, it stops all writes to the drive before it
+	// releases the lock, and the next commit fails too.
 	if l.unsynced.Add(pieceUnits) < due || !l.commits.running.TryLock() {
 		return
 	}
 	l.unsynced.Store(0)
 	syncs.Go(func() {
 		defer l.commits.running.Unlock()
-		_ = l.disk.syncAll([]*segment{s}) // after a failed sync the drive refuses the commit, and any other error recurs at the commit
+		// the commit reports any error: a failed sync stops all writes to the drive, and other errors occur again
+		// in the commit's own syncAll
+		_ = l.disk.syncAll([]*segment{s})
 	})
 }
 
@@ -243,8 +255,8 @@ func (d *Disk) checkNames(segments []*segment) error {
 	return nil
 }
 
-// publish adds the records of runs (series of adjacent writes) to the in-memory index, which makes their chunks
-// visible to readers. The records must be durable.
+// publish adds the records in runs to the in-memory index, which makes their chunks visible to readers. A run is a
+// series of writes to adjacent positions in one segment. The records must already be durable.
 func (d *Disk) publish(runs []*run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

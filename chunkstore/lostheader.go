@@ -33,12 +33,12 @@ func (s *scan) readWithoutHeader() error {
 }
 
 // saltOf returns a salt for which placedSum(b, salt, unit) equals sum. placedSum is the CRC of salt, unit and b,
-// in that order. The result may differ from the segment's real salt. However, the CRC is in the same state after
-// either salt, so both give the same result in every checksum of that segment.
+// in that order. The result may differ from the segment's real salt, but it works just as well: every salted
+// checksum processes the salt first, and both salts leave the CRC in the same internal state.
 func saltOf(b []byte, unit, sum uint32) uint64 {
-	// A CRC is linear, so the XOR of sum and the checksum with a zero salt depends only on the salt. Run the CRC
-	// backwards from that XOR, for as many bits as the input has (salt, unit and b). The result is the low 32 bits
-	// of a salt whose high bits are zero.
+	// A CRC is linear, so sum XOR placedSum(b, 0, unit) depends only on the salt and the length of the input.
+	// Start from that value, and undo one step of the CRC for each bit of the input (salt, unit and b). The
+	// resulting 32 bits, extended with zeros to 64 bits, are a salt that produces sum.
 	state := sum ^ placedSum(b, 0, unit)
 	for range 8 * (8 + 4 + len(b)) {
 		if state>>31 == 1 {

@@ -12,7 +12,8 @@ import (
 // checksums. Pieces are appended to files called segments, which many chunks share. The positions of a chunk's
 // pieces form its table, which is stored with the chunk's last blocks when the chunk is committed.
 
-// Budget lends optional memory. Writes are faster with it, but also work without it.
+// Budget lends memory for write buffers. Writes are faster with borrowed memory, but they also work if the Budget
+// refuses to lend any.
 type Budget interface {
 	// Borrow takes n bytes if they are available now, and reports whether it did.
 	Borrow(n int64) bool
@@ -23,9 +24,9 @@ type Budget interface {
 }
 
 const (
-	// maxCollected is the largest number of a chunk's pieces that are written together. On a spinning drive,
-	// reading that many pieces already takes about six times as long as the seek before them, so writing more
-	// together would gain little.
+	// maxCollected is the largest number of a chunk's pieces that are written together. Pieces that are written
+	// together can later be read with a single seek. On a spinning drive, that seek takes only about a sixth of
+	// the time needed to read 16 pieces, so a higher limit would gain little.
 	maxCollected = 16
 	// holdCheck is how often a writer that holds borrowed memory checks whether it may keep it.
 	holdCheck = 100 * time.Millisecond
@@ -40,7 +41,7 @@ const (
 // read would seek after each piece.
 type pieceWriter struct {
 	disk  *Disk
-	count int            // number of pieces so far, written or held
+	count int            // number of pieces so far, including those still held in memory
 	syncs sync.WaitGroup // background syncs that flush the pieces ahead of the commit; see lane.syncEarly
 
 	mu       sync.Mutex // guards the fields below, which checkHeld accesses from a timer until stop is called
@@ -53,7 +54,8 @@ type pieceWriter struct {
 	err      error      // error from writing held pieces, which later calls return
 }
 
-// add writes or holds a full piece, and returns the buffer to use for the next piece.
+// add takes a full piece, and either writes it or holds it in memory to be written later. It returns the buffer to
+// use for the next piece.
 func (p *pieceWriter) add(piece *staging) (*staging, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,8 +119,8 @@ func (p *pieceWriter) buffers() (buffers [][]byte) {
 	return buffers
 }
 
-// write appends pieces to the drive's current segment for long chunks, and then frees the memory of the held
-// pieces. The argument must include all held pieces.
+// write appends pieces to the drive's current segment for long chunks. It then frees the memory of all held
+// pieces, so the caller must include all of them in `pieces`.
 func (p *pieceWriter) write(pieces [][]byte) error {
 	defer p.freeHeld()
 	l := &p.disk.long
@@ -182,7 +184,8 @@ func (p *pieceWriter) stop() error {
 // close releases the writer's memory and segments, and frees the space of the pieces in p.table. After a
 // successful commit the pieces must be kept, so the caller must first set p.table to nil.
 func (p *pieceWriter) close() {
-	_ = p.stop() // an error does not matter, because the pieces are committed or discarded
+	// an earlier write error no longer matters, because the chunk has either been committed or is being discarded
+	_ = p.stop()
 	p.freeHeld()
 	if p.count > 0 {
 		p.disk.long.writers.Add(-1)

@@ -8,8 +8,9 @@ import (
 )
 
 // Prefetch asks the kernel to read the given chunks into the page cache, up to 8 MiB of each, in the order of
-// their positions on the drive. That saves seeks, so Prefetch does nothing on a fast drive such as an SSD. It may
-// reorder ids, and does not wait for the data. It ignores errors, because the reads that follow will report them.
+// their positions on the drive. Its only purpose is to save seeks, so it does nothing on a fast drive such as an
+// SSD. It may reorder ids, and does not wait for the data. It ignores errors, because the reads that follow will
+// report them.
 func (d *Disk) Prefetch(ctx context.Context, ids []layout.ChunkID) {
 	if d.medium.get() == vfs.Fast {
 		return

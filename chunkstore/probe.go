@@ -52,14 +52,14 @@ func (d *Disk) probe() error {
 // adapt sets d.can from the results of the probe and from what is known about this type of file system.
 func (d *Disk) adapt(can capabilities, kind vfs.FileSystem) {
 	can.holesFree, can.fullAtSync, can.copyOnWrite = can.punch && kind.HolesFreeSpace(), !kind.HolesFreeSpace(), kind.CopyOnWrite()
-	// On a copy-on-write file system such as Btrfs, preallocated space becomes one extent, and none of it is freed
-	// until all chunks in it are deleted. So do not preallocate there.
+	// On a copy-on-write file system such as Btrfs, preallocated space becomes one contiguous allocation, which
+	// the file system can free only as a whole, after all chunks in it are deleted. So do not preallocate there.
 	can.allocate = can.allocate && !kind.CopyOnWrite()
 	d.can = can
 	if !can.holesFree && d.reserve() > 0 {
-		// Compaction needs free space for its copies, and a full drive has only the reserve
-		// (DiskConfig.ReserveBytes). Limit the segment size, so that the remaining chunks of one segment fit into
-		// the reserve.
+		// Only compaction frees space on this file system, and it must copy a segment's undeleted chunks before it
+		// can delete the segment. On a full drive, the only space for those copies is the reserve
+		// (DiskConfig.ReserveBytes). So limit the segment size to two thirds of the reserve.
 		d.segmentUnits = min(d.segmentUnits, uint32(min(max(d.reserve()/3*2, minSegmentBytes), maxSegmentBytes)/unitSize))
 	}
 }
@@ -84,7 +84,7 @@ func (d *Disk) tryProbe(name string, mode vfs.Mode) (can capabilities, err error
 	var measured vfs.Medium
 	if err == nil && !full {
 		if measured, err = vfs.MediumOf(f); vfs.IsFull(err) {
-			err = nil // the failed sync lost only the probe file, so the drive may keep accepting writes
+			err = nil // do not fence the drive: the sync failed for lack of space, and only data of the probe file was lost
 		} else if err != nil {
 			err = d.raiseFence(err)
 		}

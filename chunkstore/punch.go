@@ -12,22 +12,24 @@ import (
 
 // Chunks are stored in files called segments. A chunk consists of a record (its last blocks and its header) and
 // any number of pieces (its earlier blocks, in groups of eight). The space of a deleted chunk is freed by punching
-// holes at its record and its pieces. Punching a hole costs more than writing a small chunk, so the records of a
-// large batch of deletes are punched in the background.
+// holes at its record and its pieces. Punching a hole costs more than writing a small chunk, so when many chunks
+// are deleted at once, the holes for their records are punched in the background.
 //
-// The backlog of records needs no limit, because a longer backlog is cheaper per record: more records are adjacent
-// and share one hole, and more need no hole because their whole segment is deleted first. Holes that are still
-// pending at Close or at a crash are punched when the store is next opened (see reclaim.go).
+// The backlog of records needs no limit, because the cost per record falls as the backlog grows. Adjacent records
+// in the backlog share one hole, and a record needs no hole at all if its whole segment is deleted while it waits.
+// Holes that are still pending at Close or at a crash are punched when the store is next opened (see reclaim.go).
 
 const (
-	// maxPunchedNow is the largest number of records that a delete punches before it returns.
+	// maxPunchedNow is the largest number of records for which a delete punches the holes before it returns. If it
+	// deletes more, all their holes are punched in the background.
 	maxPunchedNow = 32
 	// punchesAtOnce is how many segments are punched in parallel. The file system punches only one hole at a time
 	// in each file.
 	punchesAtOnce = 4
 )
 
-// extent is a range of 4 KiB units in a segment, from place up to but not including end.
+// extent is a range of 4 KiB units in a segment. The embedded place gives the segment and the first unit, and end
+// is the unit after the last.
 type extent struct {
 	place
 	end uint32
@@ -59,7 +61,7 @@ func (d *Disk) punchRecords(records []extent) {
 	}
 }
 
-// punchQueued punches the holes of the segments that have waited longest.
+// punchQueued punches the pending holes in the first punchesAtOnce segments of the queue d.unpunched.
 func (d *Disk) punchQueued() {
 	var punching sync.WaitGroup
 	defer punching.Wait()
@@ -119,8 +121,8 @@ func (d *Disk) punch(start place, end uint32) {
 	if err == nil {
 		err = f.Punch(start.offset(), int64(end)*unitSize)
 	}
-	// A full copy-on-write file system cannot punch holes. Compaction frees the space there, by copying the other
-	// chunks and deleting the segment, so do not warn.
+	// A full copy-on-write file system cannot punch holes. That needs no warning, because compaction will free the
+	// space by copying the segment's undeleted chunks elsewhere and deleting the segment.
 	leftToCompaction := !d.can.holesFree && vfs.IsFull(err)
 	if err != nil && !errors.Is(err, fs.ErrClosed) && !leftToCompaction {
 		d.log.Warn("cannot reclaim the space of a deleted chunk", "segment", segmentName(s.number), "err", err)

@@ -8,11 +8,10 @@ import (
 	"github.com/partstore/partstore/internal/vfs"
 )
 
-// The kernel reads ahead in small steps, and per file. Many chunks share one file, so the kernel does not know
-// where a chunk continues. Concurrent readers of a slow drive would therefore alternate, with a seek for each
-// step. To avoid that, each reader asks the kernel to read a window, a long stretch of the blocks that the reader
-// needs next, into the page cache.
-//
+// The kernel's own read-ahead works in small steps, and assumes that a file is read sequentially. But many chunks
+// share one file, so the kernel does not know where a chunk continues. With concurrent readers, a slow drive would
+// serve one small step for each reader in turn, and seek every time. To avoid that, each reader asks the kernel to
+// load a window into the page cache. A window is a long range of the blocks that the reader needs next.
 // A chunk is stored in pieces of eight (pieceBlocks) blocks. The blocks of one piece are contiguous on the drive,
 // but consecutive pieces need not be.
 const (
@@ -21,15 +20,17 @@ const (
 	// share, but at least one piece and at most maxWindowBlocks. The total limits the readers' use of the page
 	// cache, and how long other I/O waits behind their requests.
 	driveWindowBlocks = 96 << 20 / layout.BlockSize
-	// maxTurnWait limits the wait for readAhead.turn, whose holder may be blocked because the drive's request
-	// queue is full.
+	// maxTurnWait limits how long a reader waits for the semaphore readAhead.turn, before it requests its window
+	// without it. The semaphore's holder may be blocked because the drive's request queue is full.
 	maxTurnWait = time.Second
 )
 
 // readAhead is the state that the readers of a drive share.
 type readAhead struct {
 	readers atomic.Int64
-	turn    chan struct{} // semaphore held while a window is requested, so that its requests stay together in the drive's queue
+	// semaphore that a reader holds while it requests a window, so that the reads for one window are adjacent in
+	// the drive's request queue
+	turn chan struct{}
 }
 
 // beginReadAhead requests the first window for a new reader of a slow drive.
@@ -40,9 +41,10 @@ func (r *diskReader) beginReadAhead() {
 		r.disk.ahead.readers.Add(1)
 		r.readAhead()
 	case r.next < r.end:
-		// This reader has only one or two blocks to read. When the node is short of memory, a download opens many
-		// such readers in a row. To avoid a seek for each of them, the reader whose range includes the start of a
-		// piece requests the whole piece.
+		// This reader has only one or two blocks to read. When the node is short of memory, a download reads a
+		// chunk through many such readers, one after another. To avoid a seek for each of them, the reader whose
+		// range includes the first block of a piece requests the whole piece. The next readers then find their
+		// blocks in the page cache.
 		if piece := (r.end - 1) / pieceBlocks * pieceBlocks; piece >= r.next && r.chunk.adjacentFrames(piece) > 1 {
 			r.chunk.request(piece, r.chunk.adjacentFrames(piece))
 		}

@@ -38,8 +38,9 @@ func OpenReadOnly(cfg DiskConfig) (_ *Disk, err error) {
 		return nil, err
 	}
 	if d.id, _, err = Identify(d.fs, cfg.Dir); errors.Is(err, ErrBadStore) || errors.Is(err, fs.ErrNotExist) {
-		// Take the ID from the segment headers. This is safe even if the identity file was refused for its format
-		// version, because each segment has its own version, which is still checked.
+		// The identity file is missing or invalid, so take the ID from the segment headers. It may be invalid
+		// because it has an unknown format version. Continuing is safe even then, because each segment header has
+		// its own format version, which is still checked.
 		d.id, err = storeOfSegments(d.fs, d.segmentsDir())
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ func (d *Disk) reclaim() {
 			size, allocated = info.Size, info.Allocated
 		}
 		// A segment needs space for its live chunks, one unit for its header, about one unit for each interim
-		// footer, and the space from s.next to the end of the file for its final footer.
+		// footer, and space for its final footer, which extends from unit s.next to the end of the file.
 		needed := s.live + 1 + int64(s.next/interimUnits) + max(0, size/unitSize-int64(s.next))
 		if allocated > (needed+maxWaste)*unitSize {
 			wasteful, waste[s] = append(wasteful, s), allocated-needed*unitSize
@@ -75,7 +75,8 @@ func (d *Disk) reclaimLater(ready []unitMap, rest []*segment) {
 	})
 }
 
-// unitMap has a bit for each unit before the footer of a segment, which is set if the unit is in use.
+// unitMap has one bit for each unit of a segment, up to the start of the final footer. A bit is set if a live
+// chunk occupies the unit.
 type unitMap struct {
 	segment *segment
 	bits    []uint64
@@ -113,7 +114,9 @@ func (d *Disk) usedUnits(segments []*segment) []unitMap {
 
 func (d *Disk) punchUnused(m unitMap) {
 	if m.segment.inUse() {
-		return // a reader may still be using the old position of a chunk that compaction has moved
+		// the segment has a reader, which may be reading a chunk that compaction has since moved; the old copy is
+		// marked unused in m
+		return
 	}
 	for unit := uint32(1); unit < m.segment.next && d.closing.Err() == nil; unit++ {
 		start := unit

@@ -71,9 +71,9 @@ func (d *Disk) recover() error {
 	return d.prepareForWrites(scans, &tombstones, superseded)
 }
 
-// countAll computes three things from the index: the highest sequence number of any record, the live units of each
-// segment, and the end of the live data in each unsealed segment. The final footer of an unsealed segment will be
-// written at that end.
+// countAll computes three things from the index: the highest sequence number of any record (records are numbered
+// in the order of writing), the number of live units in each segment, and the offset at which the live data ends
+// in each unsealed segment. The final footer of an unsealed segment will be written at that offset.
 func (d *Disk) countAll(scans []*scan) {
 	for _, s := range scans {
 		if s.unsealed {
@@ -173,7 +173,7 @@ func (d *Disk) prepareForWrites(scans []*scan, tombstones *tombstoneSummary, sup
 // of segments that no longer exist.
 func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) error {
 	if tombstones.count > maxRewritten {
-		if err := d.syncDir(d.cfg.Dir); err != nil { // the previous process may have renamed the file without syncing the directory
+		if err := d.syncDir(d.cfg.Dir); err != nil { // if the previous process replaced the tombstones file by a rename, that rename may not be durable yet
 			return err
 		}
 		return d.tombstoneFile.keep(tombstones.bySegment, more)
@@ -181,7 +181,9 @@ func (d *Disk) openTombstones(tombstones *tombstoneSummary, more []tombstone) er
 	needed := slices.DeleteFunc(append(tombstones.list, more...), func(t tombstone) bool { return !d.exists(t.segment) })
 	err := d.tombstoneFile.rewrite(needed)
 	if vfs.IsFull(err) {
-		if kept := d.tombstoneFile.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) { // the drive is too full for a rewrite, so keep the existing file, unless there is none
+		// the drive is too full for a rewrite, so use the existing file; if there is none, return the error of the
+		// rewrite
+		if kept := d.tombstoneFile.keep(tombstones.bySegment, more); !errors.Is(kept, fs.ErrNotExist) {
 			err = kept
 		}
 	}
@@ -212,7 +214,7 @@ func (d *Disk) syncSegment(s *segment) error {
 // scan holds the state and the results of reading one segment while the store opens.
 type scan struct {
 	segment    *segment
-	footers    []footerItems // the final footer, or else the interim footers
+	footers    []footerItems // the records listed by the final footer or, if the segment is unsealed, by its interim footers
 	buffer     *[]byte       // buffer for the footer's body; reused from one segment to the next
 	listed     uint32        // the unit at which the last interim footer ends
 	info       vfs.Info      // size and modification time of the segment's file
@@ -363,8 +365,8 @@ func (s *scan) units() (uint32, error) {
 	return 0, fmt.Errorf("file of %d bytes: %w", info.Size, ErrCorrupt)
 }
 
-// maxFooterGuess limits the speculative read in readFooter to about what a spinning drive reads in half a
-// rotation. A longer read would cost more time than it can save.
+// maxFooterGuess limits how much readFooter reads before it knows the footer's length. It is about what a spinning
+// drive reads in half a rotation. Reading more would take longer than the wait that this early read avoids.
 const maxFooterGuess = 512 << 10
 
 func (s *scan) readFooter() error {
@@ -372,9 +374,10 @@ func (s *scan) readFooter() error {
 	if err != nil {
 		return err
 	}
-	// The footer's length is stored at its end. Reading the end first and then the body would cost a spinning
-	// drive an extra rotation. So guess the length from the previous segment's footer, and load that much into the
-	// page cache first. Errors are ignored here, because the reads below report any that matter.
+	// The footer's length is stored at its end. If the end were read first, a spinning drive would need an extra
+	// rotation to get back to the footer's body. So guess the length from the previous footer that used this
+	// buffer, and load that much of the file's end into the page cache with one read. Errors are ignored here,
+	// because the reads below report any that matter.
 	if guess := min(int64(len(*s.buffer))*5/4+unitSize, maxFooterGuess); len(*s.buffer) >= unitSize && guess < s.info.Size {
 		*s.buffer = slices.Grow((*s.buffer)[:0], int(guess))
 		_ = s.segment.readAt((*s.buffer)[:guess], s.info.Size-guess)
@@ -422,8 +425,8 @@ func (s *scan) readRecords() error {
 	return err
 }
 
-// readWindow scans up to scanWindow bytes backwards from the given offset. It returns the offset from which the
-// next call must continue.
+// readWindow searches up to scanWindow bytes for records, going backwards from the offset `end`. It returns the
+// offset to pass as `end` in the next call. Both offsets are in units.
 func (s *scan) readWindow(end uint32) (start uint32, err error) {
 	start = max(1, end-min(end, scanWindow/unitSize))
 	type unitEnd struct {
@@ -560,8 +563,8 @@ func verifyFrames(seal Seal, n int64, frames []byte) error {
 	return nil
 }
 
-// maxAtOnce limits the concurrent reads while a drive is being opened. Each needs a buffer for a footer, which is
-// 3 MB for a segment of small chunks.
+// maxAtOnce limits the concurrent reads while a drive is being opened, in order to limit memory use. Each read
+// needs a buffer for a footer, and the footer of a segment full of small chunks takes 3 MB.
 const maxAtOnce = 8
 
 // forEachParallel calls f for each i from 0 to n-1 on up to maxAtOnce goroutines, and joins the errors. The

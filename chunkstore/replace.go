@@ -50,10 +50,10 @@ func (w *replaceWriter) Commit() error {
 	return nil
 }
 
-// freeReplaced deletes an old record whose replacement is durable, and frees its space. A long chunk stores most
-// of its blocks outside its record, and `table` has the positions of those blocks for the old record. `emptied`
-// lists the data files (segments) that now hold no chunks. If the tombstone cannot be written, the space stays
-// allocated until the store is next opened.
+// freeReplaced deletes the old record of a chunk whose replacement is durable, and frees the space of the old
+// copy. A long chunk stores most of its blocks outside its record; `table` has the positions of those blocks in
+// the old copy. `emptied` lists the data files (segments) that hold no chunks any more and can be deleted. If the
+// tombstone cannot be written, the space stays allocated until the store is next opened.
 func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 	t := tombstone{old.id, old.at.segment, old.sequence}
 	if err := d.addTombstones(t); err != nil {
@@ -65,9 +65,9 @@ func (d *Disk) freeReplaced(old entry, table []place, emptied []*segment) {
 }
 
 // addTombstones durably writes the given tombstones. The same chunks may have older records whose tombstones were
-// deferred (see deferTombstones), and addTombstones writes those first. If it wrote them last, a crash in between
-// would leave an older record as the chunk's only undeleted record, and the chunk would come back. The caller must
-// have claimed the chunks.
+// deferred (see deferTombstones), and addTombstones writes the deferred tombstones first. In the opposite order, a
+// crash between the two writes would leave an older record as the chunk's only undeleted record, and the deleted
+// chunk would reappear. The caller must have claimed (locked) the chunks.
 func (d *Disk) addTombstones(dead ...tombstone) error {
 	var deferred []tombstone
 	d.mu.Lock()

@@ -14,15 +14,15 @@ import (
 
 var errOtherFiles = errors.New("has other files than when it was opened")
 
-// StatIdentity returns the FileInfo of the identity file, which holds the ID of the store in dir. Callers compare
-// two results with os.SameFile. As long as the identity file is the same file, they can assume that the store's
-// other files have not been swapped either.
+// StatIdentity returns the FileInfo of the identity file, which holds the ID of the store in dir. To detect a
+// swapped drive cheaply, callers compare an earlier result with a new one, using os.SameFile. If the identity file
+// is still the same file, they can assume that the store's other files are too.
 func StatIdentity(dir string) (fs.FileInfo, error) { return os.Stat(path.Join(dir, identityName)) }
 
 // SameFiles returns nil if the store's directory still contains the files that the store opened. Call it when a
-// drive may have been swapped. If the directory is now a copy, or the drive was mounted again, the store's
-// in-memory index and open files no longer match the directory. SameFiles costs one stat call for each segment
-// (file of chunks).
+// drive may have been swapped. If the directory has been replaced by a copy, or the drive has been unmounted and
+// mounted again, the store's in-memory index and open files no longer match the directory. SameFiles costs one
+// stat call for each segment (file of chunks).
 func (d *Disk) SameFiles() error {
 	if id, _, err := Identify(d.fs, d.cfg.Dir); err != nil || id != d.id {
 		return errors.Join(errOtherFiles, err)

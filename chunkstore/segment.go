@@ -92,16 +92,17 @@ type segment struct {
 	// These fields are guarded by the lane's lock while the segment grows, and are constant once it is sealed.
 	next           uint32 // the first free unit; in a sealed segment, the start of the footer
 	interimEnd     uint32 // the unit after the last interim footer
-	interimRecords int    // how many elements of the records field are covered by interim footers
+	interimRecords int    // the interim footers written so far cover records[:interimRecords]
 	allocated      uint32 // number of units that have been preallocated
-	// zeroed is the unit up to which zeros have been written ahead of the data, which makes syncs cheaper. See
-	// appender.zeroAhead.
+	// zeroed is the unit up to which the file has been filled with zeros in advance. Data that overwrites those
+	// zeros is cheaper to sync than data in space that was never written. See appender.zeroAhead.
 	zeroed uint32
 
 	writer vfs.File // nil once sealed
 
-	// stamp holds the file's size and modification time from when its header and footer were last known to be
-	// intact. It is zero if they are unknown. Once the store is open, only the goroutine of Disk.saver uses it.
+	// stamp holds the size and modification time that the file had when its header and footer were last known to
+	// be intact. It is the zero value if they are not known to be intact. Once the store is open, only the
+	// goroutine that writes the index file (Disk.saver) uses it.
 	stamp fileStamp
 
 	// Guarded by Disk.mu.
@@ -113,8 +114,8 @@ type segment struct {
 
 	mu     sync.Mutex
 	reader vfs.File // opened for buffered reads on first use; nil while closed
-	// readers is the number of acquire calls without a release. While it is positive, the file handle above stays
-	// open, even if the file is deleted.
+	// readers is the number of acquire calls without a matching release. While it is positive, the file in the
+	// field `reader` stays open, even if the segment is deleted.
 	readers int
 	gone    bool // remove has been called
 }
@@ -171,7 +172,8 @@ func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.readers--; s.readers == 0 && (s.gone || s.files.overLimit()) {
-		_ = s.closeReader() // the error is irrelevant, because no data was written through this file
+		// a close error cannot mean lost data, because this file handle is used only to read and to punch holes
+		_ = s.closeReader()
 	}
 }
 
@@ -191,7 +193,8 @@ func (s *segment) remove() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone = true; s.readers == 0 {
-		_ = s.closeReader() // the error is irrelevant, because no data was written through this file
+		// a close error cannot mean lost data, because this file handle is used only to read and to punch holes
+		_ = s.closeReader()
 	}
 }
 

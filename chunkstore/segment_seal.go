@@ -16,7 +16,9 @@ func (d *Disk) release(s *segment) {
 	if s.users.Add(-1) == 0 {
 		d.taskQueue.add(func() {
 			d.seal(s)
-			d.compactSoon() // compaction reclaims only sealed segments, and this one may already have deleted chunks
+			// the segment may already contain deleted chunks, and compaction could not free their space until it
+			// was sealed
+			d.compactSoon()
 		})
 	}
 }

@@ -65,8 +65,9 @@ func ForHealing(ctx context.Context) context.Context {
 	return context.WithValue(ctx, healingKey{}, true)
 }
 
-// spaceCacheAge is how long the cached free space is used. A stale value is harmless, because
-// DiskConfig.ReserveBytes is normally far more than can be written in that time.
+// spaceCacheAge is how long the cached free space is used before the file system is queried again. A stale value
+// may admit some writes after the drive has become full. That is harmless, because the free space kept in reserve
+// (DiskConfig.ReserveBytes) is normally far more than can be written in that time.
 const spaceCacheAge = 100 * time.Millisecond
 
 // checkSpace returns ErrFull if the drive has no free space that a write with this context may use.

@@ -11,15 +11,16 @@ import (
 // eight blocks (about 512 KiB), which are appended to files called segments. A writer collects one piece at a time
 // in its staging buffer.
 //
-// If the piece fills within spillAfter, the buffer is not charged to the memory budget (DiskConfig.Budget). Such a
-// buffer is in use only briefly, and the drive's speed limits how many of them can fill in that time. A writer
-// that takes longer is slow, and must borrow the memory of its buffer from the budget. If it cannot borrow, it
-// spills: it reserves space on the drive for the whole piece, writes as many whole units (4 KiB) as it has, and
-// keeps only the remainder in memory.
+// If the piece fills within spillAfter, the buffer is not charged to the memory budget (DiskConfig.Budget). Such
+// buffers cannot add up to much memory, because pieces cannot keep filling faster than the drive writes them. A
+// writer that takes longer to fill its piece is called slow, and must borrow the memory of its buffer from the
+// budget. If it cannot borrow, it spills: it reserves space on the drive for the whole piece, writes as many whole
+// units (4 KiB) as it has, and keeps only the remainder in memory.
 const (
 	spillAfter     = 100 * time.Millisecond
 	slowSpillAfter = 400 * time.Millisecond // replaces spillAfter on a slow (spinning) drive, where a spill costs a seek
-	// maxSpills is how many writers of a drive may spill at the same time. Each blocks an operating system thread.
+	// maxSpills is how many writers of a drive may spill at the same time. The limit exists because each spill
+	// blocks an operating system thread while it writes.
 	maxSpills = 4
 	// maxBorrowed limits the total bytes that slow writers borrow on a fast drive. Spilling is cheap on such a
 	// drive, so the memory is better used elsewhere.
@@ -31,15 +32,15 @@ const (
 type spill struct {
 	timer    *time.Timer
 	watching bool // the timer is running
-	slow     bool // the current piece did not fill in time
+	slow     bool // the current piece did not fill within Disk.spillAfter
 	borrowed int64
 	added    time.Time // when the last full block arrived
 
-	// These fields describe the spilled start of the current piece. The writer's staging buffer holds the data
-	// that follows it.
+	// These fields describe the beginning of the current piece, if that has been spilled to the drive. The
+	// writer's staging buffer holds the data that follows it.
 	written int // number of bytes spilled, a multiple of unitSize
 	at      place
-	segment *segment // the writer holds a reference to it while written is not 0
+	segment *segment // the segment with the spilled bytes; the writer holds a reference to it whenever written > 0
 }
 
 func (d *Disk) spillAfter() time.Duration {
@@ -58,8 +59,8 @@ func (d *Disk) borrow(n int64) bool {
 	return true
 }
 
-// awaitSpills waits behind any writers that are queued to spill. Writers call it before they grow a buffer, so
-// that memory is not allocated faster than spills free it.
+// awaitSpills blocks until the writers that are already waiting to spill have started to do so. Writers call it
+// before they grow a buffer, so that memory is not allocated faster than spills free it.
 func (d *Disk) awaitSpills() {
 	d.spills <- struct{}{}
 	<-d.spills
@@ -78,8 +79,8 @@ func (w *diskWriter) watch() {
 	}
 }
 
-// unwatch stops the timer and returns the borrowed memory. It is called when the buffer is being written out or is
-// no longer needed.
+// unwatch stops the timer and gives any borrowed memory back to the budget. It is called when the buffer is being
+// written to the drive or is no longer needed.
 func (w *diskWriter) unwatch() {
 	s := &w.spill
 	if s.timer != nil {
@@ -167,9 +168,9 @@ func (w *diskWriter) finishSpill() error {
 	return nil
 }
 
-// unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the format does
-// not store the last blocks of a chunk as a piece. They must be written together with the chunk's header, in what
-// doc.go calls the record.
+// unspill reads spilled data back into the staging buffer and verifies it. Commit calls it because the spilled
+// blocks turned out to be among the chunk's last blocks. The format does not store those as a piece. They must be
+// written together with the chunk's header, in the structure that doc.go calls the record.
 func (w *diskWriter) unspill() error {
 	s := &w.spill
 	if s.written == 0 {

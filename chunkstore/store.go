@@ -73,9 +73,9 @@ type Replacer interface {
 	Index(after layout.ChunkID, limit int) []Info
 
 	// Replace is like Create, but writes a new copy of an existing chunk. If the chunk does not exist, either
-	// Replace or Commit returns ErrNotFound. Readers see the old copy until Commit. One of the two copies exists
-	// at all times, even after a crash. A Reader that is already open either continues to return the old copy or
-	// fails with ErrUnavailable.
+	// Replace or Commit returns ErrNotFound. Readers see the old copy until Commit. The chunk is never missing:
+	// even after a crash, the store has either the old copy or the new one. A Reader that is already open either
+	// continues to return the old copy or fails with ErrUnavailable.
 	Replace(ctx context.Context, id layout.ChunkID, label []byte) (Writer, error)
 }
 
@@ -105,9 +105,9 @@ type Writer interface {
 // Reader returns the blocks of a range in order, each one verified. It is not
 // safe for concurrent use.
 type Reader interface {
-	// Next reads the next block into buf, which must hold layout.BlockSize bytes, and returns its length. It
-	// returns io.EOF after the last block of the range. After ErrCorrupt or ErrUnavailable, the Reader can only be
-	// closed.
+	// Next reads the next block into buf, and returns the block's length. buf must be at least layout.BlockSize
+	// bytes long. Next returns io.EOF after the last block of the range. After ErrCorrupt or ErrUnavailable, the
+	// Reader can only be closed.
 	Next(buf []byte) (int, error)
 
 	// Close releases the Reader. It may be called before the end of the range, and more than once.

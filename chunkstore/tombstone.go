@@ -19,10 +19,10 @@ const (
 	tombstoneSize  = 40
 )
 
-// tombstone marks a record as deleted. A record is the structure that commits a chunk to a data file called a
-// segment; it is not a part record of the registry. A record gets a tombstone when the chunk is deleted, replaced
-// or moved. The tombstone identifies the record by its sequence number, which is unique within the store, so it
-// does not affect a later record with the same chunk ID.
+// tombstone marks a record as deleted. Chunks are stored in data files called segments, and a record is the final
+// write of a chunk, with its last blocks and its header. (It is not a part record of the registry.) A record gets
+// a tombstone when the chunk is deleted, replaced or moved. The tombstone identifies the record by its sequence
+// number, which is unique within the store, so it does not affect a later record with the same chunk ID.
 type tombstone struct {
 	id       layout.ChunkID
 	segment  uint32 // number of the segment that holds the record
@@ -68,8 +68,9 @@ type tombstoneFile struct {
 }
 
 const (
-	// tombstoneReserve is how many bytes of zeros are written ahead for future tombstones, so that chunks can be
-	// deleted from a full drive. Each batch of deletes frees more space than its tombstones use.
+	// tombstoneReserve is how many bytes of zeros are appended to the file in advance. Later tombstones overwrite
+	// the zeros, so chunks can be deleted even from a full drive. Deleting chunks frees more space than their
+	// tombstones use, so there is then room to append more zeros.
 	tombstoneReserve = 64 << 10
 	// minObsolete is the smallest number of obsolete tombstones for which the file is rewritten.
 	minObsolete = 4096
@@ -163,9 +164,9 @@ func (g *tombstoneFile) replace(fill func(fresh *tombstoneFile) error) error {
 		return errors.Join(err, f.Close())
 	}
 	if err := g.fs.SyncDir(g.dir); err != nil {
-		// It is now unknown which of the two files a crash would leave under the name, so the caller must fence
-		// the store (permanently stop its writes). Keep only the text of err. If err were wrapped, the caller
-		// could recognize a "no space" error in it and treat that as harmless.
+		// The rename may or may not be durable, so a crash could leave either the old file or the new one. The
+		// caller must therefore fence the store (permanently stop its writes). Keep only the text of err: if err
+		// were wrapped, the caller could recognize a "no space" error in it and decide not to fence.
 		return errors.Join(&syncError{errors.New(err.Error())}, f.Close())
 	}
 	old := g.file

@@ -11,8 +11,9 @@ import (
 // blocks; long chunks are written one piece at a time.
 const pieceBytes = pieceUnits * unitSize
 
-// stagingSizes are the size classes of write buffers. They fit a tiny chunk, one block, two blocks, four blocks, a
-// piece, and the longest record. A record is the final write of a chunk: its last blocks and its metadata.
+// stagingSizes are the size classes of write buffers. In order, they are large enough for a tiny chunk, one block,
+// two blocks, four blocks, a piece, and the longest possible record. A record is the final write of a chunk: its
+// last blocks and its metadata.
 var stagingSizes = [...]int{2 * unitSize, layout.BlockSize + 2*unitSize, 2*layout.BlockSize + 2*unitSize, 4*layout.BlockSize + 2*unitSize, pieceBytes, maxRecordUnits * unitSize}
 
 // stagingPools holds the free buffers of each size in stagingSizes.
@@ -36,8 +37,8 @@ func newStaging(size int) *staging {
 	return &staging{vfs.AlignedBuffer(stagingSizes[class]), &stagingPools[class]}
 }
 
-// grow returns a buffer of at least `size` bytes, which begins with the first `keep` bytes of s. If s is too
-// small, grow frees it.
+// grow returns a buffer of at least `size` bytes, which begins with the first `keep` bytes of s. If s is large
+// enough, the result is s itself. Otherwise it is a new buffer, and grow frees s.
 func (s *staging) grow(size, keep int) *staging {
 	if size <= len(s.bytes) {
 		return s
