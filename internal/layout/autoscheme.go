@@ -13,9 +13,9 @@ var autoSchemes = []struct {
 func (s Scheme) IsTop() bool { return s.Total() >= BaseScheme.Total() }
 
 // AutoScheme chooses the scheme for a new cluster whose drives are the candidates. It picks the widest of
-// autoSchemes for which there are enough drives. However, it skips a scheme that would not survive a drive or node
-// failure that a narrower scheme survives. If that gives BaseScheme, wideScheme checks whether the drives suit an
-// even wider scheme, such as 8+3.
+// autoSchemes for which there are enough drives. However, it skips a scheme if a narrower one would survive the
+// loss of a drive or node and this one would not. If the choice is BaseScheme, wideScheme then checks whether the
+// drives suit an even wider scheme, such as 8+3.
 func AutoScheme(candidates []Candidate) Scheme {
 	if s := widestScheme(candidates, autoSchemes[0].scheme, LevelNode); s != BaseScheme {
 		return s
@@ -23,16 +23,17 @@ func AutoScheme(candidates []Candidate) Scheme {
 	return wideScheme(candidates)
 }
 
-// Raised returns the scheme that a cluster with the automatically chosen scheme s should use now that it has the
-// given drives. The result may be s itself, and never has a lower fault tolerance than s.
+// Raised returns the scheme that a cluster should use now that its drives are the candidates. s is the cluster's
+// current scheme, which was chosen automatically. The result may be s itself, and never has a lower fault
+// tolerance than s.
 func (s Scheme) Raised(candidates []Candidate) Scheme { return widestScheme(candidates, s, LevelZone) }
 
-// widestScheme returns the widest of autoSchemes that is at least as wide as the scheme `from`, and for which
-// there are enough candidates. It skips a scheme whose fault tolerance is lower than that of a narrower scheme
-// that it has accepted. If no scheme qualifies, the result is `from`.
+// widestScheme goes through autoSchemes from narrow to wide, and returns the last scheme that it accepts, or
+// `from` if it accepts none. It accepts a scheme that is at least as wide as `from`, has enough candidates, and
+// has at least the fault tolerance of the previously accepted scheme.
 //
 // Fault tolerance is compared as a Level: the largest failure domain (drive, node, rack or zone) whose loss the
-// data survives. Levels above the argument `most` count as equal to `most`.
+// data survives. Each level is capped at `most` before the comparison.
 func widestScheme(candidates []Candidate, from Scheme, most Level) Scheme {
 	best, level := from, LevelNone
 	for _, next := range autoSchemes {

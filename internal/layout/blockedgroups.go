@@ -45,12 +45,11 @@ func writableSlots(g Group, use func(StoreID) StoreUse) (n int) {
 // It chooses the group with the most writable slots. Among groups that tie, it chooses the move that transfers the
 // least data. A slot on a drive that is down may move even if that lowers the group's fault tolerance. A slot on a
 // full drive may move only if the group keeps its fault tolerance.
-//
-// ok is false if no group can be made writable. It is also false if the chosen slot is on a full drive, and moving
-// it would lower the group's fault tolerance while an earlier move in that group is unfinished. Fleet.Bytes, the
-// size of each slot, must be set.
+// ok is false if no group can be made writable. It is also false if the chosen slot is on a full drive and the
+// move has to wait for an earlier move in the same group, because running both at once would lower the group's
+// fault tolerance (see Plan.Keeps). The caller must have set Fleet.Bytes, the size of each slot.
 func (p *Plan) Rescue(use func(StoreID) StoreUse) (best Change, ok bool) {
-	open := map[int32]int{} // by node: the number of takers that accept chunks
+	open := map[int32]int{} // for each node, the number of its takers that accept chunks
 	for i, c := range p.takers {
 		if !c.Refuses {
 			open[p.places[i].node]++
@@ -88,9 +87,10 @@ func (p *Plan) mayOpen(g Group, use func(StoreID) StoreUse, open map[int32]int) 
 	return slots+writableSlots(g, use) >= g.Scheme.FewestStores()
 }
 
-// rescue looks for a series of moves that each take a slot of g to a writable drive, and returns the first move.
-// The argument `changes` is the number of moves that g needs. ok is true only if all of them are possible. A
-// partial series would leave the group blocked, and would only delay other moves that free space.
+// rescue looks for a series of moves that each reassign a slot of g to a writable drive, and returns the first
+// move. The argument `changes` is the number of moves that g needs before it accepts uploads. ok is true only if
+// that many moves are possible. Fewer moves would leave the group blocked, and would only delay other moves that
+// free space.
 func (p *Plan) rescue(g Group, use func(StoreID) StoreUse, changes int) (first Change, ok bool) {
 	holders := p.slots[g.ID]
 	p.slots[g.ID] = slices.Clone(holders)

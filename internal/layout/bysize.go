@@ -1,9 +1,9 @@
 package layout
 
-// In a placement group that has Purpose.BySize set, a smaller part gets fewer data chunks than the group's scheme
-// has, so that reading the part costs fewer seeks. The number of parity chunks stays the same. There are two size
-// steps: a part of up to 256 KiB gets at most 4 data chunks, and a part of up to 512 KiB gets at most 8. Such a
-// part uses a subset of the group's slots and has as much parity, so it survives every failure that the group
+// In a placement group that has Purpose.BySize set, a small part gets fewer data chunks than the group's scheme
+// has, so that reading the part costs fewer seeks. There are two size steps: a part of up to 256 KiB gets at most
+// 4 data chunks, and a part of up to 512 KiB gets at most 8. Such a part uses a subset of the group's slots, but
+// has the same number of parity chunks as the group's scheme, so it survives every failure that the group
 // survives. The registry's state machine depends on the steps, so they must never change.
 
 const (
@@ -15,9 +15,10 @@ const (
 )
 
 // coded returns the scheme of an erasure-coded part of size bytes (-1 if unknown) in a group with the properties
-// p, when all drives are writable. With BySize, it uses the first step at which the part fits in a single stripe.
-// There are only two steps because the registry counts parts separately for each combination of scheme and slots,
-// and each further step would add many counters.
+// p, when all drives are writable. With BySize, it limits the number of data chunks to 4 or 8, whichever is the
+// lower number with which the part still fits in a single stripe. A larger part gets the group's scheme. There are
+// only two steps because the registry counts parts separately for each combination of scheme and slots, and each
+// further step would add many counters.
 func (p Purpose) coded(size int64) Scheme {
 	s := p.Scheme
 	switch {

@@ -20,8 +20,8 @@ type Usable struct {
 	// Raw is the drive space, in bytes, that Payload takes including parity. FullSchemeRaw is the part of Raw that
 	// is written with the full scheme instead of a narrower one.
 	Raw, FullSchemeRaw int64
-	// Stranded is how many bytes are still free at the point when every group has a full drive, so that no part
-	// can get the full scheme any more.
+	// Stranded is how many bytes of drive space are still free at the moment when every group contains at least
+	// one full drive. From that moment, no part can get the full scheme.
 	Stranded int64
 	// Smallest is the drive that fills up first. It is zero if nothing fits.
 	Smallest StoreID
@@ -57,8 +57,9 @@ func (v Forecast) Remaining() Usable {
 	return v.usable(space, v.fleet.Bytes)
 }
 
-// maxRescues limits how many rounds of unblocking a group Forecast.usable simulates. Each round adds less capacity
-// than the previous one, so further rounds matter little.
+// maxRescues limits how many rounds Forecast.usable simulates. In each round, it moves slots until a blocked group
+// accepts uploads again, and then fills that group. Each round adds less capacity than the previous one, so
+// further rounds matter little.
 const maxRescues = 64
 
 // usable estimates how much data fits, given the free bytes of each drive (`space`) and the bytes that each slot
@@ -147,8 +148,9 @@ func (v Forecast) RebuildLimits(capacity int64) (drive, node int64) {
 		v.rebuildLimit(capacity, func(c Candidate) bool { return c.Node == worstNode.Node })
 }
 
-// rebuildLimit finds by binary search the largest payload at which the lost drives can be rebuilt. The result is
-// accurate to within 1% of the capacity.
+// rebuildLimit returns the largest number of bytes of objects that the cluster can store and still rebuild the
+// slots of the drives for which lost returns true. It uses a binary search, and the result is accurate to within
+// 1% of the capacity.
 func (v Forecast) rebuildLimit(capacity int64, lost func(Candidate) bool) (limit int64) {
 	for step := capacity / 2; step > capacity/256; step /= 2 {
 		if v.rebuilds(limit+step, lost) {

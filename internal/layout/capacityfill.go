@@ -19,7 +19,7 @@ type filling struct {
 	Usable
 	bytes SlotBytes // bytes that the simulation has added to each slot
 	index map[StoreID]int32
-	left  []float64 // free bytes of each drive; the map above gives each drive's position in this slice
+	left  []float64 // free bytes of each drive; the field `index` gives each drive's position in this slice
 
 	stores []StoreID
 	groups []fillingGroup // the groups that accept new parts
@@ -32,10 +32,10 @@ type fillingGroup struct {
 }
 
 // A drive counts as full when less than 1/fillPrecision (0.2%) of its initial free space is left. Drives that fill
-// up at almost the same time then end a single phase together.
+// up at almost the same time then become full in the same phase, instead of needing one phase each.
 const fillPrecision = 500
 
-// unlimited is the limit with which fillGroups continues until the drives are full.
+// unlimited is the value for fillGroups's argument `limit` that makes it continue until no group accepts uploads.
 const unlimited = math.MaxFloat64
 
 // fillGroups simulates uploading up to `limit` bytes of objects to the groups. `space` holds the free bytes of
@@ -107,9 +107,10 @@ func newFilling(groups []Group, space map[StoreID]int64, shared sharedSpaces) *f
 // share starts a phase by setting each group's share of the uploads. It returns the scheme that the uploads get,
 // and whether that is the groups' full scheme. ok is false if no group accepts uploads.
 //
-// Place starts at a random position in the list of groups, and goes forward to the first group that has the most
-// writable slots. Such a group therefore receives the uploads that start at its own position, and also those that
-// start at the less writable groups directly before it.
+// Place starts at a random position in the list of groups, and goes forward until it reaches one of the groups
+// with the most writable slots. Each of those groups is therefore chosen if Place starts at that group, or at any
+// group between it and the previous such group. Its share is proportional to the number of those starting
+// positions.
 func (f *filling) share() (scheme Scheme, full, ok bool) {
 	counts, most, last := make([]int, len(f.groups)), 0, 0
 	for i, g := range f.groups {

@@ -5,9 +5,8 @@ import "fmt"
 // StandardClass is the name of the default Class.
 const StandardClass = "STANDARD"
 
-// Class is a storage class. It selects the placement groups for new parts: they go to the groups that have the
-// class's scheme. It is not the S3 storage class that a client can set on an object, which is only a label.
-//
+// Class is a storage class. New parts go to the placement groups that have the class's scheme. A Class is
+// unrelated to the S3 storage class that a client can set on an object, which is only a label.
 // When the scheme changes, the cluster creates groups with the new scheme, and re-encodes the existing parts into
 // them in the background. For a limited time after the change, the registry still accepts parts for the old
 // groups, so that uploads in progress can finish.
@@ -20,8 +19,8 @@ type Class struct {
 	// Paused suspends the re-encoding of parts that are still in the old groups.
 	Paused  bool
 	Version uint64 // incremented by every change; 0 if the class was never set
-	// Since is the time of the last scheme change. A registry command resets it to 0 in order to close the old
-	// groups: from then on, the registry accepts no more parts for them.
+	// Since is the time of the last scheme change, for as long as the registry still accepts parts for the old
+	// groups. A registry command ends that period by resetting Since to 0.
 	Since RegistryTime
 }
 

@@ -22,15 +22,15 @@ type Candidate struct {
 	Refuses       bool  // the drive accepts no chunks now, so no slots are moved to it
 
 	// Space names the pool of free space that the drive shares with other drives, for example because they are
-	// directories on one file system. Each of those drives reports the whole amount in FreeBytes. Space is "" if
-	// the drive does not share its free space.
+	// directories on one file system. Each of those drives reports the free space of the whole pool in FreeBytes.
+	// Space is "" if the drive does not share its free space.
 	Space string
 }
 
 // GroupCount returns how many groups a new cluster of n drives gets if each group has width slots. It aims for 32
-// slots per drive, which is a compromise. With more groups, a simultaneous failure of several drives would be more
-// likely to hit many slots of some group. With fewer groups, each drive would share groups with fewer other
-// drives, and so fewer drives would share the work of a rebuild.
+// slots per drive, which is a compromise. With more groups, it would be more likely that drives which fail at the
+// same time belong to the same group. With fewer groups, each drive would have groups in common with fewer other
+// drives, so fewer drives would share the work of rebuilding it.
 func GroupCount(n, width int) int { return min(max(32*n/width, 32), MaxGroups) }
 
 // NewGroups creates count groups of scheme.Total() slots each, and chooses their drives by weighted rendezvous
@@ -47,7 +47,7 @@ func NewGroups(scheme Scheme, candidates []Candidate, count int) ([]Group, error
 	p := newPicker(candidates)
 	var wg sync.WaitGroup
 	workers := min(runtime.GOMAXPROCS(0), count)
-	for w := range workers { // groups do not depend on each other
+	for w := range workers { // the groups can be built in parallel, because they do not depend on each other
 		wg.Go(func() {
 			for i := w; i < count; i += workers {
 				groups[i] = Group{ID: GroupID(i), Epoch: 1, Slots: p.slots(GroupID(i), scheme.Total()), Purpose: purpose}
@@ -123,7 +123,7 @@ type drawn struct {
 	// is exactly 0 if there are none.
 	weight float64
 	racks  []drawn // for a zone, the state of its racks
-	nodes  []int32 // for a rack, the nodes drawn so far, with one entry per draw
+	nodes  []int32 // for a rack, the indexes of the nodes drawn so far; a node appears once for each time it was drawn
 }
 
 // slots draws the drives for the slots of a group. It works in rounds. A node is eligible if it has an unused
@@ -229,7 +229,9 @@ func drawWeighted(n int, of func(int) (hash uint64, weight float64)) int {
 	first, least := -1, math.Inf(1)
 	for i := range n {
 		hash, weight := of(i)
-		if (1-uniform(hash))/weight >= least { // 1-uniform(hash) never exceeds exponential(hash), so this item cannot win; skip the slow logarithm
+		// skip the slow logarithm: 1-uniform(hash) is a lower bound of exponential(hash), so this item's score
+		// cannot be the lowest
+		if (1-uniform(hash))/weight >= least {
 			continue
 		}
 		if at := exponential(hash) / weight; at < least {

@@ -2,9 +2,10 @@ package layout
 
 import "strings"
 
-// This file computes fault tolerance as a Level. The kinds of failure domain are, in ascending order, drive, node,
-// rack and zone. Data has a given level if it survives the loss of any one domain of that kind. A placement group
-// has one drive in each of its slots, and can lose as many slots as its scheme has parity shards.
+// This file computes fault tolerance as a Level, which is a kind of failure domain. The kinds are, in ascending
+// order, drive, node, rack and zone. The level of some data is the highest kind for which the data survives the
+// loss of any one domain. A placement group has one drive in each of its slots, and can lose as many slots as its
+// scheme has parity shards.
 
 // place is the location of a drive: the numbers that identify its node, rack and zone (see `places` below). A
 // node's zone setting may be a path, such as eu1/r12. The first element of the path names the zone, and the whole
@@ -69,8 +70,8 @@ func level(slots []place, mayLose int) Level {
 	return most.level(mayLose)
 }
 
-// level returns the highest level at which the loss of one domain costs at most mayLose slots. c must hold the
-// largest number of slots in any one node, rack and zone.
+// level returns the highest level at which the loss of one domain costs at most mayLose slots. c must hold three
+// maximums: the most slots on one node, the most in one rack, and the most in one zone.
 func (c domainCounts) level(mayLose int) Level {
 	switch {
 	case c.node > mayLose:
@@ -83,11 +84,12 @@ func (c domainCounts) level(mayLose int) Level {
 	return LevelZone
 }
 
-// Level returns the highest level at which the group survives the loss of one failure domain. The level that the
-// registry records for the group (g.Survives) may not be set higher than this. The result is LevelNone if a slot
-// is empty or its data is still moving to a new drive. The callback returns the node and zone of a drive.
+// Level returns the highest level at which the group survives the loss of one failure domain. The result is
+// LevelNone if a slot is empty or its data is still moving to a new drive. The callback returns the node and zone
+// of a drive.
 //
-// The registry's state machine calls Level, so its results must never change.
+// The registry's state machine calls Level, and refuses to set the group's recorded level (g.Survives) higher than
+// the result. The result for a given input must therefore never change.
 func (g Group) Level(where func(StoreID) Candidate) Level {
 	all, slots := newPlaces(), make([]place, len(g.Slots))
 	for i, s := range g.Slots {
@@ -127,9 +129,8 @@ func (v *View) Survives() Level {
 }
 
 // MajoritySurvives returns the highest level at which the loss of one failure domain leaves a majority of the Raft
-// voters. Such a majority includes a copy of every acknowledged metadata change. Offline voters are counted like
-// the others, because a change that is acknowledged while they are offline is still stored on a majority of all
-// voters.
+// voters. Such a majority includes a copy of every acknowledged metadata change. It does not matter whether some
+// voters are offline now, because Raft acknowledges a change only after a majority of all voters has stored it.
 func (v *View) MajoritySurvives(voters []NodeID) Level {
 	all, places := newPlaces(), make([]place, 0, len(voters))
 	for _, id := range voters {

@@ -22,7 +22,7 @@ type Fleet struct {
 // Departure says why all slots must leave a drive. The zero value means that the drive is being drained.
 type Departure struct {
 	Lost      bool // the drive is marked out or dead; its slots move without delay, even if that lowers fault tolerance
-	MayReturn bool // the drive is marked out but not dead, so it may be marked in again
+	MayReturn bool // the drive is marked out but not dead, so it may return to service
 	Since     RegistryTime
 }
 

@@ -21,12 +21,12 @@ type Forecast struct {
 
 	fleet  *Fleet
 	before []Group
-	rounds [][]Step // the elements of Steps, grouped by the round that planned them
+	rounds [][]Step // the elements of Steps, grouped by the round in which they were planned
 	heals  bool
 	shared sharedSpaces // which of Fleet.Takers share a file system
 }
 
-// forecastRounds limits how often Fleet.Forecast plans again with the space that earlier moves have freed.
+// forecastRounds is the maximum number of planning rounds in a Forecast.
 const forecastRounds = 8
 
 // Forecast plans the moves as the controller (package node/control) would. If rebalance is true, it includes moves
@@ -49,8 +49,8 @@ func (f *Fleet) Forecast(groups []Group, rebalance bool) Forecast {
 	}
 	next := *f
 	next.Takers, next.Pending = slices.Clone(f.Takers), nil
-	// The order of the drives breaks ties between equally loaded drives. Sort them by ID, as the controller does,
-	// to get the same plan as the controller.
+	// Planning chooses between equally loaded drives by their position in Takers. The controller sorts Takers by
+	// ID, so do the same here to get the same plan.
 	slices.SortFunc(next.Takers, func(a, b Candidate) int { return bytes.Compare(a.Store[:], b.Store[:]) })
 	for range forecastRounds {
 		for i, c := range next.Takers {

@@ -24,8 +24,8 @@ func NewSlotBytes(groups []Group) SlotBytes {
 	return b
 }
 
-// Add adds the chunk sizes of a set of parts to their slots. The Tally t describes the parts. The groups must be
-// those that b was created for.
+// Add adds the chunk sizes of the parts counted by t to the slots that those parts use. `groups` must be the list
+// that was passed to NewSlotBytes to create b.
 func (b SlotBytes) Add(groups []Group, t Tally) {
 	t.Current(groups, func(g Group, share Tally) {
 		for _, slot := range t.Layout.Slots {
@@ -46,7 +46,7 @@ func (b SlotBytes) addAll(more SlotBytes) {
 const chunkOverhead = 4096
 
 // Footprint returns the space that the parts counted by t take up in one of their slots, including the overhead
-// per chunk. For small parts, the footprint is several times their size.
+// per chunk. For very small parts, the overhead is several times larger than the data.
 func (t Tally) Footprint() int64 { return t.ChunkBytes + t.Parts*chunkOverhead }
 
 // Footprints returns, for each slot of the groups, the total Footprint of the tallies that use the slot.
@@ -63,15 +63,15 @@ func Footprints(groups []Group, tallies []Tally) SlotBytes {
 // and is not included in a drive's free bytes.
 func FixedReserve(capacityBytes int64) int64 { return min(384<<20, capacityBytes/10) }
 
-// HealReserve returns the free space that uploads leave for healing: 1% of a large drive, and up to 2.5% of a
-// small one. When a drive stops accepting uploads, the uploads in progress may complete without their chunk on
-// that drive. Healing uses the reserve to add those chunks.
+// HealReserve returns the free space that uploads must leave on a drive for healing: 1% of a large drive, and up
+// to 2.5% of a small one. When a drive becomes too full for uploads, the uploads in progress may complete without
+// writing a chunk to it. Healing later stores those missing chunks in the reserved space.
 func HealReserve(capacityBytes int64) int64 {
 	return max(capacityBytes/100, min(capacityBytes/40, 1<<30))
 }
 
-// Heals reports whether a cluster with these groups and this number of drives has redundancy to heal from. Only
-// such a cluster keeps a HealReserve.
+// Heals reports whether a cluster with these groups and this number of drives stores parts redundantly, so that it
+// can rebuild lost chunks. Only such a cluster keeps a HealReserve.
 func Heals(groups []Group, drives int) bool { return drives > 1 && !IsSingleCopy(groups) }
 
 // ClientShare returns the space, 5% of a drive, that slot moves leave free for uploads. Without it, rebuilding a
@@ -82,7 +82,8 @@ func ClientShare(capacityBytes int64) int64 { return capacityBytes / 20 }
 // space, minus its ClientShare, minus the data that it has yet to receive (Fleet.Pending).
 //
 // If Fleet.Pending is nil, the whole size of each unsettled slot is subtracted instead. That underestimates the
-// available space, because the chunks that have already arrived have also reduced the free space.
+// available space, because chunks that have already arrived are counted twice: in the slot's size and in the
+// drive's used space.
 func (p *Plan) countAvailable() {
 	p.available, p.spaceAt = make([]int64, len(p.takers)), firstOfSpace(p.takers)
 	for i, c := range p.takers {
@@ -117,12 +118,13 @@ func (p *Plan) fits(group GroupID, slot uint8, taker int32) bool {
 	return !p.takers[taker].Refuses && (p.bytes == nil || p.bytes[group][slot] <= max(p.available[p.spaceAt[taker]], 0))
 }
 
-// fitsReplacement reports whether a taker is a replacement for a slot's holder, and has enough space for the slot.
-// The holder must be marked out or dead. A taker counts as its replacement if none of the taker's slots was
-// assigned to it before the holder was marked, which suggests that the taker was newly installed.
+// fitsReplacement reports whether a taker appears to have been installed to replace a slot's holder, and has
+// enough space for the slot. The holder must be lost, that is, marked out or dead. A taker counts as a replacement
+// if it had no slots yet when the holder was marked, judging by when its current slots were assigned.
 //
 // Unlike Plan.fits, this check lets the slot use the taker's ClientShare; only half the HealReserve must stay
-// free. The lost drive may have been full, and its replacement must be able to hold just as much.
+// free. The reason is that the lost drive may have been full, and a replacement of the same size must be able to
+// take all its data.
 func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	c, lost := p.takers[taker], p.fleet.Departures[p.Groups[group].Slots[slot]]
 	if !lost.Lost || c.Refuses || p.bytes == nil {
@@ -134,8 +136,9 @@ func (p *Plan) fitsReplacement(group GroupID, slot uint8, taker int32) bool {
 	return p.firstSlot[taker] > lost.Since && p.bytes[group][slot] <= p.available[p.spaceAt[taker]]+ClientShare(c.CapacityBytes)-HealReserve(c.CapacityBytes)/2
 }
 
-// findFirstSlots computes p.firstSlot: for each taker, the earliest time at which it was assigned one of its
-// slots. Slots that this plan has assigned do not count. A taker without slots gets the maximum time.
+// findFirstSlots computes p.firstSlot: for each taker, the earliest time at which one of its slots was assigned to
+// it. It ignores the changes that have been applied to this plan. A taker without slots gets the maximum
+// RegistryTime.
 func (p *Plan) findFirstSlots() {
 	p.firstSlot = slices.Repeat([]RegistryTime{math.MaxUint64}, len(p.takers))
 	for _, g := range p.before {
@@ -148,8 +151,9 @@ func (p *Plan) findFirstSlots() {
 }
 
 // MayReturn reports whether an unsettled slot can move back to its origin. The origin must be a taker that holds
-// no slot of the group. It must also have enough free space for the data that was written to the slot since the
-// slot moved. That amount is estimated from Plan.missed.
+// no slot of the group. It must also have enough free space for the data that it would have to receive: what was
+// written to this slot since the slot moved away, and what it still lacks for its own unsettled slots. MayReturn
+// estimates that amount from Plan.missed, assuming that the origin lacks the same fraction of each unsettled slot.
 func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	origin := p.Groups[group].Origin(slot)
 	at := p.index[origin]
@@ -161,8 +165,8 @@ func (p *Plan) MayReturn(group GroupID, slot uint8) bool {
 	return int64(need) <= max(p.takers[at].FreeBytes-HealReserve(p.takers[at].CapacityBytes)/2, 0)
 }
 
-// Lacks reports whether a taker's used space is less than the size of its slots, which means that it has yet to
-// receive data for unsettled slots.
+// Lacks reports whether the taker s has yet to receive data for unsettled slots. It estimates this by comparing
+// the taker's used space with the total size of its slots; see Plan.missed.
 func (p *Plan) Lacks(s StoreID) bool {
 	at, known := p.index[s]
 	if !known || int(at) >= len(p.takers) {
@@ -172,11 +176,13 @@ func (p *Plan) Lacks(s StoreID) bool {
 	return missed > 0
 }
 
-// missed estimates how many bytes a taker lacks. It considers the slots of which the taker is the holder or the
-// origin, and subtracts the taker's used space from their total size.
+// missed estimates how much data of unsettled slots a taker lacks. It considers the slots of which the taker is
+// the holder or the origin, and returns three byte counts:
 //
-// It also returns two totals. `moving` is the size of the considered slots that are unsettled. `arriving` is the
-// size of the unsettled slots of which the taker is the holder.
+//   - `missed` is the total size of those slots minus the taker's used space, limited to the range from 0 to
+//     `moving`.
+//   - `moving` is the total size of the unsettled slots among them.
+//   - `arriving` is the total size of the unsettled slots of which the taker is the holder.
 func (p *Plan) missed(taker int32) (missed, moving, arriving int64) {
 	c, all := p.takers[taker], int64(0)
 	for _, g := range p.Groups {

@@ -63,8 +63,9 @@ func (g Group) Check(l Layout) error {
 	return nil
 }
 
-// Past records a drive that held a slot before Move.Former did, and may still have the only copy of some of the
-// slot's chunks.
+// Past records an earlier holder of a slot that was reassigned more than once without being settled in between.
+// Move.Former names only the most recent former holder, but an earlier one may also still have the only copy of
+// some of the slot's chunks.
 type Past struct {
 	Slot  uint8
 	Store StoreID
@@ -73,9 +74,11 @@ type Past struct {
 // Move describes the last reassignment of a slot.
 type Move struct {
 	// Former is the drive that held the slot before, and may still have the only copy of some chunks. It is zero
-	// once the slot is settled. There are two special cases. If the slot was empty before, Former is the new
-	// holder itself. And a registry that was restored from a backup does not know about later moves, so Former may
-	// then be any drive on which a scan found chunks of the slot.
+	// once the slot is settled. There are two special cases:
+	//
+	//   - If the slot was empty before, Former is the new holder itself.
+	//   - After the registry is restored from a backup, Former may be any drive on which a scan found chunks of
+	//     the slot. The slot may have moved to that drive after the backup was taken.
 	Former StoreID
 	Epoch  uint32       // the group's epoch after the move; 0 if the slot was never reassigned
 	At     RegistryTime // when the slot was reassigned
@@ -116,8 +119,8 @@ func (g Group) Formers(slot uint8) []StoreID {
 }
 
 // Origin returns the drive that held a slot when the slot was last settled. If that drive is intact, it has all
-// the chunks from before the move. The origin is the current holder if the slot is settled, was empty before, or
-// has been moved back.
+// the chunks that were written before the slot moved away from it. The origin is the current holder if the slot is
+// settled, was empty before, or has been moved back.
 func (g Group) Origin(slot uint8) StoreID {
 	if !g.Unsettled(slot) {
 		return g.Slots[slot]

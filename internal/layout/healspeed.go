@@ -5,13 +5,15 @@ import "cmp"
 // Speed holds the limits on each node's healing speed, from which Forecast.Seconds estimates how long slot moves
 // take. All rates are in bytes per second.
 type Speed struct {
-	// Rebuild limits the sum of a node's reads and writes when it rebuilds chunks from the other chunks of their
-	// parts. Copy is the same limit for copying intact chunks from another drive. +Inf means no limit. Copy can be
-	// lower than Rebuild, because copying is less urgent and slows down for client requests.
+	// Rebuild limits the sum of a node's read and write rates when it rebuilds a chunk from the other chunks of
+	// the same part. Copy limits the same sum when the node copies an intact chunk from another drive. +Inf means
+	// no limit. Copy can be lower than Rebuild, because copying is less urgent and is throttled to leave bandwidth
+	// for client requests.
 	Rebuild, Copy float64
 	// Link is the speed of a node's network link in each direction. Zero means 10 Gbit/s.
 	Link float64
-	// Measured is the rate at which each node has recently written healed chunks, where that is known.
+	// Measured is the rate at which each node has recently written healed chunks. It omits nodes whose rate is
+	// unknown.
 	Measured map[NodeID]float64
 }
 
@@ -48,7 +50,7 @@ const (
 	bandwidthLimit
 )
 
-// cost is how many seconds some work keeps each resource busy.
+// cost describes a piece of work as the number of seconds for which it keeps each resource busy.
 type cost map[resource]float64
 
 func (c cost) add(other cost, factor float64) {
@@ -67,9 +69,9 @@ func (c cost) longestOf(other cost) (seconds float64) {
 	return seconds
 }
 
-// addTransfer adds to c the cost of transferring some bytes of a slot of g. `from` is the source, the drive that
-// had the data, and `to` is the receiving drive. If the source is online, the bytes are copied from it. If the
-// source is offline or the zero ID, they are rebuilt from the other slots of the group.
+// addTransfer adds to c the cost of writing the given number of bytes of a slot of g to the drive `to`. `from` is
+// the drive that had the data before. If that drive is online, the bytes are copied from it. If it is offline, or
+// `from` is the zero ID, they are rebuilt from the other slots of the group.
 func (w *workload) addTransfer(c cost, g Group, slot uint8, from, to StoreID, bytes float64) {
 	node := w.fleet.Places[to].Node
 	read := func(source StoreID, bytes float64) {

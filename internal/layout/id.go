@@ -169,9 +169,9 @@ type Incarnation uint32
 // AttemptID identifies one try to upload a part. It consists of the uploading node's incarnation (4 bytes), the
 // registry time at which the attempt began (6 bytes) and a sequence number (6 bytes), all big-endian.
 //
-// An incarnation belongs to a single process, so that process can make its IDs unique within the cluster by taking
-// the sequence numbers from a counter. The counter starts at a random value, because two clusters that are
-// restored from the same backup can assign the same incarnation, and their IDs should still differ.
+// Only one process uses each incarnation, and it takes the sequence numbers from a counter, so the IDs are unique
+// within the cluster. The counter starts at a random value. Two clusters that are restored from the same backup
+// can assign the same incarnation, and the random start makes it unlikely that they generate the same IDs.
 type AttemptID id
 
 // NewAttemptID builds an AttemptID from its three components. Only the low 48 bits of the time and of the sequence
@@ -209,13 +209,13 @@ func (d *AttemptID) UnmarshalText(b []byte) error {
 // ChunkID identifies a chunk: the shards with the same index from all stripes of one attempt.
 type ChunkID struct {
 	Attempt AttemptID
-	Index   uint8 // 0 .. Scheme.Total()-1; data chunks first
+	Index   uint8 // the chunk's position in the part, from 0 to Scheme.Total()-1; data chunks come before parity chunks
 }
 
 // String returns the text form: the attempt, a dash, and the index in decimal.
 func (c ChunkID) String() string { return c.Attempt.String() + "-" + strconv.Itoa(int(c.Index)) }
 
-// Compare orders chunk IDs by attempt, then index, as bytes.
+// Compare orders chunk IDs by the bytes of their attempt IDs, and then by index.
 func (c ChunkID) Compare(o ChunkID) int {
 	if d := bytes.Compare(c.Attempt[:], o.Attempt[:]); d != 0 {
 		return d
@@ -223,7 +223,7 @@ func (c ChunkID) Compare(o ChunkID) int {
 	return int(c.Index) - int(o.Index)
 }
 
-// ParseChunkID reads the form String writes; errors wrap ErrBadID.
+// ParseChunkID parses the text form that ChunkID.String returns; errors wrap ErrBadID.
 func ParseChunkID(s string) (ChunkID, error) {
 	attempt, index, ok := strings.Cut(s, "-")
 	if !ok {

@@ -10,13 +10,14 @@ import (
 // loss the group survives. A slot is "unsettled" until its new drive has all its chunks, and "settled" afterwards.
 // An int32 identifies a drive by its index in Plan.places, which holds each drive's node, rack and zone.
 
-// Keeps reports whether a group keeps its level if the slot moves to the given drive. The level to keep is the
-// lower of two: the level that the registry has recorded for the group (Group.Survives), and the level that the
-// group actually has before the move.
+// Keeps reports whether moving the slot to the given drive leaves the group at or above its required level. The
+// required level is the lower of the level that the registry has recorded for the group (Group.Survives) and the
+// level that the group actually has before the move.
 //
-// If the group already has unsettled slots, the level must also hold while the moves are in progress. That is a
-// stricter condition, because until a slot is settled, the failure of any drive that has held it can lose some of
-// its chunks.
+// If the group already has unsettled slots, Keeps also checks the level that the group has while the moves are in
+// progress. That is a stricter condition, because the chunks of an unsettled slot are divided between its new
+// drive and its former drives, and the failure of any of them can lose some. This second check is skipped while
+// Plan.Schedule runs, because a schedule assumes that the moves in progress have finished.
 func (p *Plan) Keeps(group GroupID, slot uint8, to StoreID) bool {
 	return p.keeps(group, slot, p.index[to])
 }
@@ -42,8 +43,7 @@ func (p *Plan) keeps(group GroupID, slot uint8, to int32) bool {
 	return levelInTransit(append(all, slotAt{slot, p.places[to]}), mayLose) >= min(g.Survives, levelInTransit(all, mayLose))
 }
 
-// tolerance describes the failures that a group survives: the largest failure domain of which it can lose one, and
-// the number of nodes that it can lose.
+// tolerance describes the failures that a group survives: its level, and the number of nodes that it can lose.
 type tolerance struct {
 	level Level
 	nodes int
@@ -97,15 +97,15 @@ func (p *Plan) placesWith(places []place, group GroupID, slot uint8, holder int3
 	return places
 }
 
-// slotAt records that some chunks of a slot are at a place.
+// slotAt records the location (node, rack and zone) of one drive that has chunks of a slot.
 type slotAt struct {
 	slot uint8
 	at   place
 }
 
-// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. The list has one
-// entry for each drive that has chunks of a slot, so a moving slot has several entries. A slot is affected if the
-// place of any of its entries is lost.
+// levelInTransit returns the largest failure domain whose loss affects at most mayLose slots. `all` has one entry
+// for each drive that has chunks of a slot, so a moving slot has several entries. The loss of a domain affects a
+// slot if any of the slot's entries is in that domain.
 func levelInTransit(all []slotAt, mayLose int) Level {
 	var most domainCounts
 	for _, one := range all {

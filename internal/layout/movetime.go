@@ -14,12 +14,12 @@ import (
 // drive until that drive has all its chunks. A slot is "lost" if its drive is marked out or dead, so that its
 // chunks must be rebuilt.
 
-// LeastMoves is how many slots may be moving at the same time in a small cluster. Callers usually pass it to
-// MaxMoves as the lower bound.
+// LeastMoves is the number of slots that may move at the same time even in the smallest cluster. Callers usually
+// pass it to MaxMoves as the lower bound.
 const LeastMoves = 16
 
-// MaxMoves returns how many slots may be moving off working drives at the same time: one for every four drives,
-// but no fewer than the lower bound `least`.
+// MaxMoves returns how many slots may be moving at the same time: one for every four drives, but no fewer than
+// `least`. The limit does not apply to lost slots.
 func MaxMoves(least, drives int) int { return max(least, drives/4) }
 
 // Seconds estimates how long all moves and rebuilds of the forecast take. The result is the time at which the
@@ -42,15 +42,16 @@ type workload struct {
 	speed   Speed
 	busy    cost
 	begun   map[StoreID]cost   // remaining cost of the transfers in progress, by receiving drive
-	factors map[NodeID]float64 // for each node with a measured speed, the factor that corrects modelled times to actual times
+	factors map[NodeID]float64 // by node: actual transfer time divided by modelled time; only for nodes with a measured speed
 }
 
-// addRound adds the steps of one round, and returns the time at which all work added so far ends. All times are
-// seconds from now. A step starts at the latest of these times:
+// addRound adds the steps of one round to the workload, and returns the time at which all work added so far ends.
+// All times are seconds from now. A step starts at the latest of these times:
 //
 //   - `after`, the end of the previous round;
-//   - `ready[group]`, the end of the previous move in the step's group, which addRound keeps up to date;
-//   - `rebuilt` (see addRebuilds), if the step only spreads a group or balances the drives.
+//   - `ready[group]`, the end of the previous move in the step's group (addRound updates this map);
+//   - `rebuilt` (see addRebuilds), if the step's only purpose is to spread a group over more failure domains or to
+//     balance the drives.
 //
 // In the first round, addRound skips the steps for lost slots, because addRebuilds has already added them.
 func (w *workload) addRound(steps []Step, first bool, ready map[GroupID]float64, rebuilt, after float64) (end float64) {
@@ -85,18 +86,19 @@ func (w *workload) stepCost(s Step) cost {
 	w.addTransfer(c, w.before[s.Group], s.Slot, s.From, s.To, float64(w.fleet.Bytes[s.Group][s.Slot]))
 	factor := cmp.Or(w.factors[w.fleet.Places[s.To].Node], 1)
 	for r := range c {
-		if factor > 1 || r.kind != bandwidthLimit { // even a fast node cannot exceed its bandwidth limit
+		// a node that is faster than modelled is still bound by its bandwidth limit, so never shorten that time
+		if factor > 1 || r.kind != bandwidthLimit {
 			c[r] *= factor
 		}
 	}
 	return c
 }
 
-// addPending adds the transfers that are in progress. It also computes w.factors by comparing the modelled speed
-// of each node with its measured speed.
+// addPending adds the transfers that are in progress to the workload. It also computes w.factors by comparing the
+// modelled speed of each node with its measured speed.
 func (w *workload) addPending() {
 	w.findPending()
-	perByte := cost{} // the cost of writing one byte to each receiving drive
+	perByte := cost{} // the total cost if each receiving drive writes one byte
 	for s, c := range w.begun {
 		perByte.add(c, 1/float64(w.fleet.Pending[s]))
 	}
@@ -160,9 +162,9 @@ func (w *workload) rebuiltBy(g Group, slot uint8) (StoreID, bool) {
 	return former, g.Unsettled(slot) && w.fleet.Offline[g.Origin(slot)] && !w.fleet.Offline[former]
 }
 
-// rebuildProgress estimates how far each temporary drive (see rebuiltBy) got with the slots that then moved on to
-// other drives. The result is the fraction of those slots' data that the drive had rebuilt. The rebuilt bytes are
-// estimated as the drive's used space minus the data that it has for the slots that it still holds.
+// rebuildProgress estimates, for each temporary drive (see rebuiltBy), how much it had rebuilt of the slots that
+// have since moved from it to other drives. The result is a fraction of the total size of those slots. The rebuilt
+// bytes are estimated as the drive's used space minus the data of the slots that it still holds.
 func (w *workload) rebuildProgress() map[StoreID]float64 {
 	own, handedOver, progress := map[StoreID]int64{}, map[StoreID]int64{}, map[StoreID]float64{}
 	for _, g := range w.before {
@@ -182,10 +184,13 @@ func (w *workload) rebuildProgress() map[StoreID]float64 {
 	return progress
 }
 
-// addRebuilds adds the first round's steps for lost slots, which all start immediately. The result `ready` holds,
-// for each group, the time at which all its unsettled slots are settled. The result `rebuilt` is the time at which
-// the slots of all drives that are marked out, but not dead, have been rebuilt. Such a drive may still return, so
-// moves that only spread or balance wait until then.
+// addRebuilds adds the first round's steps for lost slots to the workload. These steps all start immediately. It
+// returns:
+//
+//   - `ready`, the time for each group at which these steps and the group's moves in progress have finished;
+//   - `rebuilt`, the time at which the slots of all drives that are marked out, but not dead, have been rebuilt.
+//     Moves that only spread a group or balance the drives wait until then, because they may be unnecessary if
+//     such a drive returns.
 func (w *workload) addRebuilds() (ready map[GroupID]float64, rebuilt float64) {
 	var begun []Step
 	for _, s := range w.rounds[0] {

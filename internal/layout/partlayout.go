@@ -19,8 +19,8 @@ type Layout struct {
 	Scheme  Scheme
 	Size    int64   // payload bytes of the part
 	Group   GroupID // group whose slots hold the chunks
-	Slots   []uint8 // slot of chunk i; Scheme.Total() of them, all different
-	Durable uint32  // bit i: chunk i was durable at commit, or has been healed since
+	Slots   []uint8 // Slots[i] is the slot that holds chunk i; there are Scheme.Total() elements, all different
+	Durable uint32  // bit i is set if chunk i was durable when the part was committed, or has been healed since
 }
 
 // Chunk returns the ID of chunk i.

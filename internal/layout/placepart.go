@@ -24,7 +24,7 @@ const SmallPartSize = BlockSize
 type Placement struct {
 	Group  Group
 	Scheme Scheme
-	Slots  []uint8 // slot of chunk i
+	Slots  []uint8 // Slots[i] is the slot that receives chunk i
 }
 
 // Store returns the drive that receives chunk i.
@@ -37,10 +37,11 @@ func (p Placement) WriteQuorum(attempt AttemptID) int { return p.Group.WriteQuor
 // depends only on the arguments.
 //
 // Among the groups that accept new parts, Place prefers those in which every slot has a writable drive. If there
-// is no such group, it takes the group with the most usable slots. It then narrows the scheme to that number of
-// shards, dropping data shards before parity shards. It never uses a group that has fewer usable slots than the
-// group's scheme has data shards. In a group that has Purpose.BySize set, a part of up to BySizeLimit bytes gets
-// fewer data shards even if all slots are usable.
+// is no such group, it takes the group with the most usable slots. A slot is usable if its drive is writable or if
+// the slot is empty. Place then reduces the part's scheme to at most one shard per usable slot, dropping data
+// shards before parity shards. It never uses a group that has fewer usable slots than the group's scheme has data
+// shards. In a group that has Purpose.BySize set, a part of up to BySizeLimit bytes may get fewer data shards even
+// if all slots are usable.
 //
 // The error wraps ErrTooFewDrives. It also wraps ErrDrivesFull if a lack of free space is the only obstacle.
 func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
@@ -56,12 +57,13 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 		return Placement{}, fmt.Errorf("%w: %d of %d drives in the best placement group accept writes, scheme %s needs %d",
 			lacks, len(slots), ifNotFull.Scheme.Total(), ifNotFull.Scheme, ifNotFull.Scheme.FewestStores())
 	}
-	start := int(mix(seed) % uint64(len(slots))) // hash again, because the seed has already chosen the group
+	start := int(mix(seed) % uint64(len(slots))) // rehash the seed, so that the first slot is independent of the choice of group
 	if coded := group.coded(size); coded.Data < scheme.Data {
-		// BySize gives this part fewer data shards, so it needs only some of the slots. Take consecutive slots,
-		// which loads all slots equally. Choosing them evenly from all zones, as spread does, would pick the slots
-		// of small zones too often. It is also unnecessary: any subset of the slots, with the same parity, has at
-		// least the group's fault tolerance.
+		// Purpose.BySize gives this part fewer data shards, so it needs only some of the slots. Take consecutive
+		// slots from a pseudo-random start, so that all slots are used equally often. The function spread would
+		// take the same number of slots from each zone, and so would overload zones that have few slots. Spreading
+		// is also unnecessary here: the part keeps the group's parity, so any subset of the slots has at least the
+		// group's fault tolerance.
 		scheme.Data, slots = coded.Data, slices.Concat(slots[start:], slots[:start])
 	} else {
 		slots = spread(v, group, slots, start)
@@ -69,10 +71,10 @@ func Place(v *View, attempt AttemptID, size int64) (Placement, error) {
 	return Placement{Group: group, Scheme: scheme, Slots: slots[:scheme.Total()]}, nil
 }
 
-// chooseGroup returns a group for a new part, and the group's usable slots: those that are empty or whose drive
-// the callback accepts. It searches the groups that accept new parts, starting at a position that seed determines.
-// It returns the first group in which every slot has an accepted drive. If there is none, it returns the first of
-// the groups with the most usable slots.
+// chooseGroup returns a group for a new part, and the group's usable slots. A slot is usable if it is empty, or if
+// the callback `fit` returns true for its drive. chooseGroup searches the groups that accept new parts, starting
+// at a position that seed determines. It returns the first group whose slots are all usable and not empty. If
+// there is none, it returns the first of the groups with the most usable slots.
 //
 // A group without empty slots is thus preferred. That matters when a cluster with one drive gets a second drive,
 // which is assigned to the empty slots one group at a time. In the meantime, new parts go to the groups that
@@ -100,9 +102,10 @@ func chooseGroup(v *View, seed uint64, fit func(StoreID) bool) (best Group, best
 	return best, bestSlots
 }
 
-// startAt rehashes seed until the seed, modulo the number of groups, is the index of a group that accepts new
-// parts. It gives up after 64 tries. Without rehashing, every search that starts within a series of old groups
-// would end at the same group after the series, and that group would get too many parts.
+// startAt chooses where chooseGroup starts its search. It rehashes seed until the seed, modulo the number of
+// groups, is the index of a group that accepts new parts, and returns that seed. It gives up after 64 tries.
+// Without rehashing, all searches that start in a run of consecutive old groups (Group.Old) would choose the first
+// group after that run, which would then get too many parts.
 func (v *View) startAt(seed uint64) uint64 {
 	const tries = 64
 	for range tries {
@@ -150,16 +153,18 @@ func (p Purpose) ForPart(size int64) Scheme {
 	return full
 }
 
-// NarrowIn reports whether the part is narrow: it has fewer data or parity shards than ForPart gives it in a group
-// with the properties p. That happens if drives were unavailable when the part was written.
+// NarrowIn reports whether the part is narrow in a group with the properties p, that is, whether it has fewer data
+// or parity shards than the scheme that p.ForPart returns for its size. That happens if drives were unavailable
+// when the part was written.
 func (l Layout) NarrowIn(p Purpose) bool {
 	full := p.ForPart(l.Size)
 	return l.Size > 0 && (l.Scheme.Data < full.Data || l.Scheme.Parity < full.Parity)
 }
 
-// spread orders the slots so that any prefix covers the zones as evenly as possible. A part that needs only some
-// of the slots, such as a small part that is stored as copies, uses such a prefix. Ties are broken in cyclic order
-// from slots[start]. Empty slots come last, because they store no data.
+// spread orders the slots so that any prefix of the result covers the zones as evenly as possible. A part that
+// needs only some of the slots, such as a small part that is stored as copies, uses such a prefix. Among equally
+// good slots, spread takes the first that it finds, searching from slots[start] and wrapping around. Empty slots
+// come last, because they store no data.
 func spread(v *View, g Group, slots []uint8, start int) []uint8 {
 	seen := make(map[string]int, len(slots))
 	left := append(append(make([]uint8, 0, len(slots)), slots[start:]...), slots[:start]...)

@@ -13,11 +13,11 @@ import (
 // A slot is one position in a group, and the drive that it is assigned to is its "holder". A "taker" is a drive in
 // Fleet.Takers, which may be given slots. A slot is "unsettled" until its holder has received all its chunks. A
 // group "can lose" as many slots as its scheme has parity shards. An "old" group (Group.Old) gets no new parts,
-// and re-encoding is emptying it. A "schedule" is a list of all the moves that a cluster needs, which
-// Plan.Schedule builds by applying one change after another.
+// and its existing parts are being re-encoded into other groups. A "schedule" is a list of all the moves that a
+// cluster needs, which Plan.Schedule builds by applying one change after another.
 //
-// Internally, an int32 identifies a drive by its index in places. The takers come first, so the same index works
-// for the slices that have one element per taker.
+// Internally, an int32 identifies a drive by its index in the field `places`. The takers come first in `places`,
+// so a taker has the same index there as in the slices that have one element per taker.
 type Plan struct {
 	Groups []Group // the groups with all changes applied, indexed by ID
 
@@ -30,16 +30,16 @@ type Plan struct {
 	slots       [][]int32      // the holder of each slot, by group and slot
 	held        []int          // by taker: its number of slots, not counting old groups
 	bytes       SlotBytes      // size of each slot; nil if free space is ignored
-	available   []int64        // bytes available for moves, indexed by spaceAt[taker]; nil if bytes is nil
+	available   []int64        // bytes available for further slots, indexed by spaceAt[taker]; nil if free space is ignored
 	spaceAt     []int32        // by taker: the lowest-numbered taker on the same file system, which may be the taker itself
-	firstSlot   []RegistryTime // by taker: when it got the slot that it has held longest; nil until needed
-	groups      [][]int32      // by taker: the groups that it is in, unordered; nil until initBalance
+	firstSlot   []RegistryTime // by taker: the earliest time at which one of its slots was assigned to it; nil until needed
+	groups      [][]int32      // by taker: the IDs of the groups in which it holds a slot, unordered; nil until initBalance
 	byLoad      ranking        // takers by ascending load; built by bestTaker
 	mostLoaded  ranking        // takers by descending removalGain; initBalance builds this ranking and leastLoaded
 	leastLoaded ranking
 
 	schedule *Schedule       // the schedule being built, or nil; while it is set, unsettled slots count as settled
-	lastStep map[GroupID]int // by group: the index of its last step in schedule
+	lastStep map[GroupID]int // by group: the index in schedule.Steps of the group's last step
 }
 
 // Plan returns a new Plan that starts from the given groups.
@@ -103,8 +103,8 @@ func (p *Plan) Held(s StoreID) int {
 	return 0
 }
 
-// load returns a taker's slots per unit of capacity if it were given one more slot. It is infinite if the taker
-// refuses chunks.
+// load returns the number of slots per unit of capacity that a taker would have with one more slot. It is infinite
+// if the taker accepts no chunks now (Candidate.Refuses).
 func (p *Plan) load(i int32) float64 {
 	if p.takers[i].Refuses {
 		return math.Inf(1)
@@ -112,13 +112,14 @@ func (p *Plan) load(i int32) float64 {
 	return float64(p.held[i]+1) / weight(p.takers[i])
 }
 
-// Balance minimizes the sum of slots²/capacity over all takers. The sum is lowest when each taker's number of
-// slots is proportional to its capacity. removalGain returns half the amount by which the sum falls if a taker
-// loses a slot. additionCost returns half the amount by which the sum rises if a taker gains a slot.
+// removalGain and additionCost tell Plan.Balance whether a move improves the balance. Balance minimizes the sum of
+// slots²/capacity over all takers, which is lowest when each taker's number of slots is proportional to its
+// capacity. removalGain returns half the amount by which the sum falls if a taker loses a slot. additionCost
+// returns half the amount by which the sum rises if a taker gains a slot.
 func (p *Plan) removalGain(i int32) float64  { return (float64(p.held[i]) - 0.5) / weight(p.takers[i]) }
 func (p *Plan) additionCost(i int32) float64 { return (float64(p.held[i]) + 0.5) / weight(p.takers[i]) }
 
-// Apply applies a change to the plan. Of c.Group, it uses only the ID.
+// Apply applies a change to the plan. It ignores all fields of c.Group except ID.
 func (p *Plan) Apply(c Change) {
 	g := &p.Groups[c.Group.ID]
 	from, to := p.slots[g.ID][c.Slot], p.index[c.To]
@@ -240,9 +241,9 @@ func (p *Plan) usage(group GroupID, slot uint8) usage {
 	return u
 }
 
-// counts returns the distinct values of the given map, in ascending order. The map has the number of slots in each
-// node, rack or zone that has any, and `places` is the total number of nodes, racks or zones. If some of them are
-// not in the map, the result includes 0.
+// counts returns the distinct numbers of slots that a group has in the domains of one kind (nodes, racks or
+// zones), in ascending order. The map `of` holds the number of slots in each domain, and omits domains without
+// slots. `places` is the total number of domains of that kind. If the map omits any, the result includes 0.
 func counts(of map[int32]int, places int) (all []int) {
 	if len(of) < places {
 		all = append(all, 0)
@@ -268,8 +269,9 @@ func (p *Plan) others(group GroupID, slot int, store int32) (c domainCounts) {
 // Fill returns a change that assigns an empty slot to a drive. Empty slots exist in a cluster that started with
 // one drive. ok is false if there is no such change.
 //
-// Fill skips a group whose drive is offline. There would be nothing to copy from, and the new drive may be needed
-// as the replacement for the offline drive, which it cannot be if it already holds the group's other slot.
+// Fill skips a group whose existing drive is offline, because no data could be copied to the new slot. Also, a
+// newly added drive may be needed to take over the offline drive's slot. A drive holds at most one slot of a
+// group, so giving it the empty slot would prevent that.
 func (p *Plan) Fill() (c Change, ok bool) {
 	for _, g := range p.Groups {
 		if slices.ContainsFunc(g.Slots, func(s StoreID) bool { return p.fleet.Offline[s] }) {
@@ -293,7 +295,8 @@ func (p *Plan) Fill() (c Change, ok bool) {
 //   - A slot leaves a rack or zone that has more slots than the group can lose, and enters a rack or zone that is
 //     within that limit even with the additional slot.
 //
-// ok is false if there is no such change. Spread skips groups that have an unsettled slot.
+// ok is false if there is no such change. Spread skips groups that must wait, for example for an unsettled slot
+// (see mayImprove).
 func (p *Plan) Spread() (c Change, ok bool) {
 	for id := range p.Groups {
 		if c, ok := p.spreadGroup(GroupID(id)); ok {
@@ -327,8 +330,8 @@ func (p *Plan) spreadGroup(id GroupID) (c Change, ok bool) {
 }
 
 // mayImprove reports whether a group may be spread or balanced now. A group must wait while one of its drives is
-// offline but not marked out, because moves that are planned without that drive might have to be undone when it
-// returns. A group must also wait while it has an unsettled slot. The second condition does not apply while a
+// offline but not marked out or dead, because moves that are planned without that drive might have to be undone
+// when it returns. A group must also wait while it has an unsettled slot. Unsettled slots are ignored while a
 // schedule is being built, because a schedule assumes that all moves in progress have finished.
 func (p *Plan) mayImprove(g Group) bool {
 	for slot, at := range p.slots[g.ID] {
@@ -351,9 +354,9 @@ func (p *Plan) isCrowded(g Group, slot int, store int32) bool {
 	return fullZones < len(p.where.zones) || c.rack >= mayLose && fullRacks < len(p.where.racks)
 }
 
-// fullDomains counts the racks and zones that already have at least as many slots of the group as the group can
-// lose. It ignores the given slot. If all racks and zones are that full, there is no point in searching for a
-// better drive for the slot.
+// fullDomains counts the racks and zones that should get no further slot of the group, because they already have
+// at least as many slots as the group can lose. The given slot is not counted. If this is true of all racks and
+// zones, isCrowded knows that no other rack or zone is better for the slot.
 func (p *Plan) fullDomains(g Group, slot int) (racks, zones int) {
 	slots, mayLose := p.slots[g.ID], int(g.Scheme.Parity)
 	for i, s := range slots {
@@ -388,17 +391,19 @@ func (p *Plan) isWider(g Group, slot int, from, to int32) bool {
 }
 
 // Balance returns a change that moves a slot from a taker with too many slots for its capacity to a taker with too
-// few. ok is false if there is no such change. Each change lowers the sum of slots²/capacity, so repeated calls
-// terminate. A node may need more than its share of slots to keep the groups spread over all nodes. Balance then
-// still divides the node's slots among its drives in proportion to their capacities.
+// few. ok is false if there is no such change. Each change lowers the sum of slots²/capacity, so a loop that
+// applies each change and calls Balance again terminates.
 //
-// Balance skips groups that have an unsettled slot, and never lowers a group's fault tolerance. It ignores old
-// groups.
+// Balance never lowers a group's fault tolerance. To keep the groups spread over all nodes, it may therefore leave
+// a small node with more slots than its capacity warrants. Within that node, it still divides the slots among the
+// drives in proportion to their capacities.
+//
+// Balance skips old groups, and groups that must wait, for example for an unsettled slot (see mayImprove).
 func (p *Plan) Balance() (c Change, ok bool) {
 	if p.groups == nil {
 		p.initBalance()
 	}
-	var closed []int32 // zones to which no slot of the overloaded drive may move
+	var closed []int32 // the zones to which no slot of the drive `from` may move
 	for _, from := range p.mostLoaded.order {
 		closed = closed[:0]
 		for _, to := range p.leastLoaded.order {
@@ -420,11 +425,12 @@ func (p *Plan) Balance() (c Change, ok bool) {
 	return Change{}, false
 }
 
-// mayEnterZone reports whether any slot of the first drive could move into the zone of the second drive. A slot
-// can move there unless that zone has more of the group's other slots than the slot's present zone.
+// mayEnterZone reports whether any slot of the drive `from` could move into the zone of the drive `to`. A slot can
+// move there unless that zone has more of the group's other slots than the slot's present zone has.
 //
-// Balance uses the result to skip whole zones. Zones of different sizes stay unequally loaded forever, so without
-// this check Balance would try all pairs of their drives on every call.
+// Balance uses the result to skip whole zones. Groups are spread evenly over zones, so the drives of a small zone
+// permanently have a higher load than those of a large zone. Without this check, every call of Balance would try
+// all pairs of drives from two such zones in vain.
 func (p *Plan) mayEnterZone(from, to int32) bool {
 	return slices.ContainsFunc(p.groups[from], func(id int32) bool {
 		slot := slices.Index(p.slots[id], from)
@@ -449,10 +455,10 @@ func (p *Plan) initBalance() {
 	p.leastLoaded = newRanking(len(p.takers), p.additionCost)
 }
 
-// change finds a slot that can move from the first drive to the second. While a schedule is being built, it
-// prefers a slot that is only planned to move to the first drive, or is still being rebuilt there. Redirecting
-// such a slot saves a transfer (see Plan.saving). Among equally good slots, change picks the one whose group has
-// the highest rendezvous hash with the second drive.
+// change finds a slot that can move from the drive `from` to the drive `to`. While a schedule is being built, it
+// prefers a slot whose data is not on `from` yet, because the move there is only planned or the slot is still
+// being rebuilt. Sending such a slot to `to` instead saves a transfer (see Plan.saving). Ties are broken by
+// rendezvous hashing: the slot with the highest hash of its group ID and the ID of `to` wins.
 func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	receiver, most := p.takers[to].Store, uint64(0)
 	for _, id := range p.groups[from] {
@@ -465,8 +471,8 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 			continue
 		}
 		if g.Scheme == SingleCopy && p.places[from].node != p.places[to].node {
-			// A 1+0 group has no redundancy, so the failure of any node that holds such groups loses data. Do not spread
-			// them over more nodes.
+			// A 1+0 group has no redundancy, so the failure of any node that holds such a group loses data. Keep
+			// the group on its node, so that the number of those nodes does not grow.
 			continue
 		}
 		if slices.Contains(p.slots[id], to) || !p.fits(g.ID, uint8(slot), to) || !p.mayImprove(*g) {
@@ -479,9 +485,9 @@ func (p *Plan) change(from, to int32) (best Change, ok bool) {
 	return best, ok
 }
 
-// crowds reports whether moving a slot between the two drives would concentrate its group more. That is the case
-// if the receiving drive's node, rack or zone has more of the group's other slots than the node, rack or zone that
-// the slot leaves.
+// crowds reports whether moving a slot between the two drives would put more of its group's slots into one failure
+// domain. That is the case if the receiving drive's node, rack or zone has more of the group's other slots than
+// the node, rack or zone that the slot leaves.
 func (p *Plan) crowds(group GroupID, slot int, from, to int32) bool {
 	is, would := p.others(group, slot, from), p.others(group, slot, to)
 	return would.node > is.node || would.rack > is.rack || would.zone > is.zone

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// ranking keeps the integers 0 to n-1 sorted by a key that can change. Integers with equal keys are in ascending
-// order. Plan uses rankings to order drives by load.
+// ranking keeps the integers 0 to n-1 sorted by their keys. Each integer has a key, which can change. Integers
+// with equal keys are in ascending order. Plan uses rankings to order drives by load.
 type ranking struct {
 	order []int32
 	key   []float64

@@ -71,8 +71,7 @@ type censusKey struct {
 	data  uint8  // number of chunks needed to read a part
 }
 
-// Add adds a set of parts that have the same group and slots, as described by t. It ignores empty parts, which
-// have no chunks.
+// Add adds the parts counted by t to the census. It ignores empty parts, which have no chunks.
 func (c Census) Add(t Tally) {
 	l := t.Layout
 	if len(l.Slots) == 0 {

@@ -36,7 +36,8 @@ type Step struct {
 // out in order. No step relies on space that an earlier step frees.
 type Schedule struct {
 	Steps []Step
-	// Waiting lists the slots of departing drives that no other drive can take. Their To is zero.
+	// Waiting lists the slots that must leave a departing drive, but that no other drive can take. In these steps,
+	// To is zero.
 	Waiting []Step
 }
 
@@ -130,7 +131,7 @@ func (p *Plan) departing() (steps []Step) {
 // Replacement chooses a new drive for a slot. It ranks the drives as NextHolder does, preferring those that spread
 // the group and then those with the least load. It considers only drives with which the group keeps its fault
 // tolerance (see Keeps). If there is no such drive and the slot is lost, it accepts any drive with enough space,
-// because healing with less fault tolerance is better than not healing.
+// because rebuilding the slot on a poorly placed drive is better than not rebuilding it.
 func (p *Plan) Replacement(group GroupID, slot uint8, lost bool) (StoreID, bool) {
 	fits := func(to int32) bool { return p.fits(group, slot, to) }
 	fitsAtAll := func(to int32) bool { return fits(to) || p.fitsReplacement(group, slot, to) }
@@ -162,7 +163,8 @@ func (p *Plan) addStep(c Change, cause Cause) {
 	p.schedule.Steps = append(p.schedule.Steps, Step{Group: c.Group.ID, Slot: c.Slot, From: from, To: c.To, Cause: cause})
 }
 
-// plannedStep returns the last step of a group if it moves that slot, or nil.
+// plannedStep returns the group's last step in the schedule if that step moves the given slot. Otherwise it
+// returns nil.
 func (p *Plan) plannedStep(group GroupID, slot uint8) *Step {
 	if i, ok := p.lastStep[group]; ok && p.schedule.Steps[i].Slot == slot {
 		return &p.schedule.Steps[i]
@@ -171,9 +173,9 @@ func (p *Plan) plannedStep(group GroupID, slot uint8) *Step {
 }
 
 // mustMove reports whether the group's last step moves this slot off a departing drive. Such a move happens in any
-// case, so changing its destination costs nothing. Plan.Balance is therefore less strict about the slot: it may
-// send the slot to a node, rack or zone that has more slots of the group, as long as the fault tolerance stays the
-// same.
+// case, so changing its destination causes no extra transfer. Plan.Balance normally never moves a slot to a node,
+// rack or zone that has more slots of the group than the slot's present one. For such a slot it may do so, as long
+// as the group's fault tolerance does not fall.
 func (p *Plan) mustMove(group GroupID, slot uint8) bool {
 	if p.schedule == nil {
 		return false
@@ -196,10 +198,10 @@ func (p *Plan) saving(g *Group, slot uint8, to StoreID) uint64 {
 	return 0
 }
 
-// Redirects reports whether a slot's rebuild can be redirected to the given drive. That is the case if the slot
-// comes from a dead drive, and the drive that is rebuilding it is on the same node as the given drive. The same
-// node then continues the work, so the slot can move immediately without delaying the rebuild. Typically, the
-// given drive is the replacement for the dead drive.
+// Redirects reports whether a slot that is still being rebuilt can be reassigned to the drive `to` immediately.
+// That is the case if the slot's original drive (Group.Origin) is dead, and `to` is on the same node as the drive
+// on which the slot is being rebuilt. The same node then continues the rebuild, so the reassignment does not delay
+// it. Typically, `to` was installed to replace the dead drive.
 func (f *Fleet) Redirects(g Group, slot uint8, to StoreID) bool {
 	if !g.Unsettled(slot) {
 		return false

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// BlockSize is the payload of one full block, in bytes: the unit that is
-// checksummed on disk and on the wire, and the size of a full shard.
+// BlockSize is the payload of one full block, in bytes. A block is one shard, and has its own checksum on disk and
+// on the wire.
 const BlockSize = 64 << 10
 
 // BlockBufferSize is the buffer space, in bytes, that each block needs when several blocks are read at once. It
@@ -21,7 +21,7 @@ const MaxShards = 32
 // empty part has the zero Scheme, because it has no stripes and no chunks.
 type Scheme struct {
 	Data   uint8 // k; any k shards are enough to read a stripe
-	Parity uint8 // m
+	Parity uint8 // m; a stripe stays readable if up to m shards are lost
 }
 
 // ParseScheme parses a scheme of the form "4+2", and validates it.
@@ -49,9 +49,9 @@ func (s Scheme) String() string { return fmt.Sprintf("%d+%d", s.Data, s.Parity) 
 // Total is the number of shards of a stripe, k+m.
 func (s Scheme) Total() int { return int(s.Data) + int(s.Parity) }
 
-// WriteQuorum returns how many chunks must be durable before a part is committed. It is k + max(1, m-1). With m of
-// 2 or more, one chunk may therefore be missing. The quorum exceeds k, so an acknowledged part survives the loss
-// of one more drive. The exception is a scheme without parity, whose quorum is k.
+// WriteQuorum returns how many chunks must be durable before a part is committed. It is k + max(1, m-1). If m is 2
+// or more, one of the k+m chunks may therefore be missing. The quorum exceeds k, so an acknowledged part survives
+// the loss of one of its durable chunks. The exception is a scheme without parity, whose quorum is k.
 func (s Scheme) WriteQuorum() int {
 	if s.Data == 0 || s.Parity == 0 {
 		return int(s.Data)

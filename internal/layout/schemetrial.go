@@ -58,14 +58,15 @@ func (c cluster) largestNode() (drives int) {
 type trial struct {
 	scheme    Scheme
 	groups    [][]place
-	tolerance [domainKinds]int // by kind: how many domains can fail in the worst case
-	most      [domainKinds]int // by kind: the most slots that a group has in one domain
-	fillable  float64          // how much of the drives' total weight (capacity) the groups can fill
+	tolerance [domainKinds]int // by kind of domain: how many domains can fail, in the worst case, without data loss
+	most      [domainKinds]int // by kind of domain: the most slots that any group has in one domain
+	fillable  float64          // the raw capacity, in GiB, that the groups can fill; see cluster.fillable
 }
 
-// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. Unlike a real
-// cluster, try does not even out the number of slots on each drive afterwards. That would not change how the
-// groups are spread over domains, and can take minutes on thousands of unequal drives.
+// try builds 32 sample groups of scheme s and evaluates them. There must be enough drives for s. A real cluster
+// evens out the number of slots on each drive after it creates its groups, but try skips that step. The step would
+// not change how the groups are spread over domains, and it can take minutes for thousands of drives of unequal
+// size.
 func (c cluster) try(s Scheme) trial {
 	groups, _ := NewGroups(s, c.drives, 32)
 	t := trial{scheme: s, tolerance: [...]int{MaxShards, MaxShards, MaxShards}}
@@ -84,15 +85,15 @@ func (c cluster) try(s Scheme) trial {
 	return t
 }
 
-// fillable estimates how much of the drives' capacity the trial's scheme can use. Let width be the number of slots
-// in a group. Every slot of a group holds the same amount of data. Let x be the sum of that amount over all
-// groups, so that the drives hold width*x in total. The function finds the largest feasible x by binary search,
-// under these constraints:
+// fillable estimates how much of the drives' capacity, in GiB, the trial's scheme can use. Let width be the number
+// of slots in a group. All slots of one group hold the same amount of data. Let x be the data in one slot of each
+// group, summed over all groups. The drives then hold width*x in total, which is the result. The function finds
+// the largest feasible x by binary search, under these constraints:
 //
 //   - A drive holds at most x, because it has at most one slot of each group. It also holds at most its capacity.
 //   - A domain holds at most x times t.most, the largest number of slots that a group has in one domain of that
 //     kind.
-//   - A domain must have the capacity for x times its minimum number of slots in each group (see leastShares).
+//   - A domain that has at least n slots of every group must have the capacity for n*x (see leastShares).
 func (c cluster) fillable(t trial) float64 {
 	width, low, high := float64(t.scheme.Total()), 0.0, 0.0
 	for _, d := range c.drives {
@@ -119,7 +120,8 @@ func (c cluster) fillable(t trial) float64 {
 	return width * low
 }
 
-// share says that the given drives together must hold this many slots of every group.
+// share is a constraint for fillable: the drives of one domain must together hold at least `slots` slots of every
+// group.
 type share struct {
 	drives []Candidate
 	slots  float64
@@ -128,9 +130,9 @@ type share struct {
 // leastShares returns, for each domain, the minimum number of slots that it holds in every group.
 //
 // Groups are spread evenly, so all domains of one kind have the same minimum, except that a domain cannot hold
-// more slots than it has drives. The minimum is taken from the sample groups: it is the fewest slots that any
-// group has in a domain of that kind. A domain in which the group already uses every drive is ignored there,
-// because it is limited by its size.
+// more slots than it has drives. The minimum is the fewest slots that any sample group has in any domain of that
+// kind. When finding it, leastShares ignores a domain in which the group uses every drive, because that count
+// reflects only the size of the domain.
 func (c cluster) leastShares(t trial) (shares []share) {
 	for kind, domains := range c.domains {
 		least := MaxShards
@@ -157,8 +159,9 @@ func sumUpTo[T any](limit float64, items []T, of func(T) float64) (sum float64) 
 }
 
 // toleratesAsMuchAs reports whether t survives as many node, rack and zone failures as base. In addition, if base
-// has at most one slot of a group on each node, t must too. The reason is that the write quorum lets an upload
-// lose only one chunk, so a running upload survives a node failure only if that node has a single slot.
+// has at most one slot of a group on each node, the same must be true of t. The reason is that the write quorum
+// lets an upload lose only one chunk, so a running upload survives a node failure only if that node has at most
+// one slot of the upload's group.
 func (t trial) toleratesAsMuchAs(base trial) bool {
 	return atLeast(t.tolerance, base.tolerance) && (t.most[nodeDomain] == 1 || base.most[nodeDomain] > 1)
 }

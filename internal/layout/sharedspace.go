@@ -1,8 +1,8 @@
 package layout
 
-// Several drives can draw on the same free space, for example if they are directories on one file system. Such
-// drives have the same name in Candidate.Space. The functions in this file make sure that their free space is
-// counted only once. Fleet.Takers are the drives that may be given slots.
+// Several drives can share the same free space, for example if they are directories on one file system. Such
+// drives have the same value in Candidate.Space. The functions in this file make sure that their free space is
+// counted only once. A "taker" is a drive in Fleet.Takers, which may be given slots.
 
 // sharedSpaces maps each drive to its Candidate.Space. It omits drives whose Space is empty.
 type sharedSpaces map[StoreID]string
@@ -17,9 +17,9 @@ func spacesOf(stores []Candidate) sharedSpaces {
 	return spaces
 }
 
-// totals takes a byte count for each drive, such as the bytes that will be written to it, and returns the counts
-// as they affect each drive's free space. A drive that shares its space gets the sum over all drives in that
-// space. The other drives keep their counts.
+// totals converts the number of bytes that each drive writes or frees into the amount by which its free space
+// changes. For a drive that shares its space, that is the sum over all drives that share it. For any other drive,
+// it is the drive's own number.
 func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	if len(spaces) == 0 {
 		return bytes
@@ -35,9 +35,9 @@ func (spaces sharedSpaces) totals(bytes map[StoreID]int64) map[StoreID]int64 {
 	return totals
 }
 
-// BySpace takes a byte count for each drive, and returns the counts as they affect each drive's free space. A
-// drive in f.Takers that shares its space gets the sum over all takers in that space. The other drives keep their
-// counts.
+// BySpace converts the number of bytes that each drive writes or frees into the amount by which its free space
+// changes. For a taker that shares its space, that is the sum over all takers that share it. For any other drive,
+// it is the drive's own number.
 func (f *Fleet) BySpace(bytes map[StoreID]int64) map[StoreID]int64 {
 	return spacesOf(f.Takers).totals(bytes)
 }
@@ -67,8 +67,8 @@ func (f *Fleet) FreeBytes() (bytes int64) {
 	return bytes
 }
 
-// UsableAfter estimates how much data would fit in the groups if each drive gained the number of free bytes that
-// the map gives for it. It does not count the 5% of each drive (ClientShare) that slot moves leave free.
+// UsableAfter estimates how much data would fit in the groups if each drive s gained freed[s] bytes of free space.
+// It treats the 5% of each drive that slot moves leave free (ClientShare) as unavailable.
 func (f *Fleet) UsableAfter(groups []Group, freed map[StoreID]int64) Usable {
 	spaces, space := spacesOf(f.Takers), map[StoreID]int64{}
 	freed = spaces.totals(freed)

@@ -66,10 +66,10 @@ func WithoutSecondCopies(groups []Group, isIn func(StoreID) bool) []Group {
 	return groups
 }
 
-// singleCopyTaker chooses a new drive for the only slot of a SingleCopy group. It picks the least loaded drive
-// that accept approves, and returns its index in p.takers, the drives that may be given slots. It considers only
-// nodes that already hold slots. Without redundancy, the failure of any node that holds slots loses data, so using
-// another node would increase the risk.
+// singleCopyTaker chooses a new drive for the only slot of a SingleCopy group. It picks the least loaded drive for
+// which `accept` returns true, and returns its index in p.takers, the drives that may be given slots. It considers
+// only nodes that already hold slots. Without redundancy, the failure of any node that holds slots loses data, so
+// using another node would increase the risk.
 func (p *Plan) singleCopyTaker(group GroupID, accept func(int32) bool) (to int32, ok bool) {
 	holder := p.slots[group][0]
 	homes := map[int32]bool{p.places[holder].node: true}

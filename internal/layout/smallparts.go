@@ -6,8 +6,9 @@ import "cmp"
 // scheme, or erasure-coded like a larger part. View.CopyLimit chooses between them for new parts. Both forms count
 // as fully redundant, so changing the limit never causes a stored part to be re-encoded.
 
-// DefaultCopyLimit is the default of the setting from which nodes take View.CopyLimit. The setting applies from
-// cluster version 7. Before that version, all small parts are stored as copies.
+// DefaultCopyLimit is the default of the setting small_part_limit, which nodes use as View.CopyLimit. The setting
+// takes effect at cluster version 7. Before that version, all parts of up to SmallPartSize bytes are stored as
+// copies.
 const DefaultCopyLimit = 16 << 10
 
 // copies reports whether a new part of size bytes (-1 if unknown) is stored as copies.

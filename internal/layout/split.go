@@ -10,8 +10,9 @@ import (
 // slots. Part records keep the group ID that they were written with, and a hash of the part's attempt ID says
 // which half has the part. So a split changes no record and moves no data.
 //
-// The original group is marked Ended, which means that it holds no parts, and its slots are removed. Code that
-// looks up a record's group ID and forgets to follow the split therefore finds no drive, instead of a wrong drive.
+// The original group is marked Ended, which means that it holds no parts, and its slots are removed. If code
+// mistakenly uses a record's group ID without calling Resolve, it therefore finds no drive rather than a wrong
+// one.
 
 // IsSplit reports whether the group was replaced by two halves.
 func (g Group) IsSplit() bool { return g.Halves != 0 }
@@ -20,7 +21,7 @@ func (g Group) IsSplit() bool { return g.Halves != 0 }
 // must never change. The hash is independent of the one with which Place picks a group for an attempt, so the
 // parts of a group divide evenly between its halves.
 func half(group GroupID, attempt AttemptID) GroupID {
-	const domain = 0x73706c6974 // "split"
+	const domain = 0x73706c6974 // "split" in ASCII; separates this hash from other uses of mix
 	return GroupID(mix(domain, uint64(group), binary.BigEndian.Uint64(attempt[:8]), binary.BigEndian.Uint64(attempt[8:])) >> 63)
 }
 
@@ -57,10 +58,10 @@ func yieldCurrentGroups(groups []Group, id GroupID, splits int, yield func(Group
 	return g.Ended || yield(*g, splits)
 }
 
-// Halve splits g. It returns g in its ended state, and the two halves, whose IDs are `first` and `first+1`. The
-// halves inherit g's slots and unfinished moves. They also continue from g's Epoch, the counter of changes to a
-// group, so an epoch that a drive noted before the split can still be compared with later ones. The registry's
-// state machine calls Halve, so the result must never change.
+// Halve splits g. It returns a copy of g that is marked Ended, and the two halves, whose IDs are `first` and
+// `first+1`. The halves inherit g's slots and unfinished moves. Their Epoch, the counter of changes to a group,
+// starts at g.Epoch+1, so it is greater than any epoch that g had before the split. The registry's state machine
+// calls Halve, so the result for a given input must never change.
 func (g Group) Halve(first GroupID) (ended, a, b Group) {
 	g.Epoch++
 	a, b = g, g
@@ -108,7 +109,9 @@ func (f *Fleet) NeedsSplit(groups []Group) bool {
 	}
 	drives := 0
 	for _, c := range f.Takers {
-		if len(homes) == 0 || homes[c.Node] { // the slots of 1+0 groups are never balanced onto other nodes, so count only the nodes that have them
+		// balancing never moves a 1+0 group to another node, so count only the drives of nodes that have such
+		// groups
+		if len(homes) == 0 || homes[c.Node] {
 			drives++
 		}
 	}

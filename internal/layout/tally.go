@@ -14,7 +14,7 @@ type Tally struct {
 	Layout     Layout
 	Parts      int64
 	Bytes      int64 // the sum of the parts' sizes
-	ChunkBytes int64 // the bytes that the parts occupy in one slot: the sum of the size of one chunk of each part
+	ChunkBytes int64 // the bytes that the parts occupy in each of their slots, where each part has one chunk
 	Overhead   int64 // how much of Bytes was added by encryption
 }
 
@@ -28,9 +28,9 @@ func TallyOf(l Layout) Tally {
 // Current calls visit for each group that now holds some of the parts, with that group's share of the tally. It
 // skips a group that is no longer in use (Ended), is not in groups, or has too few slots for the tally's layout.
 //
-// If the group was split in two, the tally does not say which half has which part, so the tally is divided evenly.
-// The shares add up to the whole. A half whose share rounds down to zero is still visited, because it may have a
-// part.
+// If the group was split in two, the tally does not say which half has which part, so it is divided evenly between
+// the halves. The shares add up to the original tally. A half whose share rounds down to zero is still visited,
+// because it may actually hold some of the parts.
 func (t Tally) Current(groups []Group, visit func(Group, Tally)) {
 	if int64(t.Layout.Group) >= int64(len(groups)) {
 		return

@@ -14,10 +14,10 @@ type Hardware struct {
 	Hosts map[NodeID]string
 }
 
-// Tolerance returns how many more drives can fail, in the worst case, without making any placement group
-// unreadable, and likewise how many nodes. Drives that are down count as already lost. limit caps the number of
-// slots that a group is assumed to be able to lose; callers use it when some parts have less redundancy than their
-// group.
+// Tolerance returns how many more drives, and how many more nodes, can fail in the worst case without making any
+// placement group unreadable. Drives that are down count as already lost. No group is assumed to survive the loss
+// of more than `limit` further slots. Callers lower the limit when some parts lack chunks, and so survive fewer
+// failures than their group does.
 func (v *View) Tolerance(limit int) (drives, nodes int) { return v.ToleranceOn(Hardware{}, limit) }
 
 // ToleranceOn is like Tolerance, but counts failures of whole disks and hosts.

@@ -13,7 +13,7 @@ type NodeState struct {
 type StoreState struct {
 	ID    StoreID
 	Node  NodeID
-	Alive bool // its node appears to be up, and the drive is present and working; reads try it first
+	Alive bool // its node appears to be up, and the drive is present and working; reads prefer such drives
 	// Writable is true if the drive accepts new chunks. A drive that is alive but neither Writable nor Full is
 	// fenced: it refuses writes after an I/O failure.
 	Writable bool

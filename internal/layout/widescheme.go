@@ -6,13 +6,14 @@ import "slices"
 // automatically as drives are added. A wider scheme is chosen automatically only when a cluster is created.
 var BaseScheme = Scheme{4, 2}
 
-// wideSchemes are the schemes that a new cluster prefers to BaseScheme, in order of preference: the most usable
-// space first, and then the most parity.
+// wideSchemes are the schemes that a new cluster prefers to BaseScheme, in order of preference. Schemes that leave
+// more usable space come first. If two leave the same space, the one with more parity shards comes first.
 var wideSchemes = []Scheme{{12, 4}, {8, 3}, {8, 4}, {6, 3}}
 
-// oneNodeScheme is the only scheme wider than BaseScheme that a cluster with a single node may get. More nodes may
-// join later, and their number is unknown. This scheme has twice the chunks and twice the parity of BaseScheme, so
-// it tolerates as many node failures as BaseScheme for any number of nodes.
+// oneNodeScheme is the only scheme wider than BaseScheme that a new cluster with a single node may get. More nodes
+// may join later, so the scheme must suit any number of nodes. This one has twice the data shards and twice the
+// parity shards of BaseScheme, so it tolerates at least as many node failures as BaseScheme, however many nodes
+// there are.
 var oneNodeScheme = Scheme{8, 4}
 
 // wideScheme returns the first of wideSchemes that suits the drives, or else BaseScheme. A scheme suits the drives
@@ -34,8 +35,8 @@ func wideScheme(drives []Candidate) Scheme {
 		}
 		if s.Total()%len(c.nodes) == 0 {
 			// Every node would have the same number of slots in each group. Moving a slot to another node would
-			// lower the group's fault tolerance, so a lost drive would have to be rebuilt within its own node.
-			// That node's link would carry all the traffic.
+			// lower the group's fault tolerance, so a lost drive could be rebuilt only on the other drives of the
+			// same node. That node's network link would have to carry all the traffic of the rebuild.
 			continue
 		}
 		if t := c.try(s); t.toleratesAsMuchAs(base) && t.usesSpaceOf(base) && c.rebuildsEveryDrive(t) {
