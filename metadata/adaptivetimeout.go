@@ -12,18 +12,18 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// adaptiveTimeout is this node's election timeout, extended when messages are delayed. After that long without a
-// message, a follower starts an election and a leader steps down. Messages arrive late on a busy machine or
-// network, and every needless election pauses all clients.
+// adaptiveTimeout is this node's election timeout. If no message arrives within the timeout, a follower starts an
+// election and a leader steps down. The timeout grows when messages arrive late, as they do on a busy machine or
+// network, because every needless election pauses all clients.
 //
 // The timeout is the configured timeout (base) plus delayFactor times the longest recent delay. It is at most
-// maxTimeoutFactor times base. To measure a delay, take the gap between two messages from the same server in the
-// same term, and subtract the normal gap (maxQuiet). A delay is forgotten after one to two minutes.
+// maxTimeoutFactor times base. A delay is the gap between two consecutive messages from the same server in the
+// same term, minus the longest normal gap (maxQuiet). A delay is forgotten after one to two minutes.
 //
 // A stall is a period in which this process did not run. A stall says nothing about the other nodes, and counting
 // it as a delay would only postpone elections. Gaps are therefore measured in "own time", a clock that stops
 // during stalls. Long stalls are recorded separately, because a node that stalls repeatedly should not be the
-// leader (see slow).
+// leader (see the method slow).
 //
 // Nodes need not agree on the timeout. An election succeeds only if a majority has timed out, so the timeout of
 // one slow node can neither force nor prevent an election.
@@ -36,7 +36,7 @@ type adaptiveTimeout struct {
 	own       time.Duration // the reading of the "own time" clock at lastAwake
 	last      map[raft.ServerID]lastMessage
 	delays    longest
-	stalls    [slowStalls]stall // the most recent long stalls (see slowTimeouts), in a ring
+	stalls    [slowStalls]stall // a ring buffer of the most recent long stalls (see slowTimeouts)
 	stalled   int               // the total number of long stalls
 }
 
@@ -74,10 +74,10 @@ func newAdaptiveTimeout(base time.Duration) *adaptiveTimeout {
 // interval returns how often await checks that the process is running.
 func (p *adaptiveTimeout) interval() time.Duration { return p.base * 9 / 20 }
 
-// maxQuiet returns the longest normal gap between two heartbeats from a server; any excess is a delay. It is also
-// the longest normal gap between two calls of beat; any excess there is a stall. maxQuiet is longer than the
-// heartbeat interval of every release, so that a node running an earlier release does not appear delayed. That
-// interval is at most 9/20 of the configured timeout.
+// maxQuiet returns the longest normal gap between two heartbeats from a server. Any time beyond it counts as a
+// delay. The same limit applies to the gap between two calls of beat, where any time beyond it counts as a stall.
+// Every release sends heartbeats at intervals of at most 9/20 of the configured timeout. maxQuiet is longer than
+// that, so that a node running an earlier release does not appear delayed.
 func (p *adaptiveTimeout) maxQuiet() time.Duration { return p.base / 2 }
 
 // await sleeps for one interval or until wakeNow is called, and then calls beat. It returns false once ctx ends.
@@ -141,11 +141,11 @@ func (p *adaptiveTimeout) silent(from raft.ServerID, term uint64) (d time.Durati
 	return p.ownTime(time.Now()) - last.at, ok && last.term == term
 }
 
-// tolerates reports whether this node, as the leader, should still treat a silent member as responsive. The Raft
-// library has its own fixed timer, the leader lease, which is about one base timeout long. Once too many members
-// count as unresponsive, the library waits for that lease before the leader steps down. A member is therefore
-// tolerated only for the adaptive timeout minus one base timeout, so that the total wait equals the adaptive
-// timeout.
+// tolerates reports whether this node, as the leader, should still report a silent member to the Raft library as
+// responsive. The library makes a leader step down if no majority has responded within the leader lease, a fixed
+// time of about one base timeout. For a silent member, that time starts only when tolerates stops returning true.
+// tolerates therefore allows silence for only the adaptive timeout minus one base timeout, so that the two periods
+// add up to the adaptive timeout.
 func (p *adaptiveTimeout) tolerates(member raft.ServerID, term uint64) bool {
 	silent, ever := p.silent(member, term)
 	return ever && silent < p.now()-p.base
@@ -172,7 +172,8 @@ func (p *adaptiveTimeout) slow() time.Duration {
 	return slices.MinFunc(p.stalls[:], func(a, b stall) int { return cmp.Compare(a.took, b.took) }).took
 }
 
-// longest tracks the maximum of the durations noted in the current and the previous one-minute window.
+// longest tracks the maximum of the durations that were passed to its method note in the current and the previous
+// one-minute window.
 type longest struct {
 	began time.Time // the start of the current window
 	of    [2]time.Duration

@@ -388,23 +388,23 @@ func CheckBackup(r io.Reader) error {
 // far.
 //
 // If possible, pass a file or another reader that implements io.ReaderAt and io.Seeker, so that VerifyBackup can
-// read rows a second time. With any other reader, it has to keep the object keys of versioned buckets, in memory
-// or in a temporary file. For some kinds of inconsistency, the report may then say only how many rows are
-// affected, and not which rows.
+// read rows a second time. Any other reader has two drawbacks. VerifyBackup must then keep the object keys of
+// versioned buckets in memory or in a temporary file. And for some kinds of inconsistency, the report may say only
+// how many rows are affected, and not which rows.
 func VerifyBackup(r io.Reader, progress func(rows int)) (report BackupReport, err error) {
 	return verify.VerifyBackup(r, progress)
 }
 
-// PinBuckets returns a context that protects a request from acting on the wrong bucket. While the request runs,
-// its bucket may be deleted, and another bucket may be created with the same name.
+// PinBuckets returns a context that protects a request from acting on the wrong bucket. That could happen if the
+// request's bucket is deleted while the request runs, and another bucket is created with the same name.
 //
 // The first time that the context is used to look up a bucket name with BucketRights, or to create it with
 // CreateBucket, the context remembers (pins) that bucket. Later commands and queries with the context return
 // ErrBucketReplaced if the name then belongs to a different bucket.
 //
 // There is one exception. This node's copy of the registry may lag, so the lookup can pin a bucket that had
-// already been replaced when the request started. The newer bucket is therefore accepted if it has the same owner
-// and was created before `began`, the start time of the request.
+// already been replaced when the request started. Commands and queries therefore also accept a newer bucket if it
+// has the same owner and was created before `began`, the start time of the request.
 func PinBuckets(ctx context.Context, began time.Time) context.Context {
 	return txn.PinBuckets(ctx, began)
 }

@@ -62,8 +62,8 @@ var (
 )
 
 // HiddenUpload returns an UploadRef for a hidden upload to the given key. A hidden upload is a multipart upload
-// that clients cannot list. The cluster uses one, for example during a migration, to collect the parts of an
-// object before it attaches them to that object.
+// that clients cannot list. The cluster uses such an upload, for example during a migration, to hold the parts of
+// an object until all have been written and can be attached to the object.
 func HiddenUpload(bucket, key string, id layout.UploadID) UploadRef {
 	return objects.HiddenUpload(bucket, key, id)
 }

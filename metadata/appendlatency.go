@@ -10,7 +10,7 @@ import (
 // every entry, so the voters' latencies are comparable, and can be used to choose a leader with a fast drive.
 type appendLatency struct {
 	mu      sync.Mutex
-	took    [latencySamples]time.Duration // the durations of the last successful appends, in a ring
+	took    [latencySamples]time.Duration // a ring buffer with the durations of the latest successful appends
 	appends int                           // the total number of successful appends
 	began   time.Time                     // when the current append began; zero if none is in progress
 	ended   time.Time                     // when the last successful append ended

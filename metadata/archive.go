@@ -69,7 +69,8 @@ func (r *record) append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, uint32(len(r.Data)))
 }
 
-// readRecord reads the next record from a source that has at most limit bytes.
+// readRecord reads the next record. `limit` is an upper bound on the bytes left in the reader. A record that
+// claims to be larger is reported as damaged.
 func readRecord(from io.Reader, limit int64) (r record, err error) {
 	var head [4]byte
 	if _, err := io.ReadFull(from, head[:]); err != nil {
@@ -147,7 +148,7 @@ func (a *archiveFile) lastRecord() (record, error) {
 }
 
 // after calls visit for each entry whose index is higher than the given one. It stops without an error at the end
-// of the file, at a damaged record, and at a record whose predecessor is missing.
+// of the file, at a damaged record, and at a gap in the sequence of applied entries.
 func (a *archiveFile) after(index uint64, visit func(*raft.Log) error) error {
 	size := a.recordBytes()
 	records := bufio.NewReaderSize(io.NewSectionReader(a.File, a.size-size, size), 256<<10)

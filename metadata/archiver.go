@@ -58,7 +58,7 @@ func (r *Raft) openArchive() {
 	}
 	a := &archiver{check: make(chan struct{}, 1), space: r.space}
 	r.fsm.archiver = a
-	_ = r.cfg.fs.Remove(r.archivePath() + disk.NewSuffix) // a crash may have left a partial file
+	_ = r.cfg.fs.Remove(r.archivePath() + disk.NewSuffix) // a crash during a rewrite may have left a partial file
 	var err error
 	if a.file, a.last, err = r.continueArchive(); err != nil && !errors.Is(err, os.ErrNotExist) {
 		r.log.Info("the registry archive will be rewritten", "reason", err)
@@ -154,7 +154,7 @@ func (a *archiver) due() bool {
 // closeFile stops appending. The caller holds a.mu.
 func (a *archiver) closeFile() {
 	if a.file != nil {
-		_ = a.file.Close() // the error is harmless, because the Raft log has the same entries
+		_ = a.file.Close() // a failed close loses nothing, because the Raft log has the same entries
 		a.file = nil
 	}
 }
@@ -209,7 +209,7 @@ func (r *Raft) maintainArchive() error {
 		err = r.rewriteArchive()
 	}
 	if errors.Is(err, errArchiveSpace) || disk.IsFull(err) {
-		r.removeArchive() // the drive is nearly full, and the Raft log and the rows need the space more
+		r.removeArchive() // the drive is nearly full; free the archive's space for the Raft log and the rows
 	}
 	return err
 }
@@ -223,8 +223,8 @@ func (r *Raft) removeArchive() {
 	}
 }
 
-// rewriteArchive replaces the archive with a new file that starts from the current rows. Until the rename, entries
-// are still appended to the old file.
+// rewriteArchive replaces the archive with a new file that begins with a backup of the current rows. Entries are
+// still appended to the old file until the new one is complete and is renamed over it.
 func (r *Raft) rewriteArchive() error {
 	a, partial := r.fsm.archiver, r.archivePath()+disk.NewSuffix
 	a.setRewriting(true) // set this before the backup starts, so that every entry is in the backup or in a.pending

@@ -12,25 +12,28 @@ import (
 // runs it while it computes the digest, a hash of its rows (see digest.go). If an audit finds that the rows do not
 // reliably show which chunks are in use, the node stops deleting chunks.
 //
-// A node acts on its own result immediately. The leader also stores its result in the rows if the audit failed, or
-// if the previous stored result is a failure. That stored result is called the recorded result. It lets a failure
-// survive restarts and reach nodes that missed the audit. See DESIGN.md, "The audit".
+// A node acts on the result of its own audit immediately. The leader also stores its result in the rows if the
+// audit failed, or if the previous stored result is a failure. That stored result is called the recorded result.
+// Because of it, a node knows of a failed audit even after a restart, or if it did not run that audit itself. See
+// DESIGN.md, "The audit".
 
 // errAuditFailed reports that no chunks may be deleted because the audit failed.
 var errAuditFailed = errors.New("the registry audit found inconsistent rows; run partctl health")
 
-// auditPause limits the cost of audits: the time between the starts of two audits is at least auditPause times the
-// working time of the first.
+// auditPause limits the cost of audits. If an audit works for a duration d (see Audit.Work), the next one starts
+// at least auditPause*d after the first one started.
 const auditPause = 200
 
 // idleAuditInterval is the time between audits of an idle registry (see Raft.Idle) that has not changed since it
-// passed an audit. The log entry that starts such an audit also advances registry time, the clock that the log
-// records. Rows and upload attempts expire by that clock, so they still expire in an idle registry.
+// passed an audit.
+//
+// These audits have a second purpose. Temporary rows and upload attempts expire by registry time, which advances
+// only when a log entry is written. The entry that starts each audit lets them expire even in an idle registry.
 const idleAuditInterval = 24 * time.Hour
 
 // Audit describes the latest check of all rows.
 type Audit struct {
-	AuditResult // the latest result that this node knows of, or zero
+	AuditResult // the latest result that this node knows of, or zero if it knows of none
 
 	// Began and Work describe the latest audit that this node has run since Open. They are zero if it has run
 	// none.
@@ -58,8 +61,8 @@ func (a *audits) note(done Audit) {
 	a.last = done
 }
 
-// want requests an audit without the usual pause, or withdraws the request. It reports whether an audit was
-// already requested.
+// want(true) requests that the next audit starts without waiting for the usual interval, and want(false) withdraws
+// that request. want reports whether an audit was requested before the call.
 func (a *audits) want(wanted bool) (before bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -67,8 +70,9 @@ func (a *audits) want(wanted bool) (before bool) {
 	return before
 }
 
-// The method `or` returns a with the more recent of two results: its own and the recorded one. The recorded result
-// wins if it has a higher log index, or is a failure at the same index.
+// The method `or` returns a copy of the Audit that holds the newer of two results: the one that it already holds,
+// or the recorded one. The recorded result counts as newer if it has a higher log index, or is a failure at the
+// same index.
 func (a Audit) or(recorded AuditResult) Audit {
 	if recorded.Index > a.Index || recorded.Index == a.Index && recorded.Failed() {
 		a.AuditResult = recorded
@@ -116,7 +120,8 @@ func (r *Raft) runAudits() {
 		})
 	})
 	proposed, first := time.Now(), true
-	var audited uint64 // the value that r.Changes has if nothing changes after the command that started the last audit
+	// r.Changes() just after the last TakeDigest command; a higher value means that other commands were applied
+	var audited uint64
 	r.whileLeading(interval, func() {
 		recorded, err := r.RecordedAudit()
 		if err != nil || d.busy() {
@@ -124,7 +129,8 @@ func (r *Raft) runAudits() {
 		}
 		own := d.audits.latest()
 		r.recordAudit(own.AuditResult, recorded)
-		// A failure that was recorded before this node started may have been fixed since, so audit again now.
+		// On the first pass, audit immediately if the recorded result is a failure and this node has run no audit
+		// since it started. The problem may have been fixed in the meantime.
 		wanted := d.audits.want(false) || first && own.Index == 0 && recorded.Failed()
 		pause := r.cfg.DigestInterval
 		if r.Idle() && r.Changes() == audited && !own.Failed() {

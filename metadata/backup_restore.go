@@ -74,8 +74,9 @@ func restore(r io.Reader, cfg Config, progress func(rows int), then func(*snapsh
 		if err := then(s); err != nil {
 			return err
 		}
-		// Recompute the derived values only after the callback. The log entries that it applies must see the same
-		// rows as in the old cluster, or their results could differ.
+		// Recompute the derived values only after the callback `then` has run. The log entries that the callback
+		// applies must see the same rows as they did in the old cluster, including any wrong values, or their
+		// results could differ.
 		if len(report.DerivedProblems) > 0 {
 			if err := verify.Recompute(s.DB()); err != nil {
 				return err

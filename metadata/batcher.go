@@ -44,10 +44,10 @@ func answerAll(batch []*waiting, err error) {
 
 // batcher collects the commands of concurrent callers into batches. Each node's copy of the registry has two
 // batchers: Raft.local appends each batch to the log as one entry, and Raft.remote forwards each batch to the
-// leader.
+// leader. In both cases, that step is called flushing the batch.
 //
-// A batcher normally flushes several batches concurrently. In serial mode, which the only node of a cluster uses,
-// it flushes one at a time. Before each batch it may then wait briefly for more commands; see gather in
+// A batcher normally flushes several batches concurrently. In a single-node cluster, Raft.local is in serial mode,
+// and flushes one batch at a time. Before each batch it may then wait briefly for more commands; see gather in
 // batcher_gather.go.
 type batcher struct {
 	ctx   context.Context //nolint:containedctx // limits the lifetime of the batcher, not of one call
@@ -55,16 +55,18 @@ type batcher struct {
 	wake  chan struct{}
 
 	serial func() bool // reports whether the batcher is in serial mode
-	// turn lets only one worker flush at a time in serial mode. The worker receives the channel's single value,
-	// which is the deadline for gather. After the flush, it sends the deadline for the next batch.
+	// turn is a lock that lets only one worker flush at a time in serial mode. A worker takes the lock by
+	// receiving the channel's single value, which is the deadline to pass to gather. After the flush, the worker
+	// releases the lock by sending the deadline for the next batch.
 	turn    chan time.Time
 	latency *appendLatency
 	arrived chan struct{} // tells gather that a command was queued
 
 	mu      sync.Mutex
 	queue   []*waiting
-	pending int // the number of commands whose callers are waiting
-	// the most commands that were waiting at once since the last batch was taken; gather waits for that many
+	pending int // the number of commands, queued or being flushed, whose callers still wait for the outcome
+	// the largest number of commands that were queued or being flushed at the same time since the last batch was
+	// taken from the queue; gather waits until that many are queued
 	peak int
 }
 

@@ -29,9 +29,9 @@ func (p *appendLatency) gatherTime() time.Duration {
 	return min(gatherAppends*fastest, maxGather)
 }
 
-// gather waits for more commands, at most until the deadline. It expects p.peak commands, the largest number that
-// were waiting at once since the previous batch was taken, and returns when that many are queued. With a single
-// writer, p.peak is 1, so the writer's command is not delayed.
+// gather waits until p.peak commands are queued, or until the deadline. p.peak estimates the number of concurrent
+// writers: it is the largest number of commands that awaited their outcome at the same time since the previous
+// batch was taken from the queue. With a single writer, p.peak is 1, so the writer's command is not delayed.
 func (p *batcher) gather(deadline time.Time) {
 	wait := time.Until(deadline)
 	if wait <= 0 {
@@ -50,7 +50,8 @@ func (p *batcher) gather(deadline time.Time) {
 	}
 }
 
-// enoughCommands is the batch size above which waiting for more commands saves too little.
+// enoughCommands is the queue length at which gather stops waiting, even if it expects more commands. A larger
+// batch would save too few appends to justify the delay.
 const enoughCommands = 64
 
 func (p *batcher) expectsMore() bool {

@@ -12,13 +12,15 @@ const MaxParts = 100_000_000
 
 // Capacity describes the size of this node's copy of the registry.
 type Capacity struct {
-	Rows      RowCounts
-	Estimated bool // two of the counts, Rows.Memory and Rows.Internal, were estimated from the size of their rows on disk
+	Rows RowCounts
+	// true if Rows.Memory or Rows.Internal is not an exact count, but was estimated from the size of those rows on
+	// disk
+	Estimated bool
 
 	RowsBytes      int64 // Pebble's table files, including those that only snapshots still use
 	LogBytes       int64 // the file of the Raft log, which never shrinks
 	SnapshotBytes  int64 // the sum of the snapshots' sizes; a table file that several snapshots share is counted for each
-	MemoryBytes    int64 // caches, and rows that are not on disk yet
+	MemoryBytes    int64 // memory used by caches and by rows that are not on disk yet
 	AppliedIndex   uint64
 	SnapshotsKept  int
 	LogEntries     uint64

@@ -38,8 +38,8 @@ var errFixedVersion = errors.New("this registry is not configured to raise the m
 // Version returns the cluster version according to this node's copy of the registry.
 func (r *Raft) Version() Version { return Version(r.fsm.version.Load()) }
 
-// Knows reports whether the cluster version is at least v. If so, all members support v, and its formats may be
-// used instead of older ones.
+// Knows reports whether the cluster version is at least v. If so, all members support v, and the data formats that
+// were introduced in v may be written.
 func (r *Raft) Knows(v Version) bool { return r.Version() >= v }
 
 // Require returns ErrNotYet unless the cluster version is at least v. Use it for features that have no older
@@ -64,17 +64,19 @@ func (r *Raft) Pledge(ctx context.Context, save func() error) error {
 // version is unchanged. It is safe to call again.
 //
 // The cluster version is raised by one log entry, called the version entry here. If that entry takes effect, every
-// member supports v, even if nodes join concurrently:
+// member supports v. That holds even if a node joins concurrently, and so is not asked by RaiseVersion. A leader
+// adds such a node with a configuration entry, and there are three cases:
 //
-//   - A node that was not asked may be added to the membership before the version entry. The state machine then
-//     rejects the version entry, because the membership differs from the one that RaiseVersion read.
-//   - A node may be added after the version entry. The leader that adds it has the minimum version v, and requires
-//     v of the node.
-//   - A leader may have checked a joining node while the leader's own minimum version was still below v. Because
-//     of the lock in Pledge, that leader logged the addition before it raised its minimum version, and so before
-//     the version entry was proposed. Usually the addition then precedes the version entry in the log, and the
-//     first case applies. The only alternative is that the addition has a later term than the version entry, which
-//     is then never committed.
+//   - The configuration entry precedes the version entry in the log. The state machine then rejects the version
+//     entry, because the membership differs from the one that RaiseVersion read.
+//   - The configuration entry follows the version entry, and the leader that adds the node already has the minimum
+//     version v. That leader first makes the node raise its minimum version to v too.
+//   - The leader that adds the node still has a minimum version below v, and so does not require v of the node.
+//     Because of the lock in Pledge, that leader appends the configuration entry before it raises its own minimum
+//     version, and therefore before the version entry is proposed. Usually the configuration entry then precedes
+//     the version entry in the log, and the first case applies. Otherwise the configuration entry has a later term
+//     than the version entry. In that case, RaiseVersion runs on a deposed leader, and the version entry is never
+//     committed.
 func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if v > Known {
 		return fmt.Errorf("%w: version %d requested, but this release supports only up to %d", ErrInvalid, v, Known)
@@ -107,7 +109,7 @@ func (r *Raft) RaiseVersion(ctx context.Context, v Version) error {
 	if err := results[0].Err(); err != nil {
 		return err
 	}
-	r.wakeMirrorWorker() // the mirror, a copy of the log on a second local drive, may now be converted to a newer format
+	r.wakeMirrorWorker() // the new cluster version may allow a newer format for the mirror's log; see upgradeMirror
 	r.log.Info("raised the cluster version", "version", v)
 	return nil
 }

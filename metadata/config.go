@@ -90,14 +90,15 @@ type Config struct {
 	// out is retried, for up to about six times Timeout in total. Busy must not block.
 	Busy func() bool
 
-	// HeartbeatTimeout is the election timeout. It is roughly how long a follower waits for its leader, a leader
-	// for a majority, and a candidate for votes. Raft.libraryTimeout shortens it slightly, and adaptiveTimeout
-	// extends it when messages are delayed. Default DefaultHeartbeatTimeout.
+	// HeartbeatTimeout is the election timeout. It is roughly how long a follower waits to hear from its leader,
+	// how long a leader waits to hear from a majority, and how long a candidate waits for votes.
+	// Raft.libraryTimeout shortens it slightly, and adaptiveTimeout extends it when messages are delayed. Default
+	// DefaultHeartbeatTimeout.
 	HeartbeatTimeout time.Duration
 
-	// CommitTimeout is the longest that the leader waits before it tells followers about a commit, if no further
-	// entries carry that information. A follower that requests a read index (the commit index that a linearizable
-	// read waits for) is told immediately. Default 5ms.
+	// CommitTimeout limits how long the leader waits before it tells followers that an entry is committed. It
+	// matters only on an idle cluster, because the messages that replicate later entries also carry the commit
+	// index. A follower that requests the commit index for a linearizable read is told immediately. Default 5ms.
 	CommitTimeout time.Duration
 
 	// A snapshot is taken when the log has SnapshotEntries new entries, which is checked once per
@@ -167,7 +168,8 @@ type Config struct {
 
 	// TrustClock lets an object lock retention in compliance mode end as soon as Now reaches its end date. By
 	// default, the whole retention period must also have passed in registry time, which a wrong wall clock cannot
-	// advance. TrustClock applies to commands that this node proposes, from cluster version 8 on.
+	// advance. TrustClock applies only to commands that this node proposes, and only if the cluster version is 8
+	// or higher.
 	TrustClock bool
 
 	// Logger receives all logs of the registry and of Raft. Default: discard.

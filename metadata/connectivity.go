@@ -43,7 +43,7 @@ func (r *Raft) watchConnectivity() {
 		lasted := time.Now().Add(interval)
 		counts := r.connectionsOfVoters(all, lost)
 		if len(counts) == 0 {
-			return // no other voter is connected to those servers either; they are probably down
+			return // no other voter is connected to any server in `lost` either, so those servers are probably down
 		}
 		if tick.Sleep(r.ctx, time.Until(lasted)) != nil {
 			return
@@ -100,7 +100,8 @@ func (r *Raft) handOverToBetterConnected(counts map[raft.ServerID]int, own int) 
 }
 
 // withoutWorseConnected returns a copy of servers in which voters with fewer connections than this leader are
-// excluded from leadership transfers (transferBlocked is set). Such a voter would only transfer leadership back.
+// excluded from leadership transfers (transferBlocked is set). If such a voter became the leader, its own
+// watchConnectivity would transfer leadership away again.
 func (r *Raft) withoutWorseConnected(servers []serverState) []serverState {
 	if !r.Knows(Version7) {
 		return servers
@@ -176,8 +177,8 @@ func (r *Raft) allServers() (all []codec.Server) {
 // from the leader (Status.CutOff).
 const cutOffAfter = 2 * time.Second
 
-// noteCall records the outcome of a call that began at the given time. It ignores calls to servers other than the
-// leader.
+// noteCall records the outcome of a call that began at the given time, to detect that this node is cut off from
+// the leader (see cutOff). It ignores calls to servers other than the leader.
 func (r *Raft) noteCall(to codec.Server, began time.Time, err error) {
 	r.lead.mu.Lock()
 	defer r.lead.mu.Unlock()

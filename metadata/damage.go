@@ -16,9 +16,9 @@ var (
 	// Generation). An I/O error or a full disk does not count as damage.
 	ErrDamaged = disk.ErrDamaged
 
-	// ErrLost reports that a registry that must exist (see Config.Existing) is missing entirely. That does not
-	// count as damage: a failing drive corrupts files, but does not make a whole registry disappear without a
-	// trace.
+	// ErrLost reports that a registry that must exist (see Config.Existing) is missing entirely. It is separate
+	// from ErrDamaged, because a failing drive is unlikely to be the cause: such a drive corrupts or loses single
+	// files, but rarely all of them.
 	ErrLost = disk.ErrLost
 
 	// ErrDiskFault reports that a disk operation failed. Unlike damage, a disk fault may be temporary: the copy
@@ -26,12 +26,13 @@ var (
 	ErrDiskFault = disk.ErrFault
 )
 
-// Renew prepares the registry in dir to be opened again after ErrDiskFault. It rewrites the Raft log and vote,
-// because after a failed sync, the kernel may return data from its cache that never reached the disk. The registry
-// must be closed, and nothing else may use dir during the call.
+// Renew prepares the registry in dir to be opened again after ErrDiskFault. After a failed sync, reads may return
+// data from the kernel's cache that never reached the disk. Renew therefore rewrites and syncs the Raft log and
+// vote, so that everything that can be read from them is durable. The registry must be closed, and nothing else
+// may use dir during the call.
 //
-// If the error wraps ErrDamaged, the disk accepts writes but a file cannot be read. After any other error, try
-// again later.
+// An error that wraps ErrDamaged means that the disk accepts writes again, but a file of the registry cannot be
+// read. After any other error, call Renew again later.
 func Renew(dir string) error {
 	if err := journal.Renew(vfs.Default, dir); err != nil {
 		return fmt.Errorf("renew registry: %w", err)

@@ -23,19 +23,20 @@ import (
 // This file checks that copies of the registry with the same applied index have the same rows, the state machine's
 // key-value pairs. Safety rule 5, which makes the state machine deterministic, requires that they do.
 //
-// The leader periodically proposes a TakeDigest command (see audit.go). Right after it applies that log entry,
-// each copy pins its rows, which means that it takes a Pebble snapshot of them. It hashes the pinned rows in the
+// The leader periodically proposes a TakeDigest command (see audit.go). Right after applying that log entry, each
+// copy pins its rows, which means that it takes a Pebble snapshot of them. It hashes the pinned rows in the
 // background, and compares that hash, the digest, with the digests of the other members. A copy goes out of
 // service if a majority of the members agree on a different digest. Without such a majority, it is unknown which
 // copy is wrong, so all copies stay in service.
 //
 // A copy that goes out of service reports one of two errors:
 //
-//   - If one of its earlier digests since Open matched the majority, it held nothing at that point that the others
-//     lacked. It has applied the same log as the others since then, so the difference is a local fault. The error
-//     is ErrDamaged, and the copy can be replaced.
-//   - If none did, the difference may be older than Open, and this copy may hold data that the others have lost.
-//     The error is ErrOtherHistory (diverged metadata), and an operator must decide which side to keep.
+//   - If one of the copy's earlier digests since Open matched the majority's, the copy had the same rows as the
+//     majority at that point. It has applied the same log entries since then, so a local fault must have caused
+//     the difference. The error is ErrDamaged, and the copy can be replaced without losing data.
+//   - If no digest since Open matched, the difference may have existed before Open, and this copy may hold data
+//     that the others have lost. The error is ErrOtherHistory (diverged metadata), and an operator must decide
+//     whether to keep this copy or the majority's.
 
 // errDiffers reports that this copy's digest differs from the majority's.
 var errDiffers = errors.New("this copy of the registry differs from the majority")
@@ -54,16 +55,18 @@ type Digest struct {
 type digests struct {
 	mu      sync.Mutex
 	stopped bool
-	pending *pinnedRows              // the rows to hash next, or being hashed
-	wake    chan struct{}            // signals that pending was set
-	known   []Digest                 // oldest first, at most digestsKept
-	agreed  bool                     // a digest has matched the majority since Open; used only by compareDigest
-	heard   map[layout.NodeID]Digest // the latest digest that each other node has sent in a request
+	pending *pinnedRows   // the rows to hash next, or being hashed
+	wake    chan struct{} // signals that pending was set
+	known   []Digest      // oldest first, at most digestsKept
+	// at least one of this node's digests since Open has matched the majority's; used only by compareDigest
+	agreed bool
+	heard  map[layout.NodeID]Digest // the latest digest that each other node has sent in a request
 
 	audits audits
 }
 
-// digestsKept is how many digests a node remembers, for members that finish hashing later.
+// digestsKept is how many of its own digests a node remembers. A member that hashes more slowly may ask for a
+// digest after this node has computed newer ones.
 const digestsKept = 8
 
 // pinnedRows is a Pebble snapshot of the rows at one log index. Pebble keeps the snapshot's data until close is
@@ -225,7 +228,7 @@ func (r *Raft) compareDigest(mine Digest) {
 		select {
 		case <-ticker.C:
 		case <-r.fsm.digests.wake:
-			tick.Wake(r.fsm.digests.wake) // put the signal back for digestWhileOpen
+			tick.Wake(r.fsm.digests.wake) // new rows are pinned; put the signal back, so that digestWhileOpen hashes them
 			return
 		case <-r.ctx.Done():
 			return
@@ -284,7 +287,7 @@ func (r *Raft) askDigests(mine Digest, found map[layout.NodeID][32]byte) (member
 		if sum, ok := r.fsm.digests.heardFrom(s.Node, mine.Index); ok {
 			found[s.Node] = sum
 		}
-		unknown = append(unknown, s) // ask even if its digest just arrived, so that it learns this node's digest
+		unknown = append(unknown, s) // ask s even if heardFrom had its digest, because the request also gives s this node's digest
 	}
 	answers := fanout.Map(unknown, func(s codec.Server) response {
 		a, err := r.call(ctx, s, request{kind: messageDigest, index: mine.Index, digest: mine.Sum}, r.cfg.Peers.Term)

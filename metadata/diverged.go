@@ -13,13 +13,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/journal"
 )
 
-// ErrOtherHistory reports diverged metadata: the other members have continued without an entry that this copy of
-// the registry has applied. A client may have been told that the entry was committed. Raft rules this out as long
-// as voters keep what they have stored. It can happen if a voter's directory was rolled back, for example to a VM
-// snapshot.
+// ErrOtherHistory reports diverged metadata: this copy of the registry has applied an entry that the other members
+// lack, and they have gone on to commit other entries. A client may have been told that the entry was committed.
+// Raft rules this out as long as voters keep what they have stored. It can happen if a voter's directory was
+// rolled back, for example to a VM snapshot.
 //
 // This copy may be the only one that still has the entry, so it does not count as damaged. It goes out of service
-// and is not modified, and an operator decides which side to keep.
+// and is not modified, and an operator decides whether to keep this copy or that of the other members.
 var ErrOtherHistory = journal.ErrOtherHistory
 
 // Divergence is detected through events that never happen in a correct Raft cluster:
@@ -35,9 +35,11 @@ var ErrOtherHistory = journal.ErrOtherHistory
 // DESIGN.md, "Diverged metadata".
 
 // catchUp runs at startup. It applies again the log entries that this node had applied before a crash, but whose
-// changes to the rows had not reached the disk. Raft itself would apply them only after a leader confirmed that
-// they are committed. A diverged leader might send a snapshot instead. checkSnapshotRows compares that snapshot
-// with the local rows, so it can notice that the snapshot lacks those changes only if the local rows have them.
+// changes to the rows had not reached the disk.
+//
+// Raft itself would apply those entries only after a leader confirmed that they are committed. A leader whose log
+// has diverged might send a snapshot before that. checkSnapshotRows detects the divergence by finding local rows
+// that the snapshot lacks, so the changes of those entries must be in the local rows before any snapshot arrives.
 func (f *fsm) catchUp(log *journal.Log) error {
 	const batch = 256
 	applied, err := log.Applied()
@@ -71,12 +73,12 @@ func checkReadIndex(index, had uint64) error {
 }
 
 // checkSnapshotRows checks that a snapshot may replace the local rows. `now` holds the local rows, `next` holds
-// the snapshot's rows, and `index` is the log index that the snapshot claims to cover. The snapshot's rows must
-// include the entries up to that index.
+// the snapshot's rows, and `index` is the log index that the snapshot claims to cover. It makes two checks:
 //
-// Commands also leave temporary rows, such as their stored results, which are deleted only when they expire. If
-// the local rows contain an unexpired temporary row that the snapshot lacks, the snapshot comes from a different
-// log.
+//   - The snapshot's rows must include the entries up to that index. Otherwise the snapshot is damaged.
+//   - Commands leave temporary rows, such as their stored results, which are deleted only when they expire. The
+//     snapshot must contain the local temporary rows that have not expired by the snapshot's registry time.
+//     Otherwise it comes from a log that has diverged from this node's.
 func checkSnapshotRows(now, next pebble.Reader, index uint64) error {
 	at, err := txn.ReadPosition(next)
 	if err != nil {

@@ -10,14 +10,15 @@ import (
 // This file tunes the elections of hashicorp/raft.
 //
 // On a busy machine or network, fixed timeouts cause needless elections. Each node therefore has an adaptive
-// timeout, r.adaptive, which grows when messages are delayed (see adaptivetimeout.go). The library has two
-// timeouts that should follow it:
+// timeout, r.adaptive, which grows when messages are delayed (see adaptivetimeout.go). Two timeouts of the library
+// should grow with it:
 //
 //   - A follower starts an election if it has not heard from the leader for a while. This timeout can be changed
 //     at run time, and reloadTimeouts does so.
-//   - A leader steps down if it has not heard from a majority within its lease. The lease is fixed, so the
-//     transport (internal/link) extends it indirectly, by reporting late heartbeats as answered. That is safe,
-//     because the lease only determines how soon a partitioned leader steps down.
+//   - A leader steps down if it has not heard from a majority within its lease timeout. That timeout cannot be
+//     changed at run time. Instead, when a follower's response to a heartbeat is late, the transport
+//     (internal/link) tells the library that the follower has responded. That is safe, because the lease only
+//     determines how soon a partitioned leader steps down.
 //
 // The transport cannot help if the leader's own process stalls. The lease has expired when the process resumes,
 // and the leader steps down. It then starts an election immediately (see campaignWhenDeposed).
@@ -41,11 +42,11 @@ func (r *Raft) watchElections() {
 	}
 }
 
-// reloadTimeouts sets the library's heartbeat and election timeouts for this node's role. The configured timeout
-// is Config.HeartbeatTimeout.
+// reloadTimeouts sets the library's heartbeat and election timeouts, both to the same value. The value depends on
+// this node's role. Below, "the configured timeout" means Config.HeartbeatTimeout.
 //
 //   - A follower gets the adaptive timeout.
-//   - A candidate gets the configured timeout, after which it starts another election.
+//   - A candidate gets the configured timeout. If it has not won within that time, it starts another election.
 //   - A leader that is transferring leadership also gets the configured timeout, which limits the duration of the
 //     transfer.
 //   - Any other leader gets twice the configured timeout. On a leader, the library uses the timeout only to send
@@ -74,9 +75,10 @@ func (r *Raft) reloadTimeouts() {
 	}
 }
 
-// libraryTimeout shortens d by an eighth of the configured timeout. The library compares a follower's last contact
-// with the timeout only when a random timer fires, so a follower notices a dead leader well after the timeout. The
-// shorter value offsets part of that delay.
+// libraryTimeout returns the value to give the Raft library for the desired timeout d, which is d minus an eighth
+// of Config.HeartbeatTimeout. The library checks how long ago a follower last heard from its leader only at random
+// intervals, so a follower notices a dead leader well after the timeout has passed. The shorter value offsets part
+// of that delay.
 func (r *Raft) libraryTimeout(d time.Duration) time.Duration {
 	return max(d-r.cfg.HeartbeatTimeout/8, min(d, minLibraryTimeout))
 }
@@ -92,8 +94,8 @@ func (r *Raft) campaignIfOnlyVoter() {
 	}
 }
 
-// campaignPause is the minimum time between two elections that campaignWhenDeposed starts. A node that stalls more
-// often than that should let another node lead.
+// campaignPause is the minimum time between two elections that campaignWhenDeposed starts. If this node's process
+// stalls and loses leadership more often than that, another node should become the leader.
 const campaignPause = 5 * time.Second
 
 // campaignWhenDeposed starts an election as soon as this node has stepped down, unless another node has become the
@@ -119,13 +121,16 @@ func (r *Raft) campaignWhenDeposed() {
 // accept vote requests that result from a leadership transfer, so the election is started as if leadership had
 // been transferred to this node.
 //
-// This node may also have stepped down because it heard from a candidate with a later term. Until it has stored
-// that term, it still appears as a follower in the old term. The library's main loop stores the term, and handles
-// no request meanwhile. The VerifyLeader call below goes through that loop, so it returns only when the new term
-// is visible.
+// An election would be wrong if this node stepped down because it heard from a candidate with a later term. Until
+// the library has stored that term, however, this node still appears to be a follower in the old term. The
+// library's main loop stores the term, and handles no request meanwhile. campaignAgain therefore calls
+// VerifyLeader before it reads the term. The main loop handles that call, so any new term is visible when the call
+// returns.
 func (r *Raft) campaignAgain(term uint64) bool {
 	if r.lead.transferredTerm.Load() == term {
-		return false // this node transferred leadership, and the new leader may not have reached the other voters yet
+		// this node stepped down to transfer leadership; the other voters may just not have heard from the new
+		// leader yet
+		return false
 	}
 	vacant := func() bool {
 		if err := r.await(r.ctx, r.raft.VerifyLeader); !errors.Is(err, raft.ErrNotLeader) {

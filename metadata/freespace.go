@@ -83,7 +83,8 @@ func (s *space) refresh() (before spaceLevel) {
 	s.refill()
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	if err != nil {
-		return before // without usage figures, only failed writes change the level
+		// the free space is unknown; the level then changes only if a write finds the disk full (see exhausted)
+		return before
 	}
 	low := s.limit(usage)
 	stop, ballast := reserves(s.size(), low)
@@ -104,10 +105,12 @@ func (s *space) refresh() (before spaceLevel) {
 // `ballast` is the size of the ballast. They depend on `size`, the size of the registry, and on `low`, the
 // threshold for spaceLow.
 //
-// Pebble must rewrite the registry's rows (its key-value pairs) before deletes free any space. The ballast is
-// therefore twice the registry's size, but at least minBallast and at most half of `low`. The `stop` threshold is
-// between a quarter and a half of the ballast. Deleting the ballast therefore lifts the free space above that
-// threshold, even if the registry has grown somewhat since the ballast was created.
+// Deleting rows (the registry's key-value pairs) frees space only after Pebble has rewritten the files that hold
+// them, and that rewrite needs temporary space in proportion to the registry's size. The ballast is therefore
+// twice the registry's size, but at least minBallast and at most half of `low`.
+//
+// `stop` is between a quarter and a half of the ballast. Deleting the ballast therefore lifts the free space above
+// `stop`, even if the registry has grown somewhat since the ballast was created.
 func reserves(size, low uint64) (stop, ballast uint64) {
 	return min(max(size/2, minBallast/2), low/4), min(max(2*size, minBallast), low/2)
 }
@@ -144,8 +147,8 @@ func (s *space) limit(u vfs.DiskUsage) uint64 {
 	return cmp.Or(s.low, min(maxLowSpace, u.TotalBytes/20))
 }
 
-// classifySpace returns the level for avail free bytes. It applies hysteresis, so that the level does not flip
-// whenever a file is created or deleted.
+// classifySpace returns the level for avail free bytes. Returning to a better level takes somewhat more free space
+// than that level's threshold. Without that margin, the level could flip whenever a file is created or deleted.
 func classifySpace(before spaceLevel, avail, low, stop uint64) spaceLevel {
 	switch {
 	case avail < stop, before == spaceNone && avail < stop+stop/2:
@@ -260,9 +263,9 @@ func (f spareFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.F
 // guardedLog wraps the Raft log to enforce the free space level, measure appends and handle disk errors.
 //
 // At spaceNone it refuses new entries, so a follower does not acknowledge them and a leader steps down. It makes
-// an exception for changes of the Raft configuration, which are small. The Raft library adopts a new configuration
-// even if storing it fails, so a leader that could not store one would have to go out of service (see
-// journal.Log).
+// an exception for changes of the Raft configuration that this node creates as the leader. They are small, and
+// refusing one would be unsafe: the Raft library starts to use a new configuration even if storing it fails. A
+// leader that could not store one would therefore have to go out of service (see journal.Log).
 //
 // Any disk error other than a lack of space or file descriptors takes the registry out of service.
 type guardedLog struct {

@@ -27,16 +27,18 @@ import (
 // carry) and the topology (nodes, drives and placement groups). Raft calls fsm from one goroutine. The published
 // values may be read from any goroutine.
 type fsm struct {
-	ctx       context.Context //nolint:containedctx // the registry's context; cancels a snapshot in progress
-	state     *snapshot.State
-	machine   *catalog.Machine
-	fail      func(error) // takes the registry out of service; only the first error is kept
-	failed    bool
-	stopped   func() bool              // if set, reports whether the registry is out of service
-	note      func(index, term uint64) // if set, is called with the last applied entry before readers can see it
-	displaced func(Displaced)          // if set, is told about chunks of new parts whose slot moved during the upload; see Config.Displaced
-	hub       *objects.Hub             // if set, passes object changes to the callers that listen for them
-	archiver  *archiver                // copies the registry into one additional file (see Config.Archive); nil if that is disabled
+	ctx     context.Context //nolint:containedctx // the registry's context; cancels a snapshot in progress
+	state   *snapshot.State
+	machine *catalog.Machine
+	fail    func(error) // takes the registry out of service; only the first error is kept
+	failed  bool
+	stopped func() bool // if set, reports whether the registry is out of service
+	// if set, is called with the index and term of the last applied entry, before reads that wait for that index
+	// continue
+	note      func(index, term uint64)
+	displaced func(Displaced) // if set, is told about chunks of new parts whose slot moved during the upload; see Config.Displaced
+	hub       *objects.Hub    // if set, passes object changes to the callers that listen for them
+	archiver  *archiver       // copies the registry into one additional file (see Config.Archive); nil if that is disabled
 
 	changes   atomic.Uint64 // increases whenever commands were applied; see Raft.Changes
 	unflushed atomic.Int64  // an upper bound on the bytes of rows written since the last flush
@@ -46,7 +48,7 @@ type fsm struct {
 	applied  progress
 	time     atomic.Uint64 // the registry time of the applied state
 	version  atomic.Uint32 // the cluster version of the applied state
-	expiring atomic.Bool   // expired rows remain to be deleted; see Machine.ExpiryBacklog
+	expiring atomic.Bool   // true if the rows contain expired ones that are not deleted yet; see Machine.ExpiryBacklog
 	topology topologyWatch
 	digests  digests
 	// membersChanged signals a change of the Raft configuration, or of the roles that operators want members to
@@ -81,8 +83,9 @@ func (f *fsm) publish() {
 	at := f.machine.Position()
 	changed, membersChanged, displaced := f.machine.TakeChanges()
 	f.topology.set(f.cluster, f.machine)
-	// Store the time after the topology. An upload attempt takes this time as its start, and must then see every
-	// slot move that happened before that time. See internal/catalog/topology/DESIGN.md, "Reassigned slots".
+	// Publish the time after the topology. An upload attempt reads this time as its start time, and then reads the
+	// topology. With this order, that topology includes every slot move from before the start time. See
+	// internal/catalog/topology/DESIGN.md, "Reassigned slots".
 	f.time.Store(uint64(at.Time))
 	f.version.Store(uint32(at.Version))
 	f.expiring.Store(f.machine.ExpiryBacklog())
@@ -92,8 +95,8 @@ func (f *fsm) publish() {
 	if changed {
 		f.changes.Add(1)
 	}
-	// invalidate cached queries before the index advances, so that a read that waited for the index gets no stale
-	// result
+	// Invalidate cached query results before advancing the applied index. Otherwise a read that has waited for
+	// that index could get a stale result from the cache.
 	f.machine.Publish(&f.generations)
 	f.applied.advance(at.Index)
 	if f.displaced != nil {
@@ -110,9 +113,10 @@ func (f *fsm) publish() {
 func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch applies committed entries in order, and normally writes all their changes to the rows in one atomic
-// write. An entry with a TakeDigest command ends that write early, because every copy must hash its rows at
-// exactly that entry (see digest.go). ApplyBatch skips entries that the rows already include, because Raft replays
-// the log after a restart. The response for each entry is a []txn.Result or an error.
+// write. After an entry with a TakeDigest command, it writes the changes so far, and starts a new write for the
+// remaining entries, because every copy must hash its rows at exactly that entry (see digest.go). ApplyBatch skips
+// entries that the rows already include, because Raft replays the log after a restart. The response for each entry
+// is a []txn.Result or an error.
 //
 // If an entry cannot be decoded or the rows cannot be written, the registry goes out of service. Continuing would
 // make this copy differ from the others.
@@ -178,7 +182,8 @@ func (f *fsm) applyAll(logs []*raft.Log, answers []any) error {
 		f.machine.Begin()
 	}
 	if index == f.machine.Position().Index {
-		return f.machine.Abandon() // no entries follow the digest, or the rows already included all entries
+		// nothing is left to write: the last entry was committed above for a digest, or all entries were skipped
+		return f.machine.Abandon()
 	}
 	return f.commit(index, term)
 }
@@ -189,17 +194,17 @@ func (f *fsm) commit(index, term uint64) error {
 	return f.machine.Commit(index, term)
 }
 
-// After a crash, rows that were only in memory must be computed again from the log, which takes as long as it did
-// the first time. To keep restarts short, rows are flushed to disk once per flushInterval, if at least flushLeast
-// bytes were written.
+// Rows that were only in memory at a crash must be computed again by replaying their log entries, which takes as
+// long as applying those entries originally did. To keep restarts short, rows are flushed to disk once per
+// flushInterval, if at least flushLeast bytes were written since the last flush.
 const (
 	flushInterval = 10 * time.Second
 	flushLeast    = 1 << 20
 )
 
-// flushRows flushes the rows periodically, starting after a random delay. All copies have the same rows. Without
-// the delay, nodes that were started together would all flush and compact at the same time, which would slow down
-// every majority.
+// flushRows flushes the rows periodically, starting after a random delay. All nodes write the same rows, so
+// without the delay, nodes that were started together would flush and compact at the same time. Every commit would
+// then have to wait for a busy node, because no majority could be formed without one.
 func (r *Raft) flushRows() {
 	for pause := rand.N(flushInterval); tick.Sleep(r.ctx, pause) == nil; pause = flushInterval {
 		if r.fsm.unflushed.Load() >= flushLeast {
@@ -219,9 +224,9 @@ func (f *fsm) applyOne(l *raft.Log) ([]txn.Result, error) {
 	return nil, fmt.Errorf("%w: log entry type %d", codec.ErrMalformed, l.Type)
 }
 
-// Snapshot implements raft.FSM. It only keeps the database open, and Persist later copies the rows. The snapshot
-// may therefore include entries that are applied after this call. That is safe, because applied entries are
-// committed, and a node that starts from the snapshot skips the entries that its rows include.
+// Snapshot implements raft.FSM. It copies nothing, and only keeps the database open so that Persist can copy the
+// rows later. The snapshot may therefore include entries that are applied after this call. That is safe, because
+// applied entries are committed, and a node that starts from the snapshot skips the entries that its rows include.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.failed {
 		return nil, ErrUnavailable
@@ -277,17 +282,17 @@ func (f *fsm) restore(from *snapshot.Reader) error {
 	if err := f.state.Restore(from); err != nil {
 		err = txn.NewerError(err)
 		if errors.Is(err, ErrNewer) {
-			f.fail(err) // the snapshot needs a newer release, and a retry would bring the same format
+			f.fail(err) // only a newer release can read the snapshot, so it is useless to let the leader send it again
 		}
 		if errors.Is(err, ErrOtherHistory) {
-			from.Forget() // the snapshot has diverged from this copy; keep the next start from restoring it
+			from.Forget() // the snapshot comes from a diverged log; remove it, so that it is not restored at the next start
 			f.failed = true
 			f.fail(err)
 		}
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if err := f.reload(); err != nil {
-		f.failed = true // f.machine still refers to the old database
+		f.failed = true // apply no more entries, because f.machine still refers to the database that was replaced
 		f.fail(err)
 		return err
 	}

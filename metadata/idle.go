@@ -19,25 +19,27 @@ import (
 const (
 	// expiryTicks is the factor by which the leader ticks more often while expired rows (key-value pairs of the
 	// state machine) remain to be deleted. One log entry deletes at most 576 rows. With the default TickInterval,
-	// a cluster without other writes therefore deletes about 5,000 rows a second instead of 58.
+	// a cluster without other writes would delete only 58 rows a second. The faster ticks raise that to about
+	// 5,000.
 	expiryTicks = 100
 
-	// maxIdleLag is how far the registry time in the log may be behind the leader's clock. If it is further
-	// behind, a write first waits for a tick.
+	// maxIdleLag is how far the registry time in the log of an idle single node may be behind the current registry
+	// time (see Raft.clock). If it is further behind, a write first requests a tick and waits for it.
 	maxIdleLag layout.RegistryTime = 60 * 1000 // milliseconds
 
-	// spinUpTimeout limits the wait for the first log entry on a drive that may be asleep.
+	// spinUpTimeout limits the wait for the first tick after an idle period, when the drive may have to spin up.
 	spinUpTimeout = 30 * time.Second
 )
 
 // idleness lets the only member of a registry stop ticking while nothing changes, so that its drive can sleep. See
 // DESIGN.md, "An idle single node".
 type idleness struct {
-	// the value of Raft.Changes when the last periodic tick was due, or 0 after recordIdleTime has requested a
-	// tick; the registry is idle only while Raft.Changes still returns this value
+	// after is the value of Raft.Changes at the last periodic tick, whether that tick was written or skipped. The
+	// registry is idle only while Raft.Changes still returns this value. recordIdleTime sets it to 0 to end the
+	// idle state.
 	after  atomic.Uint64
 	wake   chan struct{}             // signals that a tick is needed now
-	waking atomic.Pointer[time.Time] // when a write began to wait for that tick, or nil
+	waking atomic.Pointer[time.Time] // when a write began to wait for the tick requested through wake; nil after that tick
 
 	topology uint64 // the topology version at the last periodic tick; used only by tickUnlessIdle
 }
@@ -48,8 +50,8 @@ func (r *Raft) leadsAlone() bool {
 	return leads && len(r.servers()) == 1
 }
 
-// Idle reports whether this node is the only member, and has stopped writing because nothing
-// changes. Periodic work should then leave the drives alone.
+// Idle reports whether this node is the only member and has stopped ticking, because no commands have been applied
+// recently. Periodic background work should then avoid accessing the drives, so that they can sleep.
 func (r *Raft) Idle() bool {
 	return r.idle.after.Load() == r.Changes() && !r.fsm.expiring.Load() && r.leadsAlone()
 }
@@ -72,8 +74,9 @@ func (r *Raft) AttemptTime() layout.RegistryTime {
 	return r.Now()
 }
 
-// wakeUp records the time that has passed while the registry was idle, and waits until that entry is applied. It
-// ignores failures, because the write that follows reports the same cause.
+// wakeUp makes an idle registry write a tick if the registry time in its log is more than maxIdleLag behind, and
+// waits until the tick is applied. It ignores failures. Callers are about to write to the registry, and that write
+// will fail for the same reason and report it.
 func (r *Raft) wakeUp(ctx context.Context) { r.recordIdleTime(ctx, maxIdleLag) }
 
 // recordIdleTime requests a tick and waits for it. It does so only if this node is the only member, and the
@@ -107,9 +110,10 @@ func (r *Raft) Waking() bool {
 // tickUnlessIdle is called once per TickInterval. It calls advanceTime and returns its result, unless the registry
 // is idle.
 //
-// Even on a single node, one tick follows every change of the topology (nodes, drives and placement groups). The
-// registry ignores a chunk if its slot moved after the upload attempt began. The tick gives new attempts a start
-// time that is later than the last move.
+// Even on a single node, one tick follows every change of the topology (nodes, drives and placement groups). When
+// a part is committed, a chunk does not count toward the write quorum if its slot moved at or after the start time
+// of the upload attempt. Without the tick, registry time would stay at the time of the last move, and new attempts
+// would get that same time as their start time.
 func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	changes := r.Changes()
 	_, topology := r.LocalTopology()
@@ -127,16 +131,17 @@ func (r *Raft) tickUnlessIdle() <-chan time.Time {
 	return again
 }
 
-// driveIsPresent checks the drive without waking it. It opens a file, which the kernel does from its cache unless
-// the file system has been shut down. If the open fails, tickUnlessIdle does not skip the tick. Writing the tick
-// then shows whether the log still works.
+// driveIsPresent reports whether the registry's file system still appears to work, without waking a sleeping
+// drive. It opens a file. The kernel normally serves that from its cache, but returns an error if it has shut the
+// file system down. If the open fails, tickUnlessIdle writes a tick even in an idle registry, to find out whether
+// the log can still be written.
 func (r *Raft) driveIsPresent() bool {
 	f, err := r.cfg.fs.Open(filepath.Join(r.cfg.Dir, journal.VoteName))
 	return err == nil && f.Close() == nil
 }
 
-// advanceTime proposes a tick if this node leads. If expired rows remain, it returns a timer for an early next
-// tick, and otherwise nil.
+// advanceTime proposes a tick if this node leads. If expired rows remain to be deleted, it returns a channel that
+// fires when the next tick is due, which is sooner than usual (see expiryTicks). Otherwise it returns nil.
 func (r *Raft) advanceTime() <-chan time.Time {
 	if _, ok := r.leads(); !ok {
 		return nil

@@ -11,8 +11,9 @@ const (
 	// indexCheckInterval is how often the leader checks whether the index needs to be built.
 	indexCheckInterval = time.Second
 
-	// indexStepPause is the pause between two build steps, which leaves most of the state machine's time to
-	// clients. It does not grow under load, because the build could then fall behind the rows that clients add.
+	// indexStepPause is the pause between two build steps, which leaves most of the state machine's time for
+	// client commands. The pause stays the same under load. With a longer one, clients could add rows faster than
+	// the build indexes them.
 	indexStepPause = 40 * time.Millisecond
 )
 
@@ -53,9 +54,10 @@ func (r *Raft) stepIndex() (more bool) {
 	return !complete
 }
 
-// recount corrects the reference counts, which say how many object versions share the parts of an upload. It runs
-// only if the last audit, the periodic consistency check in audit.go, found inconsistent primary rows and
-// therefore stopped garbage collection. Garbage collection resumes only if the next audit passes.
+// recount corrects the reference counts, which say how many object versions share the parts of an upload. It does
+// so only if the last audit, the periodic consistency check in audit.go, found inconsistent primary rows and
+// therefore stopped garbage collection. recount does not restart garbage collection, which resumes only when a
+// later audit passes.
 func (r *Raft) recount() {
 	if audit := r.fsm.digests.audits.status(); !audit.Unsafe || len(audit.Problems) == 0 {
 		return

@@ -28,17 +28,18 @@ type leadership struct {
 	// linearizable reads.
 	readyTerm atomic.Uint64
 
-	// recent is the index that this node had applied between one and two times Config.MembersInterval ago. A
-	// member that has reached that index counts as caught up. The current index would be too strict, because under
-	// load every follower is a few entries behind.
+	// recent is the index that this node had applied a short time ago: at least one Config.MembersInterval, and at
+	// most two. A member that has reached that index counts as caught up. The current index would be too strict,
+	// because under load every follower is a few entries behind.
 	recent atomic.Uint64
 
-	// transferredTerm is the last term that this node ended, or is ending, with a leadership transfer.
+	// transferredTerm is the last term in which this node transferred leadership, or began to. A failed transfer
+	// resets it to 0.
 	transferredTerm atomic.Uint64
 
 	transfers atomic.Bool // a leadership transfer is in progress
 	reloading sync.Mutex  // serializes reloadTimeouts
-	full      atomic.Bool // commands that grow the registry are refused; see updateFull
+	full      atomic.Bool // true while this leader refuses commands that grow the registry; see updateFull
 	// when this node last tried to transfer leadership to a faster voter or one with more space; used only by
 	// reconcileMembers
 	handedOver time.Time
@@ -49,11 +50,13 @@ type leadership struct {
 	changing chan struct{} // a lock for changes of the Raft configuration; see changeServers
 	deposed  chan uint64   // after this node has stepped down, tells campaignWhenDeposed the term that it led
 
-	mu              sync.Mutex
-	base            layout.RegistryTime // the registry time when this leader became ready
-	since           time.Duration       // the value of Config.elapsed at that moment
-	known           knownLeader
-	failedTransfers map[raft.ServerID]uint64 // after a failed leadership transfer to a server, the index that it must apply before the next try
+	mu    sync.Mutex
+	base  layout.RegistryTime // the registry time when this leader became ready
+	since time.Duration       // the value of Config.elapsed at that moment
+	known knownLeader
+	// for each server to which a leadership transfer failed, the index that it must apply before the next try; see
+	// transfer
+	failedTransfers map[raft.ServerID]uint64
 }
 
 // knownLeader is the server that this node believes to be the leader. ctx is cancelled when this node learns of
@@ -100,7 +103,7 @@ func (r *Raft) leadWhileElected() {
 	ticker := time.NewTicker(r.cfg.TickInterval)
 	defer ticker.Stop()
 	var retry <-chan time.Time // set while this node leads but is not ready
-	var again <-chan time.Time // set while expired metadata remains to be deleted; each tick deletes some of it
+	var again <-chan time.Time // fires for an early tick; set while expired rows remain, because each tick deletes only some of them
 	for {
 		if _, ready := r.leads(); !ready && r.raft.State() == raft.Leader {
 			retry = time.After(r.cfg.HeartbeatTimeout)
@@ -108,7 +111,7 @@ func (r *Raft) leadWhileElected() {
 		select {
 		case <-r.ctx.Done():
 			return
-		case <-r.raft.LeaderCh(): // the channel keeps only the latest change, so becomeReady checks the state itself
+		case <-r.raft.LeaderCh(): // the channel may drop changes, so ignore its value; becomeReady checks whether this node leads
 			r.adaptive.wakeNow()
 			r.becomeReady()
 		case <-retry:

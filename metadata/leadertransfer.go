@@ -21,14 +21,15 @@ const (
 	handOverPause = 10 * time.Second
 
 	// A leader is slow if, in slowChecks consecutive checks, its log appends take at least slowAppend and at least
-	// slowFactor times as long as another voter's. The same test applies to the new leader, so small changes in
-	// latency do not move leadership back.
+	// slowFactor times as long as another voter's. Leadership moves back only if the new leader in turn becomes
+	// that much slower, so small changes in latency do not move it back and forth.
 	slowAppend = 50 * time.Millisecond
 	slowFactor = 4
 	slowChecks = 3
 
-	// busyChecks replaces slowChecks if the other voter's appends also take longer than slowAppend. Under a
-	// saturating load, the latencies of identical drives can differ by slowFactor for several seconds.
+	// If the other voter's appends also take longer than slowAppend, the leader must be slow in busyChecks
+	// consecutive checks instead of slowChecks. Both drives may then simply be overloaded, and the latencies of
+	// identical overloaded drives can differ by slowFactor for several seconds.
 	busyChecks = 60
 
 	// stuckTimeouts is how many election timeouts an append may take before the disk counts as stuck. A leader
@@ -201,8 +202,9 @@ func (r *Raft) transferBlocked(id raft.ServerID, applied uint64) bool {
 }
 
 // slowness returns the latency that this node reports to the leader. That is normally the latency of its log
-// appends. If the process has stalled repeatedly (see adaptiveTimeout.slow) and the stalls were longer than an
-// append, it is the length of a stall, because a stall delays writes just as a slow append does.
+// appends. A stall of the whole process delays writes just as a slow append does. If the process has stalled
+// repeatedly, slowness therefore returns the duration of a recent stall (see adaptiveTimeout.slow), if that is
+// longer than the append latency.
 func (r *Raft) slowness() time.Duration { return max(r.latency.now(), r.adaptive.slow()) }
 
 // stuck reports whether the current log append has taken so long that the disk counts as stuck.

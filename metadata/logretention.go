@@ -15,10 +15,11 @@ const (
 	// resyncEntries is the maximum number of entries kept for such a follower.
 	resyncEntries = 1 << 20
 	// After a snapshot transfer, the longer log is kept for catchUpFactor times the transfer's duration, so that
-	// the follower can fetch the entries.
+	// the follower has time to receive the entries that follow the snapshot.
 	catchUpFactor = 2
-	// After that time, the log shrinks gradually, because appends wait while entries are removed. Each new
-	// snapshot removes about shrinkFactor times Config.SnapshotEntries entries.
+	// When the longer log is no longer needed, it shrinks in steps, because removing many entries at once would
+	// block appends for too long. Each new snapshot removes about shrinkFactor times Config.SnapshotEntries
+	// entries.
 	shrinkFactor = 4
 )
 

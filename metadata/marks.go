@@ -24,7 +24,8 @@ import (
 // because no leader removes committed entries and terms only grow. A server whose log or term is later found to be
 // behind its mark has therefore lost data.
 type mark struct {
-	generation Generation // which of the node's successive copies of the registry the mark describes; the latest one known
+	// the latest known generation of the node's copy of the registry; index and term belong to that generation
+	generation Generation
 	index      uint64
 	term       uint64
 }
@@ -189,8 +190,9 @@ func (r *Raft) saveMarks(voters []codec.Server) {
 	}
 }
 
-// markOf returns the mark of a node. If the Raft configuration has a later generation of that node than the mark,
-// the mark describes a discarded copy. markOf then returns the later generation, with index and term 0.
+// markOf returns the mark of a node. If the node's generation in the Raft configuration is higher than the one in
+// the mark, the mark describes a copy that the node has discarded. markOf then returns a mark with the higher
+// generation, and with index and term 0.
 func (r *Raft) markOf(node layout.NodeID) mark {
 	m := r.marks.get(node)
 	for _, s := range r.latestServers() {

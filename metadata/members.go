@@ -24,8 +24,8 @@ const (
 	MembersPromote MembersVerb = 1 // Node becomes a voter
 	MembersDemote  MembersVerb = 2 // Node becomes a non-voter and is not promoted automatically
 	MembersRemove  MembersVerb = 3 // Node is removed and may not rejoin
-	// Node is removed, and the node in MembersChange.By becomes a voter; if that field is zero, the leader chooses
-	// a member that has caught up
+	// Node is removed, and the node in MembersChange.By becomes a voter. If By is zero, the leader chooses a
+	// member that has caught up as the replacement.
 	MembersReplace MembersVerb = 4
 	// the desired role of Node is cleared, so the leader chooses its role again; a removed node may then rejoin
 	MembersUnwish MembersVerb = 5
@@ -46,7 +46,7 @@ type MembersChange struct {
 	// Version is the Members.Version that the request is based on.
 	Version uint64
 
-	// Force accepts the change even if the remaining voters could not tolerate a failure.
+	// Force makes the leader accept the change even if one more failed voter would then cost the quorum.
 	Force bool
 }
 
@@ -149,8 +149,8 @@ func readMembers(rows pebble.Reader) (m Members, err error) {
 // rolesSatisfied reports whether the number of voters is odd and the desired roles are met as far as possible.
 //
 // The target number of voters depends on how many members may vote (see wantVoters), so it can fall when members
-// are demoted or removed. More members may then have the desired role WishVote than the target allows. The surplus
-// members remain non-voters, and their roles still count as met.
+// are demoted or removed. The number of members with the desired role WishVote may then exceed the target. The
+// surplus members remain non-voters, and rolesSatisfied does not count that as an unmet role.
 func rolesSatisfied(members []RaftMember) bool {
 	mayVote, voters, chosen, waits := 0, 0, 0, false
 	for _, m := range members {
@@ -216,11 +216,12 @@ func (r *Raft) AddMember(ctx context.Context, node layout.NodeID, generation Gen
 	return r.changeMembers(ctx, membersRequest{node: node, generation: generation})
 }
 
-// ChangeMembers records an operator's request and returns. The leader then carries it out, and Members reports
-// Settled when it is done. ChangeMembers may be called on any node.
+// ChangeMembers records an operator's request, and returns without waiting for the membership to change. The
+// leader then carries the request out, and Members reports Settled when it is done. ChangeMembers may be called on
+// any node.
 //
-// If several requests are based on the same version, one is recorded and the others fail with ErrMembersChanged. A
-// request that is refused fails with ErrMembersUnsafe or ErrInvalid.
+// If several requests have the same MembersChange.Version, one is recorded and the others fail with
+// ErrMembersChanged. A request that is refused fails with ErrMembersUnsafe or ErrInvalid.
 func (r *Raft) ChangeMembers(ctx context.Context, c MembersChange) error {
 	if c.Verb < MembersPromote || c.Verb > MembersUnwish || c.Node.IsZero() || c.Verb != MembersReplace && !c.By.IsZero() {
 		return fmt.Errorf("%w: change of membership %+v", ErrInvalid, c)
@@ -313,8 +314,9 @@ func (r *Raft) forwardMembers(q membersRequest) error {
 	return err
 }
 
-// answerMembers handles a forwarded request on the leader. For a refusal, the response carries the status of the
-// sentinel error and the rest of the error text.
+// answerMembers handles a forwarded request on the leader. If the request is refused, the response carries the
+// error's status from membersErrors, and the part of the error text that follows the sentinel error's own text.
+// forwardMembers rebuilds the error from the two.
 func (r *Raft) answerMembers(ctx context.Context, q membersRequest) response {
 	err := r.decideMembers(ctx, q)
 	if err == nil {
@@ -380,9 +382,9 @@ func (r *Raft) decideMembers(ctx context.Context, q membersRequest) error {
 	return err
 }
 
-// refusal returns the error for a refused request that was based on the given membership version. That is err,
-// unless the version has changed in the meantime. The concurrent change may then be the cause of err, so refusal
-// returns ErrMembersChanged.
+// refusal chooses the error to return for a request that validateChange has refused with err. `version` is the
+// membership version that the request was based on. If the membership has changed since that version, the
+// concurrent change may be the cause of err, so refusal returns ErrMembersChanged. Otherwise it returns err.
 func (r *Raft) refusal(err error, version uint64) error {
 	var now topology.DesiredRoles
 	readErr := r.view(func(rows pebble.Reader) (err error) {
@@ -409,13 +411,13 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 	}
 	defer done()
 	if r.space.now() == spaceNone {
-		// ErrFull wraps ErrUnavailable and so leaves the outcome open: a previous attempt may have added the
-		// member
+		// An earlier try of this request may already have added the member. ErrFull allows for that, because it
+		// wraps ErrUnavailable, which means that the outcome is unknown.
 		return ErrFull
 	}
 	if r.cfg.Pledges.Own() != minVersion {
-		// this leader's minimum version rose after askNewcomer required it of the node; this error makes the
-		// caller retry
+		// This leader's minimum version has risen since the call to askNewcomer, so the node may not support the
+		// new one. errNotLeader makes the caller retry, which asks the node again.
 		return errNotLeader
 	}
 	servers := r.servers()
@@ -424,8 +426,9 @@ func (r *Raft) addServer(ctx context.Context, s codec.Server, roles topology.Des
 	case s.Node.IsZero() || s.Generation == 0:
 		return fmt.Errorf("%w: no node named", ErrInvalid)
 	case at >= 0 && codec.ServerOf(servers[at].ID) == s:
-		// The server is already in the latest configuration. Adding it again would needlessly raise the membership
-		// version, so do that only if the first addition is not known to be committed.
+		// The server is already in the latest configuration, but that configuration may not be committed yet. If
+		// it is not known to be committed, add the server again, to wait for a commit. Otherwise return, because
+		// adding it again would needlessly raise the membership version.
 		if committed, err := r.hasCommittedServer(s); committed || err != nil {
 			return err
 		}
@@ -452,8 +455,9 @@ func (r *Raft) hasCommittedServer(s codec.Server) (found bool, err error) {
 	return found, err
 }
 
-// removeEarlier removes the previous generation of the node s from the configuration. That generation has
-// discarded its copy and will never vote again, so removing it cannot make a majority harder to reach.
+// removeEarlier removes the server `earlier` from the configuration, so that s, a later generation of the same
+// node, can be added. The node has discarded the earlier generation's copy, so that server will never vote again,
+// and removing it cannot make a majority harder to reach.
 func (r *Raft) removeEarlier(ctx context.Context, s codec.Server, earlier raft.Server) error {
 	switch was := codec.ServerOf(earlier.ID); {
 	case was.Generation > s.Generation:

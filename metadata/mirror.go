@@ -20,16 +20,16 @@ import (
 // snapshots on another drive of the same node. RestoreMirror rebuilds the registry from it.
 //
 // While the registry has one voter, an entry is acknowledged only when it is also in the mirror. If the mirror
-// cannot be written, the registry continues on one drive, and later updates the mirror or creates another. With
-// three or more voters the mirror is removed, because other nodes have the same entries. See DESIGN.md, "The
-// mirror".
+// cannot be written, however, the registry continues without it, and later brings it up to date or creates
+// another. With three or more voters the mirror is removed, because other nodes have the same entries. See
+// DESIGN.md, "The mirror".
 type Mirrors struct {
 	// Dirs returns one candidate directory on each other available drive, best first.
 	Dirs func() []string
 
-	// Begun, if set, is called before the mirror in dir is put into use, so that the caller can store its own
-	// files there. If the caller later fails to keep those files up to date, it calls drop, and the registry stops
-	// using the mirror.
+	// Begun, if set, is called before the mirror in dir is put into use, so that the code that configures the
+	// registry can store its own files there. If that code later fails to keep those files up to date, it calls
+	// drop, and the registry stops using the mirror.
 	Begun func(dir string, drop func(error)) error
 
 	// Stalled, if set, is called when the mirror in dir is so slow that a write to the registry stops waiting for
@@ -74,7 +74,7 @@ func (r *Raft) openMirror(dir string, create bool) (m *mirror, err error) {
 	if m.snapshots, err = snapshot.OpenStore(cfg.snapshots()); err != nil {
 		return nil, err
 	}
-	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // Fail has nothing to do, because each write also returns its error to the caller
+	files.Covered, files.Fail = m.snapshots.Newest, func(error) {} // Fail can be a no-op, because a failed write to the mirror also returns its error to the caller
 	m.journal, err = journal.Open(files)
 	return m, err
 }
@@ -109,8 +109,8 @@ func (r *Raft) mirrorDirs() []string {
 	return r.cfg.Mirrors.Dirs()
 }
 
-// isMirror reports whether dir contains a mirror. It checks the vote file, which is created last and removed
-// first.
+// isMirror reports whether dir contains a mirror. It looks only for the vote file. That file is created last and
+// removed first, so a partly created or partly removed mirror does not count.
 func (r *Raft) isMirror(dir string) bool {
 	_, err := r.cfg.mirrorFS.Stat(filepath.Join(dir, journal.VoteName))
 	return err == nil
@@ -168,10 +168,10 @@ func (r *Raft) beginMirror(m *mirror) error {
 	return nil
 }
 
-// mirrorTimeout returns how long a write waits for the mirror before it continues on one drive. idle is the time
-// since the mirror was last written.
+// mirrorTimeout returns how long a write to the registry waits for the mirror before it continues without the
+// mirror. idle is the time since the mirror was last written.
 //
-// After more than a minute, the mirror's drive may be asleep. In a single-node cluster the mirror is the only
+// If idle exceeds a minute, the mirror's drive may be asleep. In a single-node cluster the mirror is the only
 // other copy, so the write then waits long enough for the drive to spin up. That wait is still shorter than
 // driveTimeout, which limits the whole write.
 func (r *Raft) mirrorTimeout(idle time.Duration) time.Duration {
@@ -274,7 +274,8 @@ func (r *Raft) maintainMirror() error {
 	return nil
 }
 
-// removeMirrors deletes any mirrors in dirs. They are no longer updated and would become stale.
+// removeMirrors deletes any mirrors in dirs. Callers pass the directories that are not in use, because a mirror
+// there is no longer updated and would become stale.
 func (r *Raft) removeMirrors(dirs []string) (err error) {
 	for _, dir := range dirs {
 		if r.isMirror(dir) {
@@ -312,7 +313,8 @@ func (r *Raft) makeMirror(dirs []string) error {
 
 func (r *Raft) mirrorTo(dir string) error {
 	m, err := r.openMirror(dir, true)
-	// the error is not caused by the drive or a lock, so the mirror is damaged or belongs to a previous registry
+	// Rebuild the mirror unless the error is a disk fault, a lack of space or file descriptors, or a lock on the
+	// mirror's files. Any other error means that the mirror is damaged or belongs to a previous registry.
 	if err != nil && !disk.IsFault(err) && !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, journal.ErrInUse) {
 		r.log.Warn("rebuilding the registry mirror", "dir", dir, "err", err)
 		if err := r.removeMirror(dir); err != nil {
@@ -327,8 +329,9 @@ func (r *Raft) mirrorTo(dir string) error {
 		r.closeOrAbandon(m)
 		return fmt.Errorf("%w, which has a snapshot of entry %d", ErrOlder, claim)
 	}
-	// If the mirror ends before the start of the registry's log (ErrGap), copy a snapshot to it first. That may
-	// have to be repeated, because the log can be compacted again during the copy.
+	// If the mirror's log ends before the registry's log begins (ErrGap), the entries in between are no longer
+	// available, so copy a snapshot to the mirror first. That may have to be repeated, because the registry's log
+	// can be compacted again during the copy.
 	for range 3 {
 		if err = r.beginMirror(m); !errors.Is(err, journal.ErrGap) {
 			break

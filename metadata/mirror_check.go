@@ -60,9 +60,9 @@ func (r *Raft) mirrorAt(dir string) *mirror {
 	return nil
 }
 
-// checkMirror returns the reason why m must be rebuilt, or nil. Normally it only checks that the files still
-// exist, which needs no disk access. It reads their contents only if VerifyMirror has been called since the last
-// check.
+// checkMirror returns the reason why m must be rebuilt, or nil. Normally it only checks that the mirror's files
+// still exist, which the kernel can usually answer from its cache. It reads their contents only if VerifyMirror
+// has been called since the last check.
 func (r *Raft) checkMirror(m *mirror) error {
 	if err := m.journal.Present(); errors.Is(err, os.ErrNotExist) {
 		return err

@@ -20,7 +20,7 @@ type MirrorInfo struct {
 	Node       layout.NodeID
 	Generation Generation
 	Term       uint64    // the latest term in the mirror
-	Last       uint64    // the index of its last log entry
+	Last       uint64    // the index of the mirror's last log entry
 	Written    time.Time // the time of the last write, by the node's wall clock
 }
 
@@ -42,10 +42,12 @@ func LookAtMirror(dir string) (MirrorInfo, error) {
 
 // RestoreMirror rebuilds the registry in cfg.Dir from the mirror in dir, after the drive with the original
 // registry was lost. cfg.Dir must be absent or empty, and neither directory may be in use. The mirror is not
-// modified. The registry is durable on return, except that the caller must sync the parent directory of cfg.Dir.
+// modified. When RestoreMirror returns, the files in cfg.Dir are durable, but the caller must still sync the
+// parent directory of cfg.Dir.
 //
 // The restored registry is the same Raft server of the same cluster, but starts with a much higher term than the
-// original had. If the lost drive returns, its lower term shows that the registry on it is the older one.
+// original had. If the lost drive is attached again, the original registry on it can be recognized as outdated by
+// its lower term.
 func RestoreMirror(ctx context.Context, dir string, cfg Config) (report SurvivorReport, err error) {
 	cfg = cfg.withDefaults()
 	cfg.Mirrors = Mirrors{} // do not write to any mirror during the restore
@@ -68,10 +70,11 @@ func RestoreMirror(ctx context.Context, dir string, cfg Config) (report Survivor
 		return report, err
 	}
 	if s.r.fsm.machine.Position().Index > s.r.journal.Log.Last() {
-		// The state machine's data in a snapshot may include entries beyond the index that Raft recorded for that
-		// snapshot. Here the restored data includes entries that the mirror's log lacks. Raft would assign their
-		// indexes to new entries, and the state machine would skip those as already applied. To prevent that, take
-		// a new snapshot at the state machine's applied index, so that Raft continues after it.
+		// The restored state machine has applied entries that the mirror's log lacks. That can happen because the
+		// data in a snapshot may be newer than the index that Raft recorded for the snapshot. Raft would reuse the
+		// indexes of those entries for new entries, and the state machine would skip the new entries as already
+		// applied. To prevent that, take a new snapshot at the state machine's applied index, so that Raft
+		// continues after that index.
 		err = s.r.snapshotRows()
 	}
 	return s.Report(), errors.Join(err, s.Close())

@@ -12,7 +12,7 @@ import (
 type progress struct {
 	mu      sync.Mutex
 	index   uint64
-	changed chan struct{} // created by the first waiter, closed by the next advance
+	changed chan struct{} // wakes the waiters: wait creates it if it is nil, and advance closes it and sets it to nil
 }
 
 func (p *progress) advance(index uint64) {

@@ -14,8 +14,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog"
 )
 
-// callTimeout limits one call to another node, and one wait to enqueue an entry in Raft. An operation may need
-// several of these.
+// callTimeout limits one call to another node, and one wait to enqueue an entry in Raft. A single operation may
+// make several such calls or waits, and so may take longer.
 const callTimeout = 2 * time.Second
 
 // tries is the maximum number of attempts within Config.Timeout. With the default timeout, attempts are 20 ms
@@ -71,10 +71,11 @@ func (r *Raft) propose(ctx context.Context, cmd txn.Command) ([]byte, error) {
 			return nil, out.err
 		}
 		if last == nil || !expired {
-			last = out.err // prefer an earlier, more informative error to a plain timeout
+			last = out.err // keep the error to report; a timeout does not replace an earlier error, which is more informative
 		}
-		// ErrEnqueueTimeout means that the log is still writing an earlier entry. The command is then waiting for
-		// the drive, so it gets driveTimeout, which on a single node allows a sleeping drive to spin up.
+		// Decide how long to keep retrying. ErrEnqueueTimeout means that Raft did not accept the entry because it
+		// is still writing an earlier one to the drive. In that case, use driveTimeout, which on a single node is
+		// long enough for a sleeping drive to spin up.
 		timeout := r.stretch(r.cfg.Timeout, commitAppends)
 		if errors.Is(out.err, raft.ErrEnqueueTimeout) {
 			timeout = r.driveTimeout()
@@ -144,8 +145,9 @@ func (r *Raft) proposeBatch(p txn.CommandBatch) ([]txn.Result, error) {
 // This is the last check that keeps such a command out of the log, where members with an older release could not
 // decode it.
 //
-// Such a command arrives if its sender did not check the version. It also arrives if the sender has applied a
-// version increase that this node has not applied yet. In the second case, the sender's retry succeeds.
+// The leader can receive such a command for two reasons. Either the sender did not check the version, or the
+// sender has already applied an increase of the cluster version and this node has not. In the second case, the
+// sender's retry succeeds once this node has applied the increase.
 func (r *Raft) refuseNewer(commands []*waiting) []*waiting {
 	version := r.Version()
 	return slices.DeleteFunc(commands, func(w *waiting) bool {
@@ -173,8 +175,8 @@ func (r *Raft) refuseGrowth(commands []*waiting) (rest []*waiting) {
 	return rest
 }
 
-// flushToLeader runs on a follower. It sends a batch of commands to the leader, which merges the batches of all
-// nodes.
+// flushToLeader runs on a follower. It sends a batch of commands to the leader, which may combine them with the
+// commands of other nodes in one log entry.
 func (r *Raft) flushToLeader(commands []*waiting) {
 	encoded := make([][]byte, len(commands))
 	for i, w := range commands {

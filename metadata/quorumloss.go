@@ -58,8 +58,8 @@ type SurvivorReport struct {
 	// Only Salvage sets the following fields.
 	Source string   // the database, snapshot, archive or backup that the rows come from
 	Damage []string // what could not be read
-	// the last entry known to have been stored; if it is higher than the field Last, the entries in between are
-	// lost
+	// the index of the last entry that the node is known to have stored; if Stored is higher than Last, the
+	// entries after Last are lost
 	Stored   uint64
 	Complete bool // the copy provably has every entry that the node stored
 
@@ -67,7 +67,7 @@ type SurvivorReport struct {
 }
 
 // OpenSurvivor opens the registry in cfg.Dir, which no other process may be using. It detects damage as Open does.
-// It uses only the Term method of cfg.Peers.
+// Of the methods of cfg.Peers, a Survivor calls only Term (see AskOthers).
 func OpenSurvivor(cfg Config) (_ *Survivor, err error) {
 	cfg = cfg.withDefaults()
 	cfg.Existing = true
@@ -111,8 +111,9 @@ func onlyVoter(servers []raft.Server, self codec.Server) bool {
 // Report describes the contents of the copy.
 func (s *Survivor) Report() SurvivorReport { return s.report }
 
-// fillReport fills in s.report. rows is the position of the last log entry that the rows include, and c is the
-// Raft configuration at that entry. The log entries after it supply the rest.
+// fillReport fills in s.report. The parameter `rows` is the position of the last log entry that was applied to the
+// rows, and c is the Raft configuration at that entry. fillReport reads the later log entries to find the last
+// entry and the latest configuration.
 func (s *Survivor) fillReport(rows txn.Position, c raft.Configuration) error {
 	cfg := s.r.cfg
 	s.report = SurvivorReport{
@@ -203,7 +204,7 @@ func (s *Survivor) Recover(cfg Config, progress func(rows int)) (report BackupRe
 func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	written := make(chan struct{})
-	go func() { // ends at the latest when the pipe is closed
+	go func() { // cannot block forever, because closing r below makes its writes fail
 		defer close(written)
 		w.CloseWithError(write(&untilDone{ctx, context.Background(), w}))
 	}()
@@ -211,7 +212,7 @@ func piped(ctx context.Context, write func(io.Writer) error, read func(io.Reader
 	r.CloseWithError(err)
 	<-written
 	if ctx.Err() != nil {
-		return context.Cause(ctx) // the stream was cut off by the cancellation, so do not report damage
+		return context.Cause(ctx) // the cancellation cut the stream short, so err may wrongly say that the data is damaged
 	}
 	return err
 }
@@ -223,7 +224,9 @@ func (s *Survivor) applyRest(cfg Config, to *snapshot.State) error {
 	if err != nil {
 		return err
 	}
-	f.digests.stop() // skip the hashes that members normally compare (see digest.go), because there are no other members
+	// do not compute the hashes by which members compare their copies (see digest.go), because there is no other
+	// member
+	f.digests.stop()
 	return s.rest(func(l *raft.Log) error {
 		if l.Type == raft.LogCommand || l.Type == raft.LogConfiguration {
 			f.Apply(l)

@@ -42,7 +42,7 @@ type Raft struct {
 	started   chan struct{} // closed once the field raft is set
 	transport *link.Transport
 	journal   *journal.Journal
-	entries   raft.LogStore // the log, with the cache through which Raft reads it
+	entries   raft.LogStore // the Raft log, wrapped in the cache that Raft reads from
 	state     *snapshot.State
 	space     *space
 	latency   appendLatency // the latency of log appends
@@ -64,8 +64,8 @@ type Raft struct {
 	admission  admission
 	callNumber atomic.Uint64
 	futures    futures
-	// the start of the latest successful wait for a read index, as measured by cfg.elapsed; 1 is added, so that 0
-	// can mean that there was no such wait
+	// when the latest successful call of sync began, as the value of cfg.elapsed plus 1; 0 if no call has
+	// succeeded yet
 	synced atomic.Int64
 
 	ctx     context.Context // ends when Close begins or the registry fails
@@ -228,7 +228,9 @@ func (r *Raft) raftConfig() *raft.Config {
 	c.HeartbeatTimeout = r.libraryTimeout(r.cfg.HeartbeatTimeout)
 	c.ElectionTimeout = c.HeartbeatTimeout
 	c.LeaderLeaseTimeout = c.HeartbeatTimeout
-	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond) // the library uses this only to pace its retries and catch-up; spreadCommits announces commits sooner
+	// here this only sets how often the library retries replication and resumes it for a lagging follower;
+	// spreadCommits tells followers about commits without waiting for it
+	c.CommitTimeout = max(r.cfg.HeartbeatTimeout/4, time.Millisecond)
 	c.MaxAppendEntries = link.MaxEntries
 	c.SnapshotThreshold = r.cfg.SnapshotEntries
 	c.SnapshotInterval = r.cfg.SnapshotInterval
@@ -243,9 +245,9 @@ func (r *Raft) raftConfig() *raft.Config {
 // work starts the background goroutines, which run until Close.
 func (r *Raft) work() {
 	// In a single-node cluster, r.local keeps only one batch in flight. With several nodes, a second batch is
-	// useful, because it can be written while the first waits for the network. On a single node, the second batch
-	// would only wait for the log. Commands that arrive meanwhile could not join it, and would have to wait for
-	// one more append.
+	// useful, because it can be written while the first waits for the network. On a single node, a second batch
+	// would only wait until the first has been written. Commands that arrive during that wait would be too late
+	// for the second batch, and would have to wait for a third.
 	r.local = newBatcher(r.ctx, &r.workers, r.isOnlyServer, &r.latency, r.flushToLog)
 	r.remote = newBatcher(r.ctx, &r.workers, func() bool { return false }, &r.latency, r.flushToLeader)
 	r.confirms = newRounds(r.ctx, &r.workers, r.confirmReadIndex)
@@ -271,9 +273,10 @@ func (r *Raft) work() {
 	r.workers.Go(r.replaceDamagedSnapshots)
 }
 
-// witnessRows reapplies the entries whose changes to the rows were lost in a crash. From then on, each new applied
-// index is recorded in the witness file, a small file next to the log. With that index, the node notices if an
-// applied entry later disappears from the log, or is overwritten by a leader with diverged metadata.
+// witnessRows reapplies the entries whose changes to the rows were lost in a crash. It then makes the state
+// machine record each new applied index in the witness file, a small file next to the log. The recorded index lets
+// the node notice if an applied entry later disappears from the log, or is overwritten by a leader with diverged
+// metadata.
 func (r *Raft) witnessRows() error {
 	if err := r.fsm.catchUp(r.journal.Log); err != nil {
 		return err
@@ -304,7 +307,7 @@ func (r *Raft) Run(ctx context.Context) error {
 	}
 }
 
-// errClosed is the cause of operations that fail after Close.
+// errClosed is the reason that operations report when they fail because Close was called.
 var errClosed = errors.New("registry closed")
 
 // fail takes this node's registry out of service. The registry then serves no requests and stops taking part in
@@ -332,8 +335,9 @@ func (r *Raft) closeListeners() {
 	r.fsm.hub.Close()
 }
 
-// drainFutures waits for pending Raft requests, which may never complete after Shutdown is called. The wait is
-// long enough for a partitioned leader to step down, which fails its pending requests.
+// drainFutures waits for pending Raft requests. It must be called before Raft's Shutdown, after which they may
+// never complete. Its timeout is long enough for a partitioned leader to step down, which ends that leader's
+// pending requests with an error.
 func (r *Raft) drainFutures() { r.futures.drain(r.cfg.HeartbeatTimeout + r.adaptive.now()) }
 
 // failure returns the reason why this node's registry is out of service, or nil.
@@ -350,8 +354,8 @@ func (r *Raft) Close() error { return r.close() }
 
 func (r *Raft) shutdown() error {
 	if r.hasStarted() {
-		// an idle single node stops recording registry time; record it now, because object lock retention is
-		// measured in it
+		// An idle single node stops writing registry time to the log. Write the current registry time now, so that
+		// the idle period counts towards object lock retention, which is measured in registry time.
 		r.recordIdleTime(r.ctx, min(maxIdleLag, layout.RegistryTime(r.cfg.TickInterval.Milliseconds())))
 	}
 	r.cancel(errClosed)
@@ -381,8 +385,8 @@ func (r *Raft) shutdown() error {
 		errs = append(errs, r.state.Close())
 	}
 	if r.space != nil {
-		// close the reserve file descriptors; the file that reserves disk space (the ballast) stays unless the
-		// registry has failed
+		// Close the spare file descriptors. Delete the ballast, a file that reserves disk space, only if the
+		// registry has failed.
 		r.space.releaseSpares()
 		if r.failure() != nil {
 			r.space.releaseBallast()
@@ -395,12 +399,12 @@ func (r *Raft) shutdown() error {
 const shutdownTimeout = 3 * time.Second
 
 // endRaft shuts Raft down and waits for its goroutines. If Pebble fails fatally while a write is waiting for a
-// flush, the goroutine that applies entries blocks forever. endRaft then abandons it after shutdownTimeout, which
-// is safe because it can no longer write.
+// flush, the goroutine that applies entries blocks forever. In that case, endRaft stops waiting after
+// shutdownTimeout. Leaving the goroutine behind is safe, because it can no longer write anything.
 func (r *Raft) endRaft() error {
 	ended := make(chan error, 1)
 	go func() { ended <- r.raft.Shutdown().Error() }()
-	var timeout <-chan time.Time // nil, so there is no timeout, unless Pebble has failed
+	var timeout <-chan time.Time // stays nil, and so never fires, unless Pebble has failed
 	if r.state.HasFailed() {
 		timeout = time.After(shutdownTimeout)
 	}
@@ -413,8 +417,10 @@ func (r *Raft) endRaft() error {
 	}
 }
 
-// Now returns the registry time of the last applied entry. No current or future leader has an earlier registry
-// time, so an upload attempt that takes this value as its start time never appears to start in the future. The
-// value may lag by Config.TickInterval. It lags by more on a node that is partitioned, or that has stopped writing
-// because it is Idle; see AttemptTime and RunningTime.
+// Now returns the registry time of the last applied entry. The clock of the current leader, and of any future
+// leader, is at least this value. An upload attempt that uses the value as its start time therefore never appears
+// to start in the future.
+//
+// The value may be up to Config.TickInterval behind the leader's clock. It can be further behind on a node that is
+// partitioned, or that has stopped writing to the log because it is Idle; see AttemptTime and RunningTime.
 func (r *Raft) Now() layout.RegistryTime { return layout.RegistryTime(r.fsm.time.Load()) }

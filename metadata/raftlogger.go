@@ -10,10 +10,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// newRaftLogger returns a logger for hashicorp/raft that writes to log at lower levels. The library's info
-// messages are routine and become debug messages. Its warnings and errors, such as an unresponsive peer or a
-// postponed snapshot, are conditions that it handles itself, and become info messages. The important events are
-// logged elsewhere: a new leader by Raft.becomeReady, and damage by Raft.fail.
+// newRaftLogger returns a logger for hashicorp/raft that passes the library's messages to log, with reduced
+// severity. The library's info messages are routine and become debug messages. Its warnings and errors become info
+// messages, because they report conditions that the library handles itself, such as an unresponsive peer or a
+// postponed snapshot. The important events are logged elsewhere: Raft.becomeReady logs a new leader, and Raft.fail
+// logs damage.
 func newRaftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(raftSink{log.With("component", "raft")})

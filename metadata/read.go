@@ -82,8 +82,8 @@ func (r *Raft) inService() error {
 // revoked permission therefore stops working on every node within this time.
 const RightsAge = time.Second
 
-// noteSync records that the rows include every change that was acknowledged before the given time, which is
-// measured by Config.elapsed. Recent uses that time to decide whether the rows are at most RightsAge old.
+// noteSync records that the rows include every change that was acknowledged before the time `began`, which is a
+// value of Config.elapsed. Recent uses that time to decide whether the rows are at most RightsAge old.
 func (r *Raft) noteSync(began time.Duration) {
 	for at := int64(began) + 1; ; { // add 1, because 0 means that no time has been recorded yet
 		last := r.synced.Load()

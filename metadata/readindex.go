@@ -30,7 +30,7 @@ func (r *Raft) sync(ctx context.Context) error {
 func (r *Raft) syncOnce(ctx context.Context) error {
 	began, had := r.cfg.elapsed(), r.fsm.applied.load()
 	if index, ok := r.readIndexAlone(); ok && index == had && ctx.Err() == nil {
-		r.noteSync(began) // there is nothing to wait for, so avoid the cost of creating a deadline
+		r.noteSync(began) // fast path: the read index is already applied, so skip the cost of creating a context with a timeout
 		return r.inService()
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.driveTimeout())
@@ -78,10 +78,10 @@ func (r *Raft) readIndex(ctx context.Context) (uint64, error) {
 // No later term can have a leader yet. That leader would need the votes of a majority of this configuration, or of
 // the previous or next one. Raft changes one voter at a time, so those configurations have at most two voters, and
 // a majority of two needs both. Every such majority therefore includes this node. This node stores a new term
-// before it votes in that term, so the check of the term would have failed.
+// before it votes in that term, so if it had voted, the second check would have seen the new term and failed.
 //
-// The result is the commit index, not the applied index, because a non-voter may already have applied a committed
-// entry and shown it to a client.
+// The result is the commit index, not the applied index, because a non-voter may have applied a committed entry
+// before this node did, and may already have shown the change to a client.
 func (r *Raft) readIndexAlone() (index uint64, ok bool) {
 	term, ok := r.leads()
 	if !ok {
@@ -96,10 +96,10 @@ func (r *Raft) readIndexAlone() (index uint64, ok bool) {
 }
 
 // confirmReadIndex obtains one read index on the leader; concurrent reads share a call (see rounds.go). It first
-// notes the commit index, and then confirms with a majority of voters that no later term has begun. A voter stores
-// a new term before it votes in that term, so no later leader can have been elected before the call. The index
-// therefore covers every write that was acknowledged before the call. That remains true if the process pauses
-// between any two steps.
+// reads the commit index, and then confirms that a majority of voters are still in this leader's term. A voter
+// stores a new term before it votes in that term, so no later leader can have been elected before the call. The
+// index therefore covers every write that was acknowledged before the call. This argument does not depend on
+// timing, so it holds even if the process is paused between any two steps.
 func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 	term, ok := r.leads()
 	if !ok {
@@ -114,7 +114,7 @@ func (r *Raft) confirmReadIndex(ctx context.Context) (uint64, error) {
 	if !self {
 		return 0, errNotLeader
 	}
-	need := (len(voters) + 1) / 2 // together with this node, a majority
+	need := (len(voters) + 1) / 2 // this many other voters and this node form a majority
 	return index, r.confirmTerm(ctx, term, voters, need)
 }
 

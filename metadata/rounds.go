@@ -15,8 +15,8 @@ const (
 	// before the previous one has ended.
 	slowRound = 4 * time.Millisecond
 
-	// lateRound is how long a round may be in flight before the next one starts anyway, for example after a lost
-	// packet.
+	// lateRound is the longest time that the next round waits for a round in flight. It limits the delay that one
+	// late response causes, for example after a lost packet.
 	lateRound = 50 * time.Millisecond
 )
 
@@ -37,7 +37,7 @@ type rounds[T any] struct {
 	next    *round[T] // the round that new callers join; nil if no caller is waiting
 	newest  *round[T] // the round that began last; nil once it has ended
 	running int
-	took    [16]time.Duration // the durations of the last successful rounds, in a ring
+	took    [16]time.Duration // a ring buffer with the durations of the latest successful rounds
 	ended   uint64            // the total number of successful rounds
 }
 
@@ -148,7 +148,7 @@ func (r *rounds[T]) join(ctx context.Context) (T, error) {
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
-	default: // a signal is already pending, and run reads r.next after it takes that signal
+	default: // r.wake already holds a signal; when run receives it, run will find this caller's round in r.next
 	}
 	var zero T
 	select {

@@ -49,7 +49,7 @@ func (r *Raft) exchange(ctx context.Context, to codec.Server, q request,
 	case a.status == statusRefused:
 		return a, ErrInvalid
 	case a.status != statusNotLeader && q.kind == messageMembers:
-		return a, nil // the caller converts the status of the refusal to an error
+		return a, nil // the leader refused the change of membership; the caller converts a.status to an error
 	}
 	return response{}, fmt.Errorf("%s: %w", to, errNotLeader)
 }
@@ -77,8 +77,8 @@ func (r *Raft) HandlePropose(ctx context.Context, b []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Reject the request unless this node leads the sender's term. A request of an earlier term may have been
-	// delayed for any length of time, and its sender has since retried or given up.
+	// Reject the request unless this node is the leader and the request carries its current term. A request from
+	// an earlier term may have been delayed for any length of time, and its sender has since retried or given up.
 	if term, ok := r.leads(); !ok || q.term != term {
 		return r.reply(q, response{status: statusNotLeader})
 	}
@@ -116,14 +116,18 @@ func (r *Raft) HandleReadIndex(ctx context.Context, b []byte) ([]byte, error) {
 	if err != nil {
 		return r.reply(q, response{status: statusNotLeader})
 	}
-	r.transport.TellCommit(q.from.ID(), index) // the follower now waits to apply this index, so tell it about the commit immediately
+	// the follower will wait until it has applied this index, so tell it immediately that the index is committed
+	r.transport.TellCommit(q.from.ID(), index)
 	return r.reply(q, response{index: index})
 }
 
 // HandleTerm handles a Peers.Term call from another node. It responds to a term request with this node's current
-// term, applied index, free space and write latency. The leader uses the term to confirm reads, and relies on Raft
-// storing a term before it votes in that term. Peers.Term also carries several other kinds of request; see
-// messageKind in wire.go. If the request is invalid, the error wraps ErrInvalid.
+// term, applied index, free space and write latency. Before a linearizable read, the leader uses the term in the
+// response to confirm that it still leads. That is correct only because Raft stores a term before it votes in that
+// term.
+//
+// Peers.Term also carries several other kinds of request; see messageKind in wire.go. If the request is invalid,
+// the error wraps ErrInvalid.
 func (r *Raft) HandleTerm(ctx context.Context, b []byte) ([]byte, error) {
 	q, err := r.receive(b, messageTerm, messageDigest, messageMark, messageReach, messageLogEnd)
 	if err != nil {

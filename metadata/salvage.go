@@ -80,8 +80,12 @@ type salvage struct {
 	log     *journal.Remains
 	archive *archiveFile // nil if there is no usable archive
 	bases   []*base
-	claim   uint64 // the highest log index that the copy's rows, snapshots or archive show to have existed
-	flushed uint64 // the highest log index that the copy's readable rows or snapshots include
+	// the highest log index seen in the copy's rows, snapshots (even damaged ones) or archive; the node once had
+	// that entry
+	claim uint64
+	// the highest log index that was applied to the copy's live database or to one of its snapshots, ignoring
+	// unreadable ones
+	flushed uint64
 	damage  []string
 }
 
@@ -89,12 +93,12 @@ type salvage struct {
 type base struct {
 	name        string
 	index, term uint64                // the last entry that the rows include; term may be 0 until salvage.use has read the rows
-	reach       uint64                // the index reached by applying the surviving entries to the rows
+	reach       uint64                // the last index after the rows have been brought forward with the log entries that were found
 	write       func(io.Writer) error // writes the rows in the backup format
 }
 
-// note records err as damage in the named source. If the error is not caused by the data, as with a permission
-// error, note returns it instead.
+// note records err as damage in the named source, and returns nil. If err does not indicate damage, as with a
+// permission error, note records nothing and returns err.
 func (v *salvage) note(name string, err error) error {
 	if disk.IsRefusal(err) {
 		return err
@@ -115,7 +119,7 @@ func (v *salvage) search(sources SalvageSources) (err error) {
 		return err
 	}
 	for _, err := range v.log.Damage {
-		_ = v.note("", err) // these are all damage; journal.Salvage returns other errors directly
+		_ = v.note("", err) // note cannot fail here, because v.log.Damage contains only errors that indicate damage
 	}
 	var errs []error
 	snapshots, claim := snapshot.FindSnapshots(fs, v.cfg.snapshots().Dir)
@@ -293,17 +297,19 @@ func (v *salvage) use(ctx context.Context, b *base, s *Survivor) error {
 	r.Source, r.Damage, r.Stored = b.name, v.damage, max(v.log.Last, v.claim, r.Last)
 	r.DerivedProblems = report.DerivedProblems
 	r.Complete = r.Last == r.Stored && v.endProven()
-	// A clean stop flushes the rows, so rows that are behind the log mean that the node was not stopped cleanly.
-	// In a single-node cluster, the directory may then have been copied while the node was running. The node might
-	// not be able to start from such a copy, so the copy counts as damaged.
+	// A clean stop flushes the rows, so if the rows are behind the log, the node was not stopped cleanly or its
+	// directory was copied while it was running. A node may be unable to start from a directory that was copied in
+	// that way. In a single-node cluster, such a copy therefore counts as damaged; otherwise AskOthers would
+	// report that the node has a quorum and needs no recovery.
 	s.damaged = len(v.damage) > 0 || !r.Complete || len(s.servers) == 1 && v.flushed < r.Last
 	return nil
 }
 
-// endProven reports whether the node provably stored no entry beyond those that were found. That requires the end
-// of the log file to be intact. If the rows, snapshots or archive go beyond that end, the log file is older than
-// they are and proves nothing. The exception is an empty log, which is accepted although the rows are ahead of it,
-// because a restored registry starts that way.
+// endProven reports whether it is certain that the node stored no entry after those that were found. That requires
+// the end of the log file to be intact. It also requires that the rows, snapshots and archive have no later entry
+// than the log file. If they do, the log file is outdated, and its end is not the real end of the log. The
+// exception is an empty log file: it is accepted although the rows are ahead of it, because a restored registry
+// starts with rows and an empty log.
 func (v *salvage) endProven() bool {
 	if v.log.End == 0 {
 		return v.log.EndKnown && v.claim > 0
@@ -323,7 +329,8 @@ func (v *salvage) close() error {
 // Rebuild creates a new registry in dir, which must not exist, to replace the one that Salvage read. The new
 // registry is the same Raft server of the same cluster, but may have forgotten its last vote. That is safe only if
 // the copy has every entry that the node stored, and the node is the only voter, so that no other server depends
-// on its vote. The registry is durable on return, except that the caller must sync the parent directory of dir.
+// on its vote. When Rebuild returns, the files in dir are durable, but the caller must still sync the parent
+// directory of dir.
 func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if s.salvage == nil || !s.report.Complete || !s.OnlyVoter() {
 		return fmt.Errorf("%w: only a complete copy of the only voter can be rebuilt", ErrInvalid)
@@ -352,7 +359,8 @@ func (s *Survivor) Rebuild(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Keep the trailing entries that the state machine never sees, such as Raft's no-op at the start of a term. A
-	// mirror or another member may have them, so their indexes must not be reused.
+	// The old log may end with entries that are not applied to the state machine, such as Raft's no-op at the
+	// start of a term. Copy them to the new log. A mirror or another member may have them, so their indexes must
+	// not be reused.
 	return s.salvage.log.Replace(cfg.journal(), s.salvage.log.After(rows.Index, rows.Term))
 }

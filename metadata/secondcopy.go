@@ -20,12 +20,13 @@ import (
 
 // secondCopy tracks how much of the leader's log at least one other server has stored.
 type secondCopy struct {
-	mu           sync.Mutex
-	term         uint64        // the term in which another server reported that it had stored the log up to index
-	index        uint64        // the highest index that another server has stored
-	changed      chan struct{} // created by the first waiter, closed when index grows
-	missingIndex uint64        // an entry whose wait timed out and that still has no second copy, or 0
-	since        time.Time     // when that wait timed out
+	mu      sync.Mutex
+	term    uint64        // the term in which another server reported that it had stored the log up to index
+	index   uint64        // the highest index that another server has stored
+	changed chan struct{} // wakes the waiters: has creates it if it is nil, and note closes it and sets it to nil
+	// the index of an entry that did not get a second copy in time and still has none; 0 if there is no such entry
+	missingIndex uint64
+	since        time.Time // when the wait for the entry at missingIndex timed out
 }
 
 // note records that another server has stored the log up to index. It ignores acknowledgements of earlier terms,
@@ -46,8 +47,8 @@ func (e *secondCopy) note(index, term uint64) {
 	}
 }
 
-// has reports whether another server has stored the entry. If not, it also returns a channel that is closed at the
-// next progress.
+// has reports whether another server has stored the entry. If not, it also returns a channel that is closed when
+// another server next reports that it has stored more of the log.
 func (e *secondCopy) has(index, term uint64) (bool, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -60,7 +61,7 @@ func (e *secondCopy) has(index, term uint64) (bool, <-chan struct{}) {
 	return false, e.changed
 }
 
-// miss records that the wait for an entry has timed out.
+// miss records that no other server has stored the entry at index within the timeout.
 func (e *secondCopy) miss(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -69,8 +70,8 @@ func (e *secondCopy) miss(index uint64) {
 	}
 }
 
-// missing reports whether an entry still lacks a second copy after its wait timed out, and how long ago that
-// timeout was.
+// missing reports whether an entry that was passed to miss still has no second copy, and how long ago the wait for
+// that copy timed out.
 func (e *secondCopy) missing() (time.Duration, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -173,11 +174,14 @@ func (r *Raft) secondCopyOverdue() bool {
 	return missing && since > r.cfg.Timeout
 }
 
-// freeable returns nil if chunks may be deleted on the basis of this copy's rows (the state machine's key-value
-// pairs). The last consistency check of the rows (see audit.go) must not have cast doubt on which chunks are
-// referenced. On the leader, another server must also have stored the applied entries. If only the leader had the
-// entry that removed a record, and the leader's drive were lost, the surviving copy would still reference the
-// deleted chunks.
+// freeable returns nil if this copy's rows (the state machine's key-value pairs) may be used to decide which
+// chunks to delete. There are two conditions:
+//
+//   - The last consistency check of the rows (see audit.go) found no problem that could make a referenced chunk
+//     appear unreferenced.
+//   - If this node leads, another server has stored the applied entries. If only the leader had the entry that
+//     removed a record, and the leader's drive were lost, the surviving copy would still reference the deleted
+//     chunks.
 func (r *Raft) freeable(ctx context.Context) error {
 	if err := r.auditAllowsFreeing(); err != nil {
 		return err

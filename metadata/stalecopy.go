@@ -44,16 +44,16 @@ type admission struct {
 
 func (a *admission) granted() bool { return isClosed(a.open) }
 
-// admissionTimeouts is how many election timeouts a starting server waits for servers that do not respond. They
-// may be starting too.
+// admissionTimeouts is how many election timeouts a starting server waits for servers that do not respond. It
+// waits because those servers may be starting at the same time.
 const admissionTimeouts = 2
 
 // admissionRetryPause is how long a starting server waits before it asks an unresponsive server again.
 const admissionRetryPause = 50 * time.Millisecond
 
 // runAdmission queries all other servers and then admits this server to Raft. The only voter of a cluster waits
-// longer for responses, because it becomes the leader as soon as it is admitted, and no later response can stop
-// it.
+// longer for responses, because it becomes the leader as soon as it is admitted. After that, it ignores a response
+// that shows its copy to be stale (see checkNotStale).
 func (r *Raft) runAdmission() {
 	wait := admissionTimeouts * r.cfg.HeartbeatTimeout
 	if r.isOnlyVoter() {
@@ -79,9 +79,9 @@ func (r *Raft) runAdmission() {
 // server's own progress, and records that in r.floor, which keeps candidates with too short a log from being
 // elected (see stalecopy_floor.go).
 //
-// queryServer reports whether the other server's progress is now known. A server that is itself starting refuses
-// to answer the term request that asks for its progress. Its progress still becomes known, because it includes the
-// progress in its own request for a mark.
+// queryServer reports whether the other server's progress is now known. If the other server is also starting, it
+// refuses the term request that asks for its progress. This server still learns that progress, because the other
+// server sends its own request for a mark, and that request contains the sender's progress.
 func (r *Raft) queryServer(ctx context.Context, other codec.Server) bool {
 	if r.verifyWithPeer(ctx, other) != nil || r.askLogEnd(ctx, other) != nil {
 		return false
@@ -106,7 +106,7 @@ func (r *Raft) verifyWithPeer(ctx context.Context, other codec.Server) error {
 		return nil
 	}
 	select {
-	case <-r.started: // wait for Open, so that Run reports a stale copy and Open does not
+	case <-r.started: // wait until Raft has started, so that a stale copy is reported by Run instead of making Open fail
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -147,12 +147,12 @@ func (r *Raft) askMark(ctx context.Context, other codec.Server) (mark, error) {
 
 // checkNotStale returns ErrEarlierCopy if a mark is ahead of this server. The parameter `known` is the mark, and
 // `by` is the server that sent it. The mark's index is compared with the higher of the last log index and the
-// applied index. Either can be the higher one: the applied index after a snapshot was restored, and the log after
-// a crash.
+// applied index. The applied index can be higher after a snapshot was restored, and the last log index can be
+// higher after a crash.
 //
-// The check always passes once a leader has been elected, because it is then too late. If this server helped to
-// elect a leader that lacks entries, the metadata has already diverged (see diverged.go). Taking this server out
-// of service could then leave the cluster without any majority.
+// The check always passes once a leader has been elected, because rejecting this server can no longer prevent
+// harm. If this server helped to elect a leader that lacks entries, the metadata has already diverged (see
+// diverged.go). Taking this server out of service could then leave the cluster without any majority.
 func (r *Raft) checkNotStale(by codec.Server, known mark) error {
 	index, term := max(r.journal.Log.Last(), r.fsm.applied.load()), r.journal.Votes.Term()
 	switch {

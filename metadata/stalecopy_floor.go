@@ -22,23 +22,24 @@ import (
 // pass that check. The floor instead uses the current progress of the other servers themselves:
 //
 //   - An entry that any server has applied is committed. Raft elects no leader that lacks such an entry, unless a
-//     voter has lost data. A starting server therefore neither grants nor requests a vote for a log that ends
-//     before that entry, and a voter that has the entry is elected instead.
+//     voter has lost data. A starting server therefore does not vote for a candidate whose log ends before that
+//     entry, and does not request votes if its own log ends before it. A voter that has the entry is elected
+//     instead.
 //   - The last entries of a voter's log may be committed although no running server knows that. For a short time,
-//     a starting server therefore also refuses candidates whose log is behind the most recent log of any voter.
+//     a starting server therefore also refuses candidates whose log is less up to date than the log of some voter.
 //   - If there is only one voter, every entry on any other server came from that voter's log. The voter is stale
 //     if it lacks one of them.
 type floor struct {
 	mu      sync.Mutex
-	applied map[codec.Server]mark // the progress that each server has reported since Open
-	latest  logEnd                // the most recent log end among the voters that were asked at startup
-	// the time after which candidates may be behind the field `latest`; the limit is needed because the voter with
-	// that log may be unable to win an election
+	applied map[codec.Server]mark // the applied index and term that each server has reported since Open
+	latest  logEnd                // the last entry of the most up-to-date log among the voters that were asked at startup
+	// until this time, candidates whose log is behind the field `latest` are refused; the refusal must end,
+	// because the voter with the most up-to-date log may be unable to win an election
 	until time.Time
 }
 
-// latestTimeouts is for how many election timeouts a starting server refuses candidates that are behind
-// floor.latest.
+// latestTimeouts is the time, in election timeouts, during which a starting server refuses candidates whose log is
+// behind floor.latest.
 const latestTimeouts = 8
 
 // logEnd identifies the last entry of a log.
@@ -67,8 +68,9 @@ func (f *floor) heardFrom(s codec.Server) bool {
 // above looks for a server that has applied more entries than a candidate's log contains. index and term describe
 // the last entry of that log.
 //
-// above ignores servers whose term is lower than that entry's term. The entry then comes from a later leader than
-// any that the server has seen. That leader either had the server's entries, or the metadata has already diverged.
+// above ignores a server whose term is lower than the given term. The candidate's last entry then comes from a
+// leader that was elected after the server's term. Either that leader had all entries that the server has applied,
+// or the metadata has already diverged.
 func (f *floor) above(index, term uint64) (codec.Server, mark, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,8 +109,8 @@ func (r *Raft) askLogEnd(ctx context.Context, other codec.Server) error {
 	return err
 }
 
-// answerLogEnd responds with the last entry of this node's log. The response is zero if the log is empty or the
-// entry was just removed.
+// answerLogEnd responds with the index and term of the last entry in this node's log. Both are zero if the log is
+// empty, or if that entry was removed before it could be read.
 func (r *Raft) answerLogEnd() response {
 	var last raft.Log
 	if index := r.journal.Log.Last(); index == 0 || r.entries.GetLog(index, &last) != nil {
@@ -156,8 +158,8 @@ func (r *Raft) checkOnlyVoter() error {
 func (r *Raft) isOnlyVoter() bool { return onlyVoter(r.servers(), r.self) }
 
 // admittedVotes wraps Raft's stable store so that Raft cannot begin a term before the checks for a stale copy have
-// passed (see admission). The transport holds back messages until then, but that does not stop the only voter,
-// which is elected without sending any.
+// passed (see admission). The transport holds back messages until then, but that is not enough if this server is
+// the only voter, because it can then win an election without sending a message.
 type admittedVotes struct {
 	raft.StableStore
 	registry *Raft
@@ -171,8 +173,8 @@ func (v admittedVotes) SetUint64(key []byte, value uint64) error {
 		select {
 		case <-r.admission.open:
 		case <-r.ctx.Done():
-			// the registry is closing, and Raft would panic on an error; end Raft's goroutine instead, so that
-			// Shutdown can finish
+			// The registry is closing, so the term must not be stored. Raft would panic if this method returned an
+			// error. End the calling Raft goroutine instead, so that Shutdown can finish.
 			runtime.Goexit()
 		}
 	}

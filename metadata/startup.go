@@ -11,15 +11,15 @@ import (
 
 // reconcileCopy makes the log, the snapshots and the rows (the state machine's database) consistent before Raft
 // starts. Raft starts from the newest snapshot and continues with the log entries after it. The rows must
-// therefore include that snapshot, and are restored from it if they lost changes in a crash. There must also be no
-// gap between the snapshot and the log.
+// therefore be at least as recent as that snapshot. If a crash has left them behind it, they are restored from the
+// snapshot. There must also be no gap between the snapshot and the log.
 //
 // If the newest snapshot is damaged, an older one is used, provided that the log has all entries after the older
-// snapshot. If no snapshot is usable, a new one is made from the rows, provided that the log has all entries after
-// the rows.
+// snapshot. If no snapshot is usable, a new one is made from the rows, provided that the log has all entries that
+// the rows do not include.
 //
 // In every case, the log or the rows must reach the highest index of any snapshot, even a damaged one, because the
-// node has acknowledged those entries to the leader. If neither does, the copy counts as damaged.
+// node has acknowledged the entries up to that index to the leader. If neither does, the copy counts as damaged.
 func (r *Raft) reconcileCopy() error {
 	for {
 		list, err := r.snapshots.List()
@@ -116,7 +116,8 @@ func (r *Raft) replaceDamagedSnapshots() {
 			return
 		case <-r.snapshots.Damaged():
 		}
-		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil { // retry, because Raft refuses a snapshot until it has applied an entry
+		// retry, because Raft refuses to take a snapshot until it has applied at least one entry since it started
+		for r.await(r.ctx, func() raft.Future { return r.raft.Snapshot() }) != nil {
 			if tick.Sleep(r.ctx, r.cfg.HeartbeatTimeout) != nil {
 				return
 			}

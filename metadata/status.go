@@ -32,11 +32,13 @@ type Status struct {
 	// there was no contact yet.
 	LastContact time.Duration
 
-	CutOff bool // this node hears from the leader but cannot call it, so it cannot serve clients
+	// this node receives messages from the leader, but its own calls to the leader fail, so it cannot serve
+	// clients
+	CutOff bool
 	// this node is the only voter and refuses client writes, because no other server has stored its latest entries
 	Alone bool
-	// if this process has been paused so often recently that it should not lead, the shortest of those pauses;
-	// otherwise 0
+	// normally 0; if this process has recently stalled so often that it should not lead, the duration of the
+	// shortest of those stalls
 	Slow   time.Duration
 	Room   string // the free space for this node's registry: "enough", "low" or "none"
 	Digest Digest // this node's latest hash of the registry's contents, which members compare; zero if there is none yet

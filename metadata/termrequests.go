@@ -10,12 +10,13 @@ import (
 )
 
 // contacts tracks the term requests that this node sends to other servers. A term request returns a server's
-// current term, applied index, free disk space and log append latency. The leader uses it to confirm that it still
-// leads before a read, and to check the members. Every node uses it to record the progress of the voters (see
-// marks.go).
+// current term, applied index, free disk space and log append latency. The leader uses it to confirm before a read
+// that it still leads, and to check the health of the members. Every node uses it to record the progress of the
+// voters (see marks.go).
 //
 // Concurrent callers share requests (see rounds.go), and at most maxRounds requests to each server are in flight.
-// A frozen server therefore blocks a few calls instead of thousands. The latest responses are kept for Status.
+// A server that hangs therefore ties up only a few network calls instead of thousands. The latest responses are
+// kept for Status.
 type contacts struct {
 	mu   sync.Mutex
 	peer map[codec.Server]*contact
@@ -27,9 +28,11 @@ type contact struct {
 	applied uint64    // the highest applied index in any response; guarded by contacts.mu
 }
 
-// termRounds returns the shared term requests for a server. The first call for a server adds goroutines to the
-// WaitGroup r.workers. Once Close has begun to wait for that group, only goroutines of the group may call
-// termRounds.
+// termRounds returns the contact through which concurrent callers share their term requests to the given server.
+//
+// The first call for a server adds goroutines to the WaitGroup r.workers. Adding to a WaitGroup during Wait is
+// safe only while its counter is above zero. Once Close has begun to wait for r.workers, only goroutines in that
+// group may therefore call termRounds.
 func (r *Raft) termRounds(to codec.Server) *contact {
 	r.contacts.mu.Lock()
 	defer r.contacts.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// maxStretch is the largest factor by which a slow drive or a busy node extends a timeout.
+	// maxStretch is the largest factor by which a timeout is extended when the drive is slow or the node is
+	// overloaded.
 	maxStretch = 6
 
 	// commitAppends is how many log appends a command may have to wait for. It covers the appends on the leader
@@ -24,8 +25,8 @@ func (r *Raft) stretch(timeout time.Duration, appends int) time.Duration {
 	return min(max(timeout, time.Duration(appends)*r.latency.slowest()), maxStretch*timeout)
 }
 
-// driveTimeout returns how long an operation waits for a command to be committed or applied. A single node allows
-// time for a sleeping drive to spin up, because no other node could serve the request.
+// driveTimeout returns how long an operation waits for a command to be committed or applied. In a single-node
+// cluster, it includes time for a sleeping drive to spin up, because no other node could serve the request.
 func (r *Raft) driveTimeout() time.Duration {
 	if _, ok := r.leads(); ok && r.isOnlyServer() {
 		return maxStretch * r.cfg.Timeout

@@ -7,7 +7,7 @@ import (
 )
 
 // The Raft library starts to use its transport before raft.NewRaft returns, and so before r.raft is set. The
-// transport's callbacks in this file are safe to call during that time, and return zero values.
+// transport's callbacks in this file are safe to call before r.raft is set, and return zero values until it is.
 
 // replicatesTo reports whether this node is the leader of the given term, and has the server with the given ID in
 // its configuration.

@@ -21,8 +21,8 @@ import (
 // finished or undone by the next. See DESIGN.md, "Choosing voters".
 
 // wantVoters returns the target number of voters, given the number of eligible members. The number is odd, because
-// one more voter would tolerate no additional failure. It is at most five, because every voter adds to the cost of
-// a commit.
+// an even number of voters tolerates no more failures than the odd number below it. It is at most five, because
+// every voter adds to the cost of a commit.
 func wantVoters(members int) int {
 	switch {
 	case members >= 5:
@@ -91,8 +91,8 @@ func nextStep(servers []serverState, self layout.NodeID) (memberChange, int) {
 	return changeNone, 0
 }
 
-// replacementCatchingUp reports whether an eligible non-voter is catching up, and the number of voters does not
-// exceed the target.
+// replacementCatchingUp reports whether demotions must wait for a new voter. That is the case if an eligible
+// non-voter is still catching up, and a demotion would leave fewer voters than the target.
 func replacementCatchingUp(servers []serverState) bool {
 	members, coming := 0, false
 	for _, s := range servers {
@@ -106,9 +106,9 @@ func replacementCatchingUp(servers []serverState) bool {
 }
 
 // wantedVoters reports for each server whether it should be a voter. The candidates are the eligible servers that
-// are voters or have caught up. The number of voters is the target from wantVoters or, if there are too few
-// candidates, the largest odd number that they can fill. As an exception, if there are exactly two candidates and
-// the target is three or more, both are chosen.
+// are voters or have caught up. The number of voters is the target from wantVoters. If there are fewer candidates
+// than that, it is the number of candidates, rounded down to an odd number. As an exception, if there are exactly
+// two candidates and the target is three or more, both are chosen.
 //
 // wantedVoters prefers servers with the desired role WishVote, then servers that are not leaving (see
 // serverState), then current voters. An offline voter therefore keeps its vote until its drives are marked out or
@@ -125,7 +125,9 @@ func wantedVoters(servers []serverState, self layout.NodeID) []bool {
 	}
 	votes := min(wantVoters(members), able-(able+1)%2)
 	if able == 2 && wantVoters(members) > 2 {
-		votes = 2 // until a third has caught up; with one voter, commits would be on only one drive
+		// use both until a third server has caught up, because a single voter commits entries that are on only one
+		// drive
+		votes = 2
 	}
 	wanted := make([]bool, len(servers))
 	order := inOrder(servers, func(s serverState) int {

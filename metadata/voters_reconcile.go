@@ -30,8 +30,8 @@ func (m memberChange) String() string {
 	return [...]string{"none", "promote", "demote", "remove", "hand over"}[min(m, changeHandOver)]
 }
 
-// quietIntervals is the number of MembersIntervals between two checks of the members, while all members are
-// healthy and nothing is written.
+// quietIntervals reduces how often an idle leader checks the members. While all members are healthy and nothing is
+// written, it checks them only once every quietIntervals times Config.MembersInterval.
 const quietIntervals = 5
 
 // reconcileMembers runs until the registry closes. While this node leads, it moves the Raft configuration towards
@@ -39,7 +39,7 @@ const quietIntervals = 5
 // the desired role of a member.
 func (r *Raft) reconcileMembers() {
 	next := tick.EndOf(r.cfg.MembersInterval)
-	last := uint64(0) // the applied index at the previous interval
+	last := uint64(0) // the applied index at the end of the previous interval
 	skipped := 0
 	for {
 		select {
@@ -49,7 +49,9 @@ func (r *Raft) reconcileMembers() {
 		case <-next:
 			next = tick.EndOf(r.cfg.MembersInterval)
 			applied := r.fsm.applied.load()
-			quiet := r.lead.allWell && applied <= last+1 // allow for one of the empty entries that the leader appends to advance the registry's clock
+			// one new entry does not count as a write, because even an idle leader appends empty entries to
+			// advance the registry's clock
+			quiet := r.lead.allWell && applied <= last+1
 			r.lead.recent.Store(last)
 			last = applied
 			if skipped++; quiet && skipped < quietIntervals {
@@ -69,9 +71,9 @@ func (r *Raft) moveMembers() {
 	}
 }
 
-// moveOneMember takes the next step, if there is one, and reports whether another step may follow. The server
-// states that it collects serve two more purposes. They show whether enough voters have free disk space for the
-// registry to grow, and whether a voter with a faster or emptier disk should lead.
+// moveOneMember takes the next step, if there is one, and reports whether another step may follow. It also uses
+// the server states that it collects to make two other decisions: whether enough voters have free disk space for
+// the registry to grow, and whether to transfer leadership to a voter with a faster disk or more free space.
 func (r *Raft) moveOneMember() bool {
 	r.lead.allWell = false
 	done, err := r.changeServers(r.ctx)
@@ -100,8 +102,9 @@ func (r *Raft) moveOneMember() bool {
 }
 
 // changeServers acquires the lock for changes of the Raft configuration. The caller releases it by calling done.
-// The lock ensures that each change is decided on the result of the previous one. Raft could enforce that with the
-// index of the configuration, but the library does not expose that index.
+// The lock ensures that the configuration does not change between the decision on a step and its execution. The
+// library could enforce that itself if it were given the log index of the expected configuration, but it provides
+// no way to read that index.
 func (r *Raft) changeServers(ctx context.Context) (done func(), err error) {
 	select {
 	case r.lead.changing <- struct{}{}:

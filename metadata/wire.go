@@ -33,8 +33,9 @@ const (
 	messageTerm      messageKind = 3
 	messageMembers   messageKind = 4 // changes the membership; sent through Peers.Propose
 	messageDigest    messageKind = 5 // exchanges hashes of the registry's contents at a log index; sent through Peers.Term
-	// messageMark reports the sender's applied index and term. It asks for the values that the receiver has
-	// recorded for the sender earlier, called the mark (see marks.go). It is sent through Peers.Term.
+	// messageMark reports the sender's current applied index and term. It asks for the mark, which is the applied
+	// index and term that the receiver has previously recorded for the sender (see marks.go). It is sent through
+	// Peers.Term.
 	messageMark   messageKind = 6
 	messageReach  messageKind = 7 // asks how many of the listed servers the receiver can call; sent through Peers.Term; since Version7
 	messageLogEnd messageKind = 8 // asks for the last entry of the receiver's log; sent through Peers.Term; since Version7
@@ -193,5 +194,6 @@ func (r *Raft) reply(q request, a response) ([]byte, error) {
 	return codec.Encode(a.code)
 }
 
-// maxReasonSize limits the reason for a refused change of membership, in bytes.
+// maxReasonSize is the maximum length in bytes of response.reason, the text that explains why a change of
+// membership was refused.
 const maxReasonSize = 1024
