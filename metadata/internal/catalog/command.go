@@ -20,12 +20,12 @@ var kinds = [256]struct {
 	empty func() txn.Command // returns a command to decode into; nil if the kind is unknown
 
 	// The field `since` is the lowest cluster version at which the command may be written to the log. If it is
-	// zero, the normal path for proposing commands always refuses the kind. RaiseVersion leaves it zero on
+	// zero, the version check refuses the command at every cluster version. It is zero for RaiseVersion on
 	// purpose: only the leader may propose that command, and the leader bypasses the check.
 	since txn.Version
 
 	// grows is true if the command adds more data to the registry than it removes. Such a command is refused while
-	// the registry is full (low on disk space). CompleteUpload does not count, because the object reuses the
+	// the registry is full (low on disk space). It is false for CompleteUpload, because the new object reuses the
 	// upload's part records.
 	grows bool
 
@@ -79,16 +79,16 @@ var kinds = [256]struct {
 
 	txn.KindCreateBucketWithPolicy: {empty: func() txn.Command { return &createBucketWithPolicy{} }, since: txn.Version7, grows: true},
 
-	// Changes to users and policies do not count as growth. They may revoke access, which must work in a full
-	// registry.
+	// Changes to users and policies do not set `grows`. They may revoke access, which must be possible even in a
+	// full registry.
 	txn.KindChangeUser:     {empty: func() txn.Command { return &access.ChangeUser{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindCreateItem:     {empty: func() txn.Command { return &access.CreateItem{} }, since: txn.Version7, grows: true, allowOneCopy: true},
 	txn.KindChangeItem:     {empty: func() txn.Command { return &access.ChangeItem{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDeleteItem:     {empty: func() txn.Command { return &access.DeleteItem{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindDisableRootKey: {empty: func() txn.Command { return &access.DisableRootKey{} }, since: txn.Version7, allowOneCopy: true},
 
-	// RecordComparison stores the result of comparing a bucket with its copy elsewhere. It does not count as
-	// growth, because a full registry would then keep showing an outdated result.
+	// RecordComparison stores the result of comparing a bucket with its copy elsewhere. It does not set `grows`,
+	// so that a full registry can still replace an outdated result.
 	txn.KindRecordComparison: {empty: func() txn.Command { return &transfer.RecordComparison{} }, since: txn.Version8},
 
 	txn.KindSplitGroups: {empty: func() txn.Command { return &topology.SplitGroups{} }, since: txn.Version7, allowOneCopy: true},
@@ -113,21 +113,23 @@ var kinds = [256]struct {
 	txn.KindProvision: {empty: func() txn.Command { return &provision{} }, since: txn.Version7, grows: true, allowOneCopy: true},
 	txn.KindSetHold:   {empty: func() txn.Command { return &objects.SetHold{} }, since: txn.Version7, allowOneCopy: true},
 
-	// A full registry must still let object versions be deleted and object locks be extended.
+	// The next three commands do not set `grows`, because it must be possible to delete object versions and to
+	// extend object locks even in a full registry.
 	txn.KindConfigureBucket: {empty: func() txn.Command { return &objects.ConfigureBucket{} }, since: txn.Version7},
 	txn.KindDeleteVersions:  {empty: func() txn.Command { return &objects.DeleteVersions{} }, since: txn.Version7},
 	txn.KindChangeVersion:   {empty: func() txn.Command { return &objects.ChangeVersion{} }, since: txn.Version7},
 	txn.KindCopyVersion:     {empty: func() txn.Command { return &objects.CopyObjectCommand{SourceID: objects.NullVersion} }, since: txn.Version7, grows: true},
 
-	// Clients cannot use a bucket during a point-in-time restore, so HaltRestore must work whenever there is a
-	// leader.
+	// Clients cannot use a bucket during a point-in-time restore, so it must be possible to abort the restore
+	// whenever there is a leader. HaltRestore therefore sets allowOneCopy and does not set `grows`.
 	txn.KindBeginRestore: {empty: func() txn.Command { return &transfer.BeginRestore{} }, since: txn.Version7, grows: true},
 	txn.KindStepRestore:  {empty: func() txn.Command { return &transfer.StepRestore{} }, since: txn.Version7, grows: true},
 	txn.KindHaltRestore:  {empty: func() txn.Command { return &transfer.HaltRestore{} }, since: txn.Version7, allowOneCopy: true},
 
-	// Clients cannot use a bucket while a migration writes its stubs, so CancelMigration must also work whenever
-	// there is a leader. DescribeStub runs when a client reads an object whose data is not copied yet, so it must
-	// work in a full registry.
+	// Clients cannot use a bucket while a migration writes its stubs, so it must be possible to cancel the
+	// migration whenever there is a leader. CancelMigration therefore sets allowOneCopy and does not set `grows`.
+	// DescribeStub does not set `grows` either: it runs when a client reads an object whose data is not copied
+	// yet, and reads must work in a full registry.
 	txn.KindStartMigration:     {empty: func() txn.Command { return &transfer.StartMigration{} }, since: txn.Version7, grows: true},
 	txn.KindChangeMigration:    {empty: func() txn.Command { return &transfer.ChangeMigration{} }, since: txn.Version7, allowOneCopy: true},
 	txn.KindIndexStubs:         {empty: func() txn.Command { return &transfer.IndexStubs{} }, since: txn.Version7, grows: true},
@@ -148,7 +150,8 @@ var kinds = [256]struct {
 	txn.KindSetFeedFull:  {empty: func() txn.Command { return &feeds.SetFeedFull{} }, since: txn.Version7},
 	txn.KindControlFeeds: {empty: func() txn.Command { return &feeds.ControlFeeds{} }, since: txn.Version7, allowOneCopy: true},
 
-	// Damage in the secondary index stops garbage collection, so ClearIndex must work in a full registry.
+	// Garbage collection stops while the secondary index is damaged. ClearIndex deletes the damaged index, so it
+	// must work even in a full registry.
 	txn.KindBuildIndex: {empty: func() txn.Command { return &maintenance.BuildIndex{} }, since: txn.Version7, grows: true, allowOneCopy: true},
 	txn.KindClearIndex: {empty: func() txn.Command { return &maintenance.ClearIndex{} }, since: txn.Version7, allowOneCopy: true},
 

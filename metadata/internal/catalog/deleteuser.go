@@ -15,7 +15,7 @@ import (
 // and replication targets.
 //
 // The root user is special: it exists even without a row (a stored key-value pair). Deleting root only removes its
-// row, and resets root to the defaults.
+// row, after which root has its default values.
 type deleteUser struct {
 	Request layout.RequestID
 	ID      string
@@ -34,7 +34,9 @@ func (x *deleteUser) Apply(m *Machine) (txn.Result, error) {
 			return txn.Refuse(txn.ErrUserNotFound), err
 		}
 		if u.ID == access.RootUser && u.HasTail() {
-			return txn.Refuse(txn.ErrUserInUse), nil // the row holds settings such as the revocation of root's sessions, which deleting it would undo
+			// root's row has optional settings, such as a revocation of its sessions, and deleting the row would
+			// undo them
+			return txn.Refuse(txn.ErrUserInUse), nil
 		}
 		used, err := m.userInUse(x.ID)
 		if err != nil || used {

@@ -20,10 +20,11 @@ const missingRowSample = 1000
 // MissingRow returns the key of a row that the older copy has, and that the newer copy should still have but
 // lacks. It returns nil if it finds none.
 //
-// Commands leave temporary rows, such as their stored results, whose keys contain random IDs. Such a row is
-// deleted only when it expires after txn.AttemptLifetime, and the expiry queue lists these rows by their
-// expiration time. MissingRow checks the newest entries of the older copy's queue. If the newer copy has them, it
-// has applied the commands that wrote them, and so all earlier commands too.
+// Commands write temporary rows, such as their stored results, whose keys contain random IDs. Such a row is
+// deleted only when it expires after txn.AttemptLifetime. The expiry queue lists these rows in order of their
+// expiration time. MissingRow takes the newest items of the older copy's queue and looks them up in the newer
+// copy. If the newer copy has them, it has applied the same commands that wrote them in the older copy, and so all
+// earlier commands too.
 func MissingRow(before, after pebble.Reader, then layout.RegistryTime) (missing []byte, err error) {
 	it, err := before.NewIter(&pebble.IterOptions{LowerBound: []byte{txn.RowExpiry}, UpperBound: []byte{txn.RowExpiry + 1}})
 	if err != nil {

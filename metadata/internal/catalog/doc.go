@@ -1,6 +1,7 @@
 // Package catalog is the state machine of the registry, the metadata store that Raft replicates. It defines the
 // rows (key-value pairs in Pebble), the commands that change them, and the queries that read them. This package
-// contains the table of commands, their dispatch, and the commands that involve several of its subpackages:
+// itself contains the table of commands, their dispatch, and the commands that involve more than one subpackage.
+// The subpackages are:
 //
 //	verify       row checks, audits and backups
 //	maintenance  healing, re-encoding, building the index, reference checks
@@ -17,5 +18,6 @@
 //
 // A Machine applies commands to Pebble. A Catalog is the API that callers use. A Catalog runs on a Replica, which
 // puts the commands in order. Package metadata implements Replica with Raft, and package metadatatest implements
-// it with a mutex. Package metadata also has aliases for the names that are part of its API.
+// it with a mutex. Package metadata also re-exports, as aliases, those names of this package and its subpackages
+// that belong to the public API.
 package catalog

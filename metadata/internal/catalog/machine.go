@@ -67,7 +67,8 @@ type commandOf[M any] interface {
 	Apply(*M) (txn.Result, error)
 }
 
-// dispatch applies a command to the layer that its Apply method takes as its parameter.
+// dispatch applies a command to one layer of the state machine. The parameter type of the command's Apply method
+// determines the layer.
 func (m *Machine) dispatch(cmd txn.Command) (txn.Result, error) {
 	switch x := cmd.(type) {
 	case *txn.ClockedCommand:

@@ -59,7 +59,8 @@ func getProvisioned(rows pebble.Reader, id access.ProvisionID) (p Provisioned, e
 		code, document.ChangeNumber = objects.CodeSetting(&document.Document), usage.Seq
 	}
 	found, err := txn.GetRow(rows, key, code)
-	// a user's quota and a bucket's setting always exist; if nothing is stored, they are unlimited or empty
+	// a user's quota and a bucket's setting count as existing even without a row; the quota is then unlimited, and
+	// the setting empty
 	if found || isLimit || isDocument {
 		p.Item = it
 	}
@@ -116,7 +117,7 @@ func (x *provision) Apply(m *Machine) (txn.Result, error) {
 	})
 }
 
-// put writes the item. A refusal writes nothing.
+// put writes the item. If it refuses the item, it writes nothing.
 func (x *provision) put(m *Machine, old objects.ProvisionItem) (txn.Result, error) {
 	switch it := x.Item.(type) {
 	case *objects.BucketSettings:
@@ -139,7 +140,7 @@ func (x *provision) put(m *Machine, old objects.ProvisionItem) (txn.Result, erro
 	return m.PutItem(x.Item.(access.Item))
 }
 
-// putBucketSettings creates a bucket if old is nil, and replaces its settings.
+// putBucketSettings replaces the settings of a bucket. If old is nil, it creates the bucket first.
 func (m *Machine) putBucketSettings(old, b *objects.BucketSettings) (txn.Result, error) {
 	if old == nil {
 		if _, found, err := access.GetUser(m.Batch, b.Owner); err != nil || !found {
@@ -190,9 +191,9 @@ func (r *Catalog) Provisioned(ctx context.Context, ids ...access.ProvisionID) (m
 	})
 }
 
-// Provision atomically creates or replaces an item and raises its record to the given revision. The parameter
-// `was` holds the item and record as the caller read them. If either has changed since, Provision returns
-// ErrAccessChanged.
+// Provision atomically creates or replaces an item and raises the revision in its provisioning record to the given
+// one. The parameter `was` holds the item and record as the caller read them. If either has changed since,
+// Provision returns ErrAccessChanged.
 //
 // If revision is 0, Provision writes only the item and leaves the record unchanged, as a manual change of the item
 // would. That needs cluster version 8.

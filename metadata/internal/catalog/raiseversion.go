@@ -38,7 +38,9 @@ func (x *RaiseVersion) Apply(m *Machine) (txn.Result, error) {
 	before := m.Meta.Version()
 	m.Meta.Format = max(m.Meta.Format, txn.FormatOf(x.To))
 	if before < txn.Version7 && x.To >= txn.Version7 {
-		return txn.Result{}, maintenance.StepIndex(m.Machine) // version 7 adds the secondary index; in a new or small cluster, this first step builds all of it
+		// start to build the secondary index, which version 7 adds; in a new or small cluster, this one call
+		// completes it
+		return txn.Result{}, maintenance.StepIndex(m.Machine)
 	}
 	return txn.Result{}, nil
 }

@@ -26,14 +26,14 @@ const firstTerm = 1
 // BeginHistory prepares a database that was restored from a backup, or recovered after a loss of quorum, for use
 // with a new Raft log. The old log may have had later entries, which are lost. BeginHistory makes these changes:
 //
-//   - It replaces the Raft configuration with servers, and deletes the roles (voter, non-voter or removed) that
-//     operators had requested for nodes.
+//   - It replaces the Raft configuration with the argument `servers`, and deletes the roles (voter, non-voter or
+//     removed) that operators had requested for nodes.
 //   - It advances the incarnation counter and each bucket's change number, which numbers the bucket's object
-//     versions and feed entries. Values that the lost entries may have used are then not used again.
-//   - It pauses the consumers of all change feeds, so that replication does not delete objects from its
-//     destination that the restored registry lacks.
-//   - If any bucket has object lock, it starts a hold that blocks deleting versions in such buckets, because the
-//     lost entries may have locked them.
+//     versions and feed entries. This avoids reusing values that the lost log entries may have assigned.
+//   - It pauses the consumers of all change feeds. Otherwise replication would delete every object at the
+//     destination that is missing from the restored registry.
+//   - If any bucket has object lock, it blocks the permanent deletion of versions in such buckets, because the
+//     lost log entries may have locked those versions. This gives the operator time to set the locks again.
 func BeginHistory(db *pebble.DB, servers []byte) (txn.Position, error) {
 	m, err := OpenMachine(db)
 	if err != nil {
