@@ -19,7 +19,7 @@ import (
 const (
 	MaxAccessNameSize  = 128      // name of a policy, user group or provider
 	MaxNames           = 100      // policies attached to a user or group, and groups that a user is in
-	MaxAttached        = 10       // the lower limit that applies instead of MaxNames below cluster version 9
+	MaxAttached        = 10       // replaces MaxNames as the limit while the cluster version is below 9
 	MaxPolicySize      = 20 << 10 // a named policy, or the policy that limits an access key
 	MaxDescriptionSize = 1024     // description of an access key
 	MaxTrustRules      = 32       // rules that say which OIDC tokens may assume a role
@@ -125,8 +125,8 @@ func validateAttached(noun string, names Names) error {
 	return nil
 }
 
-// RefuseAbout returns the result of a command that is rejected with err. Unlike txn.Refuse, it adds the name of
-// the item, user or key that is missing or conflicting.
+// RefuseAbout returns the result of a command that is rejected with err. Unlike txn.Refuse, it includes the name
+// of the item, user or key that caused the rejection.
 func RefuseAbout(err error, name string) txn.Result {
 	r := txn.Refuse(err)
 	r.Payload = []byte(name)
@@ -143,9 +143,9 @@ func DoAbout(ctx context.Context, db *txn.Client, cmd txn.Command) error {
 	return err
 }
 
-// OnceSince runs decide and stores its result under the request ID, as Once does. A duplicate of the command gets
-// the stored result. Below cluster version v, OnceSince instead rejects the command with ErrNotYet and writes
-// nothing.
+// OnceSince is like Once, for a command that needs cluster version v. It runs decide and stores the result under
+// the request ID, so that a duplicate of the command gets the same result. If the cluster version is below v, it
+// rejects the command with ErrNotYet and writes nothing.
 func (m *Machine) OnceSince(v txn.Version, id layout.RequestID, decide func() (txn.Result, error)) (txn.Result, error) {
 	if m.Meta.Version() < v {
 		return txn.Refuse(txn.ErrNotYet), nil

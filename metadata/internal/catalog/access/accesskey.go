@@ -29,9 +29,9 @@ type AccessKey struct {
 	Description string
 }
 
-// Configured reports whether the key's secret is in the nodes' configuration instead of the registry. That is true
-// of the root user's configured key. Such a key has a row only while it is disabled, and it can be disabled from
-// cluster version 5 on.
+// Configured reports whether k is the root key that is set in the nodes' configuration. The secret of that key is
+// not stored in the registry, and the key has a row only while it is disabled. Disabling it needs cluster version
+// 5.
 func (k *AccessKey) Configured() bool { return len(k.Sealed) == 0 }
 
 const (
@@ -224,9 +224,11 @@ func (r *Catalog) CreateKey(ctx context.Context, k AccessKey) error {
 	return r.db.Do(ctx, &CreateKey{Request: layout.NewRequestID(), Key: k})
 }
 
-// DisableRootKey disables the root key that is set in the nodes' configuration. DeleteKey enables it again.
-// DisableRootKey returns ErrKeyExists if a key with this ID is stored. From cluster version 7 on, it also works
-// when the registry is out of space.
+// DisableRootKey disables the root key that is set in the nodes' configuration, by storing a row that marks the
+// key as disabled. To enable the key again, delete that row with DeleteKey.
+//
+// DisableRootKey returns ErrKeyExists if a key with this ID is already stored. From cluster version 7 on, it also
+// works when the registry is out of space.
 func (r *Catalog) DisableRootKey(ctx context.Context, id string, now time.Time) error {
 	cmd := &DisableRootKey{Request: layout.NewRequestID(), ID: id, Created: now}
 	if r.db.Replica.Knows(txn.Version7) {

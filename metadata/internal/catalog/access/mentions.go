@@ -11,8 +11,9 @@ import (
 )
 
 // Mentions is the result of searching for a word in all named policies and key scopes. A scope is a policy that
-// limits one access key. The search does not parse the JSON documents, and counts every document with a \u escape
-// as a match. The result may therefore include documents that do not contain the word.
+// limits one access key. The search does not parse the JSON documents. A \u escape could stand for any letter, so
+// every document with such an escape counts as a match. The result may therefore include documents that do not
+// contain the word.
 type Mentions struct {
 	Policies []NamedPolicy
 	Keys     []*Principal // the keys whose scope may contain the word, each with its user and policies

@@ -11,8 +11,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file defines the list types that the fields of User have. Each holds its elements encoded in one string
-// instead of a slice, so that == can compare users by value.
+// This file defines the list types that are used in the fields of User. Each type encodes its elements in one
+// string instead of holding a slice, so that User values can be compared with ==.
 
 // Names is an immutable, comparable set of policy or group names. The zero value is empty.
 type Names struct{ encoded string }

@@ -10,12 +10,13 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// Principal holds an access key, its user and their policies, read from one snapshot of the registry. It is the
-// identity against which a request is authorized. The caller must check Key.Disabled, Key.Expires and
+// Principal holds an access key, its user and the user's policies, read from one snapshot of the registry. It is
+// the identity against which a request is authorized. The caller must check Key.Disabled, Key.Expires and
 // User.Disabled.
 //
-// A Principal is cached and shared, and must not be modified. Reads usually return the same pointer until a user,
-// key, policy, group or provider changes. The parameter f of each read says how up to date the result must be.
+// A Principal is cached and shared, and must not be modified. KeyPrincipal, RootPrincipal and UserPrincipal
+// usually return the same pointer for the same ID until a user, key, policy, group or provider changes. Their
+// parameter f says how up to date the result must be.
 type Principal struct {
 	Key  *AccessKey // nil if the principal was looked up by user ID
 	User User

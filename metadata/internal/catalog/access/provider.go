@@ -20,15 +20,16 @@ type Provider struct {
 	Issuer    string   // from cluster version 8 on, providers can share an issuer; see Conflicts
 	Audiences []string // a token must have one of these audiences
 	Claims    []string // claims that are available as policy variables, in addition to "sub"
-	CAFile    string   // a file on every node with the PEM certificates to trust when contacting the provider
-	TokenFile string   // a file on every node with a bearer token to send to the provider
-	JWKSURL   string   // where to fetch the provider's signing keys, instead of using OpenID Connect discovery
-	JWKS      []byte   // fixed signing keys, used instead of discovery
+	// path of the PEM certificates to trust when contacting the provider; the file must exist on every node
+	CAFile    string
+	TokenFile string // path of a bearer token to send to the provider; the file must exist on every node
+	JWKSURL   string // where to fetch the provider's signing keys, instead of using OpenID Connect discovery
+	JWKS      []byte // fixed signing keys, used instead of discovery
 	AllowHTTP bool
 
 	ClientID         string   // the web console's OAuth client ID; if empty, the console does not offer this provider
-	ClientSecretFile string   // a file on every node with the console's OAuth client secret; empty if the client has no secret
-	Scopes           []string // requested in addition to openid, profile and email
+	ClientSecretFile string   // path, on every node, of the file with the console's OAuth client secret; empty if there is no secret
+	Scopes           []string // OAuth scopes that the console requests in addition to "openid", "profile" and "email"
 
 	InternalURL string // if set, nodes contact the provider here instead of at Issuer; needs Version8
 }

@@ -46,7 +46,7 @@ const (
 type Target struct {
 	Name   string
 	Type   TargetType
-	URL    string   // the URL without its user, password and query; those are stored in Sealed
+	URL    string   // the URL without its user, password and query, which are stored encrypted in the field Sealed
 	Users  []string // IDs of the users that may use the target; see Grants
 	OnFull OnFull   // empty for TargetS3
 	CA     string   // PEM certificates to trust instead of the public CAs
@@ -63,7 +63,7 @@ type Target struct {
 
 	// The fields below need cluster version 8.
 	VirtualHost     bool // the bucket is addressed as BUCKET.HOST
-	HasSessionToken bool // Sealed contains a session token, which older releases would not send
+	HasSessionToken bool // the credentials in Sealed include a session token, which older releases would omit from requests
 }
 
 func (t *Target) ItemID() (ItemKind, string) { return ItemTarget, t.Name }

@@ -118,9 +118,9 @@ func GetUser(rows pebble.Reader, id string) (u User, found bool, err error) {
 
 // PutUser creates or replaces a user. It writes nothing if it rejects the user.
 //
-// If u.Epoch is zero, the stored epoch is kept. A user that is new or whose Trust has changed gets a new epoch,
-// unless the caller has supplied one. PutUser uses the request ID as that epoch, because it is random but the same
-// on all nodes.
+// If u.Epoch is neither zero nor the stored epoch, it replaces the stored epoch. Otherwise the stored epoch is
+// kept, unless the user is new or its Trust has changed. In those two cases, from cluster version 7 on, the
+// request ID becomes the new epoch. The request ID is suitable because it is random, but the same on all nodes.
 func (m *Machine) PutUser(u User, request layout.RequestID) (txn.Result, error) {
 	old, found, err := GetUser(m.Batch, u.ID)
 	switch {
@@ -233,8 +233,8 @@ func (r *Catalog) ChangeUser(ctx context.Context, expected, u User) error {
 	return DoAbout(ctx, r.db, &ChangeUser{Request: layout.NewRequestID(), Was: digest, User: u})
 }
 
-// User returns the user with the given ID. It finds RootUser even if that user has no row. Users, in contrast,
-// lists only users that have a row.
+// User returns the user with the given ID. It finds RootUser even if that user has no row, whereas the method
+// Users lists only users that have a row.
 func (r *Catalog) User(ctx context.Context, id string) (User, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (User, error) {
 		u, found, err := GetUser(rows, id)
