@@ -18,28 +18,30 @@ import (
 const MaxAdvanceKeys = 256
 
 // Advance records the progress of a consumer, which delivers a bucket's change feed to one notification or
-// replication target. The consumer's cursor is the number of the last change that it has handled. If an object key
-// is slow or fails, the consumer can store the key in a Retry row (a key-value pair in the registry), move the
-// cursor on, and return to the key later.
+// replication target. The consumer's cursor is the number of the last change that it has handled. If delivering a
+// change is slow or fails, the consumer can store the object's key in a Retry row (a key-value pair in the
+// registry), move the cursor past the change, and try that object again later.
 type Advance struct {
-	ID       objects.ConsumerID
-	Epoch    uint64          // must equal the consumer's epoch, a number that changes whenever the consumer is reset
+	ID objects.ConsumerID
+	// must equal the consumer's epoch; resetConsumer changes the epoch to invalidate deliveries in progress
+	Epoch    uint64
 	From, To uint64          // the cursor's expected current value and its new value
-	Lost     uint64          // how many changes were given up on; added to the consumer's Lost count
+	Lost     uint64          // the number of changes that the consumer dropped without delivering them; added to Consumer.Lost
 	Error    string          // replaces the consumer's last error
 	Put      []objects.Retry // Retry rows to add or replace; applied after Done
 	Done     []string        // object keys whose Retry rows are removed
 	// if not nil, replaces the progress of the consumer's scan, which compares the bucket with the destination
 	Scan *objects.Scan
-	// if not nil, replaces the consumer's receipt, which identifies the destination and records what it has
-	// confirmed; ignored if the consumer now has a different destination
+	// If not nil, Receipt replaces the consumer's receipt, which identifies the replication destination and
+	// records the last writes that the destination confirmed. It is ignored if the stored receipt is for a
+	// different destination.
 	Receipt *objects.Receipt
 }
 
 // AdvanceCommand is the command that applies an Advance. Most commands detect a duplicate by storing their result
-// under their request ID. Here, the consumer's row instead stores the request ID of its last advance, and each
-// command carries that ID in Previous. A delayed duplicate of an older command is therefore rejected, even if the
-// cursor has not moved.
+// under their request ID. This command does not. Instead, the consumer's row stores the request ID of the last
+// AdvanceCommand that was applied, and the next command must carry that ID in Previous. A delayed duplicate of an
+// older command is therefore rejected, even if the cursor has not moved.
 type AdvanceCommand struct {
 	Request, Previous layout.RequestID
 	Advance
@@ -149,7 +151,7 @@ func (x *AdvanceCommand) changeRetries(m *objects.Machine, c *ConsumerRow) error
 	}
 	var rest RetrySummary
 	err = eachRetry(m.Batch, c.ConsumerID, "", func(r objects.Retry) error {
-		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // the previous minimum is still present, and no row can be older, so stop
+		if rest.Add(&r); r.Since.Equal(sum.Oldest) { // no row is older than sum.Oldest, so a row with that time is the oldest and the scan can stop
 			return txn.ErrStop
 		}
 		return nil
@@ -235,7 +237,9 @@ func (r *Catalog) Retries(id objects.ConsumerID, afterKey string, limit int) (pa
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		var c ConsumerRow
 		if _, err := txn.GetRow(rows, id.Key(txn.RowConsumer), c.Code); err != nil || c.Retries.Count == 0 || limit <= 0 {
-			return err // a scan would find nothing, but would have to step over the Pebble tombstones of deleted Retry rows
+			// avoid a scan that would return nothing, because it would still read the Pebble tombstones of deleted
+			// Retry rows
+			return err
 		}
 		return eachRetry(rows, id, afterKey, func(retry objects.Retry) error {
 			if page = append(page, retry); len(page) == limit {

@@ -16,9 +16,11 @@ import (
 // ConsumerRow is the stored form of a consumer, which delivers a bucket's change feed to one notification or
 // replication target. A row is one key-value pair in the registry.
 //
-// The value of the consumer's row omits some fields of Consumer. The ID is in the row's key. Owner and Deleted,
-// which describe the bucket, are in the feed's row. Rules, which select the changes to deliver, have their own
-// row, because they are large and rarely change.
+// Some fields of Consumer are not stored in the value of the consumer's row:
+//
+//   - ConsumerID is in the row's key.
+//   - Owner and Deleted, the bucket's owner and deletion time, are in the feed's row.
+//   - Rules, which select the changes to deliver, have their own row, because they are large and rarely change.
 type ConsumerRow struct {
 	objects.Consumer
 	Advanced layout.RequestID // the request ID of the last Advance command, which records the consumer's progress
@@ -91,8 +93,9 @@ func removeConsumer(m *objects.Machine, c *ConsumerRow) error {
 	return errors.Join(err, deleteRange(m, prefix, txn.Successor(prefix)))
 }
 
-// FewRows is the largest number of rows that deleteRange deletes one by one. Each Pebble range tombstone slows
-// down all reads of the registry until it is compacted, so small deletes must not leave one.
+// FewRows is the largest number of rows that deleteRange deletes one by one. For more rows, it writes a Pebble
+// range tombstone. Each range tombstone slows down all reads of the registry until it is compacted, so small
+// deletes avoid writing one.
 const FewRows = 256
 
 // deleteRange deletes the rows with keys in [from, to). Both keys must start with the same byte, the kind of row.

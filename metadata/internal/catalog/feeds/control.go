@@ -64,8 +64,8 @@ func ControlAll(m *objects.Machine, bucket string, action feedAction) error {
 			err = PutConsumer(m, c)
 		default:
 			if c.Paused = action == FeedPause; !c.Paused && c.Kind == objects.ConsumerReplication {
-				// the pause may have come from a registry restore, so the destination may have changes that this
-				// registry lacks
+				// A resumed replication consumer needs a catch-up scan. If it was paused because the registry was
+				// restored from a backup, the destination may have changes that this registry lacks.
 				c.Scan.BeginCatchUp(c.Cursor, m.Now)
 			}
 			err = resetConsumer(m, c)
@@ -80,7 +80,9 @@ func Rescan(b *objects.BucketState) error {
 	consumers, err := ReadConsumers(b.M.Batch, b.FeedRef().Key(txn.RowConsumer))
 	for i := range consumers {
 		if c := &consumers[i]; c.Kind == objects.ConsumerReplication {
-			c.Scan.BeginCatchUp(0, b.M.Now) // 0 makes the scan compare every version, including imported ones, which have no change number
+			// the argument 0 makes the scan compare every version, including imported versions, which have no
+			// change number
+			c.Scan.BeginCatchUp(0, b.M.Now)
 			err = errors.Join(err, resetConsumer(b.M, c))
 		}
 	}
@@ -125,7 +127,8 @@ func (r *Catalog) ClearLost(ctx context.Context, bucket string) error {
 type RestartConsumer struct {
 	Request layout.RequestID
 	ID      objects.ConsumerID
-	Receipt *objects.Receipt // if not nil, it replaces the receipt (see Catalog.Rescan), and a catch-up scan of all keys begins
+	// if not nil, replaces the consumer's receipt and starts a catch-up scan of all keys; see Catalog.Rescan
+	Receipt *objects.Receipt
 }
 
 func (*RestartConsumer) CommandKind() txn.Kind { return txn.KindRestartConsumer }

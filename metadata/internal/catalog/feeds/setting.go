@@ -45,7 +45,9 @@ func (x *ChangeSetting) Apply(m *objects.Machine) (txn.Result, error) {
 		if x.Setting == "" {
 			return txn.Refuse(txn.ErrInvalid), nil
 		}
-		if kind := slices.Index(SubscribedSettings[:], x.Setting); kind > 0 { // remove the feed consumers that the old document defined
+		// a Subscribe without subscriptions stores the document and removes the feed consumers that the old
+		// document defined
+		if kind := slices.Index(SubscribedSettings[:], x.Setting); kind > 0 {
 			return (&Subscribe{Bucket: x.Bucket, Kind: objects.ConsumerKind(kind), Document: x.Document}).store(m)
 		}
 		if found, err := m.Has(txn.BucketKey(x.Bucket)); err != nil || !found {
@@ -62,9 +64,9 @@ func (r *Catalog) ChangeSetting(ctx context.Context, bucket string, s objects.Se
 	return r.db.Do(ctx, &ChangeSetting{Request: layout.NewRequestID(), Bucket: bucket, Setting: s, Document: document})
 }
 
-// PutDocument stores a bucket setting that comes from a provisioning file, which declares buckets and users for
-// the nodes to create. If the setting defines feed consumers, PutDocument stores those too. It writes nothing if
-// it rejects the document.
+// PutDocument stores a bucket setting that comes from a provisioning file. Such a file declares the buckets and
+// users that the cluster should have. If the setting defines feed consumers, PutDocument stores those too. It
+// writes nothing if it rejects the document.
 func PutDocument(m *objects.Machine, d *objects.BucketDocument) (txn.Result, error) {
 	var b objects.Bucket
 	if found, err := m.Get(txn.BucketKey(d.Bucket), b.Code); err != nil || !found || b.Owner != d.Owner {

@@ -22,13 +22,14 @@ type ConsumerStatus struct {
 	Retries        int64 // object keys that were deferred for a later attempt
 	Failed         int64 // deferred keys whose last attempt failed
 
-	// Oldest is the time of the oldest undelivered change, or zero if there is none. It includes changes that wait
-	// for a retry, or for a catch-up scan that compares the bucket with the destination.
+	// Oldest is the time of the oldest undelivered change, or zero if there is none. A change also counts as
+	// undelivered while it waits for a retry, or for a catch-up scan that compares the bucket with the
+	// destination.
 	Oldest time.Time
 
 	FeedBytes int64 // size of all stored entries of the feed, including delivered ones
 	FeedFull  bool
-	Waiting   bool // the bucket is being migrated or restored
+	Waiting   bool // the bucket is being migrated or restored, so a replication consumer must wait
 
 	Versioning objects.VersioningState // the bucket's versioning state
 }
@@ -88,10 +89,12 @@ type InactiveSetting struct {
 	Setting objects.Setting
 }
 
-// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive. The
-// bucket setting "mirror" is unrelated to the mirror of a data directory. InactiveSettings recognizes inactive
-// settings by their first byte: a release that implements a setting begins its document with SubscriptionForm. It
-// reads this node's copy of the registry.
+// InactiveSettings returns the notification, replication, mirror and logging settings that are inactive. It reads
+// this node's copy of the registry. A setting is inactive if its document does not begin with the byte
+// SubscriptionForm, because releases that implement these settings always write that byte.
+//
+// The bucket setting "mirror" names a web server from which missing objects are fetched. It is unrelated to the
+// mirror of a data directory.
 func (r *Catalog) InactiveSettings() (inactive []InactiveSetting, err error) {
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
 		return txn.Scan(rows, []byte{txn.RowSetting}, func(key, value []byte) error {

@@ -123,7 +123,7 @@ func (x *Subscribe) replaceConsumers(b *objects.BucketState) (txn.Result, error)
 	if x.Kind == objects.ConsumerReplication {
 		b.Replicated = len(x.Subscriptions) > 0
 	} else if len(x.Subscriptions) == 0 {
-		b.FeedFull = false // only notification consumers can block writes to the bucket
+		b.FeedFull = false // only a notification consumer can set FeedFull to block writes to the bucket, and none is left
 	}
 	if left == 0 {
 		err = errors.Join(err, removeFeed(m, b.FeedRef(), &feed))
@@ -148,9 +148,9 @@ func (x *Subscribe) setConsumer(b *objects.BucketState, s objects.Subscription, 
 }
 
 // lastFeedSeqKey returns the registry key that stores the highest change number of any feed that was removed or
-// whose bucket was deleted. New feeds start above that number, and above the current time in microseconds. The
-// change numbers of a bucket that is deleted and created again therefore keep increasing, even if clocks are
-// wrong.
+// whose bucket was deleted. A new feed starts above both that number and the current Unix time in microseconds.
+// The stored number ensures that change numbers keep increasing when a bucket is deleted and created again, even
+// if clocks are wrong.
 func lastFeedSeqKey() []byte { return []byte{txn.RowFeed} }
 
 func retireSeq(m *objects.Machine, seq uint64) error {
@@ -161,8 +161,8 @@ func retireSeq(m *objects.Machine, seq uint64) error {
 	return m.Put(lastFeedSeqKey(), objects.CodeSeq(&seq))
 }
 
-// startFeed creates an empty feed for the bucket, and raises the bucket's change number, b.Seq, to the number
-// after which the feed starts.
+// startFeed creates an empty feed for the bucket. It raises the bucket's change number, b.Seq, as described at
+// lastFeedSeqKey. The entries of the feed will have numbers above b.Seq.
 //
 // The feed ID is derived from the bucket's name, owner and creation time, so it stays the same if the feed is
 // removed and created again. That is needed because a replica of the bucket in another cluster identifies its
@@ -203,7 +203,8 @@ func removeFeed(m *objects.Machine, ref objects.FeedRef, feed *objects.FeedRow) 
 // consumer.
 func (r *Catalog) Subscribe(ctx context.Context, bucket string, kind objects.ConsumerKind, document []byte, subs []objects.Subscription) error {
 	if len(document) == 0 && len(subs) == 0 && kind != 0 && kind <= objects.ConsumerReplication && !r.db.Replica.Knows(txn.Version7) {
-		return r.ChangeSetting(ctx, bucket, SubscribedSettings[kind], nil) // ChangeSetting works at every cluster version
+		// the Subscribe command needs cluster version 7, but ChangeSetting can delete the setting at any version
+		return r.ChangeSetting(ctx, bucket, SubscribedSettings[kind], nil)
 	}
 	err := r.db.Do(ctx, &Subscribe{Request: layout.NewRequestID(), Bucket: bucket, Kind: kind, Document: document, Subscriptions: subs})
 	if err == nil {

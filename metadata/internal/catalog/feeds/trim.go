@@ -160,7 +160,9 @@ func (r *Catalog) TrimFeed(ctx context.Context, bucket string, id objects.FeedID
 		if err == nil {
 			x.Through, err = feed.Excess(rows, x.Feed, keepBytes)
 		}
-		if err == nil { // a rename consists of a copy entry and a delete entry; if the copy is dropped, drop the delete too
+		// a rename writes two entries, a copy to the new key and a delete of the old key; if the first is dropped,
+		// drop the second too
+		if err == nil {
 			x.Through, err = feed.EndOfMove(rows, x.Feed, x.Through)
 		}
 		x.Through = min(x.Through, notAfter)
