@@ -16,15 +16,15 @@ const (
 )
 
 // AuditResult is the result of an audit. An audit checks that the registry's rows (its key-value pairs) are
-// consistent with each other, and that its secondary index matches the rows from which that index is derived.
-// Index is the Raft log index at which the rows were checked.
+// consistent with each other, and that the secondary index matches the rows from which it is derived. The field
+// Index is unrelated to the secondary index: it is the Raft log index at which the rows were checked.
 //
-// The registry stores at most one result, and none until an audit has failed.
+// The registry stores only the latest result, and stores none until an audit has failed.
 type AuditResult struct {
 	Index         uint64
 	Problems      []string // a sample of the inconsistencies outside the secondary index
 	IndexProblems []string // a sample of the errors in the secondary index, which rebuilding it with Reindex would fix
-	Unsafe        bool     // the rows do not reliably show which chunks are in use, so none may be deleted
+	Unsafe        bool     // the rows do not reliably show which chunks are in use, so no chunk may be deleted
 }
 
 // Failed reports whether the audit found any problem.

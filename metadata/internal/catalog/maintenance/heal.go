@@ -62,9 +62,9 @@ type DurableChunk struct {
 // MaxDurableChunks is the maximum number of chunks in one call of RecordDurable.
 const MaxDurableChunks = 256
 
-// RecordDurable marks chunks as durable in their part records, and reports for each chunk whether its record now
-// lists it. A chunk is not recorded if its part was deleted or replaced. Nor is it recorded if its slot was
-// assigned to another drive in a later epoch than the chunk's Epoch, because the chunk is then on the wrong drive.
+// RecordDurable marks chunks as durable in their part records, and reports for each chunk whether the record now
+// lists it as durable. A chunk is not recorded if its part was deleted or replaced. Nor is it recorded if its slot
+// was assigned to another drive after DurableChunk.Epoch, because the chunk may then be on the wrong drive.
 func (r *Catalog) RecordDurable(ctx context.Context, chunks []DurableChunk) (recorded []bool, err error) {
 	err = r.db.ProposeFor(ctx, &RecordDurable{chunks}, func(c *codec.Coder) {
 		codec.List(c, &recorded, MaxDurableChunks, func(b *bool, c *codec.Coder) { c.Bool(b) })

@@ -15,15 +15,16 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// This file releases old placement groups after a change of the erasure coding scheme. Each group belongs to a
-// class (layout.Class), which selects the scheme for new parts. A group is old if its scheme is no longer the
-// scheme of its class. Ending a group releases its slots, so that no drive holds them any more. That is safe once
-// no part record references the group and no new record can.
+// This file ends old placement groups after a change of the erasure coding scheme. Each group belongs to a class
+// (layout.Class), which selects the scheme for new parts. A group is old if its scheme is no longer the scheme of
+// its class. Ending a group removes its slots, so that no drive belongs to the group any more. That is safe once
+// no part record references the group, and no new record that references it can be committed.
 //
 // An upload attempt that began after the scheme change is never committed to an old group, because the state
 // machine rejects it. An attempt that began earlier can be committed for up to txn.AttemptLifetime. To avoid
-// waiting that long, the leader closes the class once all its old groups are empty. After a class is closed, the
-// state machine rejects the earlier attempts too, and their coordinators re-encode the parts into current groups.
+// waiting that long, the leader closes the class with the CloseClass command as soon as none of its old groups
+// contains a part. The state machine then rejects the earlier attempts too, and their coordinators re-encode the
+// parts into current groups.
 
 // EndGroups ends the old groups that no record references, and returns how many it ended. If there are old groups,
 // it may read all part records.
@@ -149,7 +150,9 @@ func (x *CloseClass) Apply(m *objects.Machine) (txn.Result, error) {
 type EndGroups struct {
 	Request layout.RequestID
 	Class   string
-	Version uint64 // the version of the class when the groups were found empty; while it is unchanged, they stay empty
+	// the class's version when the groups were found empty; no part can be added to them while the class has this
+	// version
+	Version uint64
 	Groups  []layout.GroupID
 }
 

@@ -12,8 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// garbageSample limits how many entries of the garbage queue PartTallies reads, and also how many of their parts.
-// The garbage queue lists deleted data whose chunks have not been freed yet.
+// garbageSample limits both the number of garbage queue entries that PartTallies reads, and the total number of
+// part records that it reads for those entries. The garbage queue lists deleted data whose chunks have not been
+// freed yet.
 const garbageSample = 4096
 
 // PartTallies counts the live (not deleted) parts that have chunks. It returns one tally, a count of parts and
@@ -23,9 +24,9 @@ const garbageSample = 4096
 //
 // The registry's secondary index keeps a tally for each shape, but those tallies include deleted parts until their
 // chunks are freed. PartTallies subtracts only the oldest 4,096 parts in the garbage queue, so its cost depends on
-// neither the number of parts nor the length of the queue. Any further garbage counts as live. The tallies are
-// used to check whether a node stop, drain or scheme change is safe, and extra parts can only make those checks
-// stricter.
+// neither the number of parts nor the length of the queue. If the queue holds more parts, the rest are counted as
+// live. That is harmless: the tallies are used to check whether a node stop, drain or scheme change is safe, and
+// counting too many parts can only make those checks stricter.
 //
 // While the index is incomplete or damaged, PartTallies scans all parts, as ScanPartTallies does.
 func (r *Catalog) PartTallies(ctx context.Context) (tallies []layout.Tally, err error) {
@@ -96,8 +97,8 @@ func sampleGarbage(rows pebble.Reader, visit func(*objects.Part) error) error {
 		}
 		var g objects.Garbage
 		if err := objects.DecodeGarbage(key, value, &g); err != nil || g.Part != nil || seen[g.Upload] {
-			// a replaced part is skipped: its record has moved into the queue entry, so the index no longer counts
-			// it
+			// An entry with g.Part set is for a replaced part. Skip it, because the part's record has moved into
+			// the queue entry, and the index has already stopped counting the part.
 			return err
 		}
 		seen[g.Upload] = true

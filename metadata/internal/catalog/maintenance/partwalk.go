@@ -49,19 +49,20 @@ func DecodeLayoutInPlace(c *codec.Coder, l *layout.Layout) {
 	c.Uint32(&l.Durable)
 }
 
-// PendingParts returns up to limit parts that need work from the drive that holds one slot of a placement group. A
-// part needs work in two cases:
+// PendingParts returns up to limit parts that need work from the drive that holds the given slot of a placement
+// group. A part needs work in two cases:
 //
 //   - Its chunk in that slot is not recorded as durable, and must be rebuilt.
-//   - It was written with fewer chunks than the group's full scheme, and must be re-encoded. That work is assigned
-//     to the slot of the part's first chunk.
+//   - It was written with fewer chunks than the group's full scheme, and must be re-encoded. Such a part is listed
+//     under the slot of its first chunk.
 //
-// group is the ID in the part records, even if that group has been split since. The list continues after prev, or
-// starts at the beginning if prev is nil. It includes parts of deleted uploads.
+// The argument `group` must be the group ID that is stored in the part records. Splitting a group does not change
+// that ID. The list continues after prev, or starts at the beginning if prev is nil. It includes parts of deleted
+// uploads.
 //
 // PendingParts reads this node's copy of the registry, whose secondary index lists these parts. While the index is
-// incomplete, indexed is false. The caller must then scan all parts with AllParts instead. That is left to the
-// caller, because one such scan can serve all the slots that it is interested in.
+// incomplete, the result `indexed` is false, and the caller must scan all parts with AllParts instead.
+// PendingParts does not do that scan itself, because the caller can use one scan for all of its slots.
 func (r *Catalog) PendingParts(group layout.GroupID, slot uint8, prev *OwnedPart, limit int) (parts []OwnedPart, indexed bool, err error) {
 	prefix := objects.PendingPrefix(group, slot)
 	from := prefix

@@ -36,9 +36,9 @@ func (r *Catalog) Widen(ctx context.Context, w WidenedPart) error {
 	return r.db.Do(ctx, &WidenPart{w})
 }
 
-// WidenPart is the command that Widen proposes. It needs no request ID to detect a duplicate. If the command was
-// applied before, the part record normally references the new attempt. If that attempt has itself been replaced
-// since, the registry has a marker for it under objects.AttemptKey.
+// WidenPart is the command that Widen proposes. It needs no request ID to detect a duplicate, because the ID of
+// the new attempt shows whether the command was applied before. Either the part record references that attempt, or
+// the attempt has been replaced in turn, and DiscardPart has stored its ID under objects.AttemptKey.
 type WidenPart struct{ WidenedPart }
 
 func (*WidenPart) CommandKind() txn.Kind { return txn.KindWidenPart }
@@ -92,17 +92,17 @@ func (x *WidenedPart) isFull(m *objects.Machine, p objects.Part) bool {
 		return false
 	}
 	group := m.Groups[x.Layout.Group].Purpose // the group exists, because the part is valid
-	// below cluster version 7, a small part must use the scheme that ForPart selects, which stores the whole data
-	// in every chunk
+	// Below cluster version 7, only the scheme that ForPart selects is allowed. For a small part, that scheme
+	// stores a whole copy of the data in every chunk. Later versions also allow a small part to be erasure-coded.
 	if m.Meta.Version() < txn.Version7 {
 		return x.Layout.Scheme == group.ForPart(size)
 	}
 	return group.IsFull(x.Layout.Scheme, size)
 }
 
-// Reencode is like Widen, but the part may have any scheme. The new layout must be in a group that uses the
-// current scheme. The caller may have read the data from the chunks that the record references, or from
-// unreferenced chunks with the same content. Reencode needs cluster version 3.
+// Reencode is like Widen, but does not require that the old layout has fewer chunks than the full scheme. The new
+// layout must be in a group that uses the current scheme. The caller may have read the data from the chunks that
+// the record references, or from orphan chunks with the same content. Reencode needs cluster version 3.
 func (r *Catalog) Reencode(ctx context.Context, w WidenedPart) error {
 	return r.db.Do(ctx, &ReencodePart{w})
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// NamedHere reports for each element of refs whether the part's record references the upload attempt in that
-// element. It reads this node's copy of the registry, which may lag. It is therefore only a cheap filter before
-// Collectable, which decides whether an attempt's chunks may be deleted.
+// NamedHere reports for each ref in refs whether the part's record references the upload attempt ref.Attempt. It
+// reads this node's copy of the registry, which may lag. Use it only as a cheap way to rule out attempts before
+// calling Collectable, which decides whether an attempt's chunks may be deleted.
 func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 	named = make([]bool, len(refs))
 	err = r.db.ReadLocal(func(rows pebble.Reader) error {
@@ -36,13 +36,14 @@ func (r *Catalog) NamedHere(refs []objects.PartRef) (named []bool, err error) {
 // chunk is never deleted).
 //
 // Every object version stores its data as the parts of one upload, and copies share that upload. Commands queue an
-// upload as garbage when its reference count reaches zero, so this check deliberately does not use the counts.
-// There are three kinds of entries:
+// upload as garbage when its reference count reaches zero. This check does not use the counts, so that it can
+// catch a wrong count. There are three kinds of entries:
 //
 //   - An entry for a whole upload is referenced if the upload is still open or any object version uses it.
 //   - An entry for a single replaced part is referenced if any part record of the upload has the same attempt ID.
-//   - An entry for the parts that a completed multipart upload left out lists the parts to keep. It is referenced
-//     if an object that uses the upload differs from the kept parts in their number or total size.
+//   - An entry for the unused parts of a completed multipart upload lists the parts to keep. It is referenced if
+//     some object uses the upload, and that object's part count or size differs from the count or total size of
+//     the kept parts.
 //
 // StillNamed finds the objects in the registry's secondary index, which lists the object versions and queue
 // entries of each upload. While the index is incomplete, it scans all versions.
@@ -63,7 +64,7 @@ func StillNamed(rows pebble.Reader, entries []objects.Garbage) (named []bool, er
 		return nil, err
 	}
 	named = make([]bool, len(entries))
-	unindexed := map[layout.UploadID][]keptParts{} // entries that the index could not decide, which need a scan of all versions
+	unindexed := map[layout.UploadID][]keptParts{} // by upload, the entries that cannot be checked with the index and need a scan of all versions
 	parts := map[layout.UploadID][]int{}           // for each upload, the indexes i for which entries[i] deletes a single part of that upload
 	for i, g := range entries {
 		if g.Part != nil {
@@ -110,9 +111,9 @@ func markReferencedParts(rows pebble.Reader, entries []objects.Garbage, byUpload
 	return nil
 }
 
-// referencedInIndex reports whether the index lists an object that needs parts that the queue entry g would
-// delete. The result `decided` is false if the index lists neither such an object nor g itself. An index that
-// lacks g is damaged, and may have lost the object too.
+// referencedInIndex reports whether the index lists an object that still needs any of the parts that the queue
+// entry g would delete. The result `decided` is false if the index lists neither such an object nor g itself. An
+// index that lacks g is damaged, so it may also lack an object that needs the parts.
 func referencedInIndex(rows pebble.Reader, g objects.Garbage, k keptParts) (named, decided bool, err error) {
 	own := objects.GarbageKey(g.Since, g.Sequence)
 	err = objects.EachReference(rows, g.Upload, func(row, value []byte) error {
@@ -158,7 +159,8 @@ type keptParts struct {
 	bytes int64
 }
 
-// covers reports whether the kept parts match an object in number and total size.
+// covers reports whether the number and total size of the kept parts equal the part count and size of the object
+// that ref describes.
 func (k keptParts) covers(ref objects.Reference) bool {
 	return k.parts > 0 && k.parts == ref.Parts && k.bytes == ref.Size
 }
