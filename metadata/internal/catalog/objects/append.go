@@ -14,8 +14,7 @@ import (
 )
 
 // AppendObject is a request to add one part, whose chunks are already stored, to the end of an object. It can also
-// create the object. Normally only an object that was created this way can be extended; such an object has
-// Appendable set.
+// create the object, which then has Appendable set. Only such objects can be extended, unless AnyObject is set.
 type AppendObject struct {
 	Bucket   string
 	Key      string
@@ -26,9 +25,9 @@ type AppendObject struct {
 	Headers  Headers         // used only if the object is created
 	Optional                 // tags and other optional attributes; used only if the object is created, and Checksum is ignored
 
-	// AnyObject extends an existing object even if it is not Appendable. Part.Number must then be the number that
-	// Catalog.NextPart returns for the object. The object gets the Checksum and PublicRead (its ACL) from the
-	// Optional fields of this request. AnyObject needs cluster version 8.
+	// AnyObject allows appending to an existing object that is not Appendable. Part.Number must then be the number
+	// that Catalog.NextPart returns for the object. The object's Checksum and its ACL flag PublicRead are replaced
+	// with the values in this request's Optional. AnyObject needs cluster version 8.
 	AnyObject bool
 }
 
@@ -70,7 +69,8 @@ func (x *AppendObjectCommand) append(m *Machine) (txn.Result, error) {
 	case x.Lock != Lock{}:
 		return txn.Refuse(txn.ErrLockNotEnabled), nil
 	}
-	// a duplicate that arrives after its stored result has expired fails here, because its attempt has expired too
+	// Once detects a duplicate of this command only until the stored result expires. By then the part's attempt
+	// has expired too, so this check rejects any later duplicate.
 	if !m.AttemptMayCommit(x.Part.Layout.Attempt) {
 		return txn.Refuse(txn.ErrAttemptFenced), nil
 	}
@@ -158,7 +158,7 @@ func (x *AppendObjectCommand) extend(m *Machine, o *Object) error {
 	}
 	o.Size += x.Part.Size
 	o.Modified, o.Checksum = x.Part.Modified, Checksum{}
-	o.PublicRead = false // the ACL was granted for the earlier content only
+	o.PublicRead = false // public read access was granted for the old content, and must not extend to the appended data
 	if x.AnyObject {
 		o.Checksum, o.PublicRead = x.Checksum, x.PublicRead
 	}

@@ -145,8 +145,9 @@ func (r *Catalog) CreateBucket(ctx context.Context, b Bucket) error {
 	if err := r.db.Do(ctx, &CreateBucket{Request: layout.NewRequestID(), Bucket: b}); err != nil {
 		return err
 	}
-	// Make the request's later operations fail if this bucket is deleted and created again (see txn.PinBuckets).
-	// The argument 0 keeps them from skipping that check.
+	// Pin the new bucket in ctx, so that the request's later operations fail if the bucket is deleted and created
+	// again (see txn.PinBuckets). They skip that check while a counter of bucket changes still equals the last
+	// argument of Pin. Passing 0, an outdated value of that counter, makes them always check.
 	return txn.Pin(ctx, b.identity(), 0)
 }
 

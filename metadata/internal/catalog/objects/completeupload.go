@@ -126,8 +126,8 @@ func (x *CompleteUploadCommand) complete(m *Machine) (txn.Result, error) {
 }
 
 // commit ends the upload and stores the object o. The set `named` contains the numbers of the parts that o
-// consists of, and digest is the hash of the fields that codeRequest encodes. The bucket's usage gains the object,
-// and loses all parts that it counted for the open upload.
+// consists of, and digest is the hash of the fields that codeRequest encodes. The parts of an open upload count
+// towards the bucket's usage, so commit subtracts all of them from the usage and adds the object.
 func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, named PartSet, digest [16]byte) (txn.Result, error) {
 	m := b.M
 	count, err := m.UploadCount(x.ID)
@@ -147,7 +147,9 @@ func (x *CompleteUploadCommand) commit(b *BucketState, u *UploadRow, o *Object, 
 		m.leaveParts(x, named, count.Parts-len(x.Parts)),
 		b.Push(plan, o, x.Request, ChangeComplete),
 		b.Save(),
-		m.endUpload(u, DoneRow{seq: u.seq, digest: digest, Object: o}), // must follow Push, which gives o the version ID that the stored result needs
+		// must follow Push, because Push sets o's version ID, and endUpload stores o as the result for repeated
+		// requests
+		m.endUpload(u, DoneRow{seq: u.seq, digest: digest, Object: o}),
 	)
 }
 
@@ -209,7 +211,8 @@ func (m *Machine) chooseParts(u *UploadRow, want []CompletePart) (chosen chosenP
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
 	sums, summed := md5.New(), u.Checksum.Algorithm != 0
-	var p Part // reused to avoid an allocation per part, because later commands wait until this command is applied
+	// reused to avoid an allocation per part; speed matters here because all later commands wait for this one
+	var p Part
 	code := p.Code
 	it.First()
 	for i, w := range want {

@@ -54,8 +54,8 @@ func (i *Condition) Code(c *codec.Coder) {
 	}
 }
 
-// codeEnd encodes or decodes the end of a command: the object's optional attributes o, such as its tags, followed
-// by the condition. If both are empty, they are encoded as no bytes.
+// codeEnd encodes or decodes the last fields of a command: the object's optional attributes o, such as its tags,
+// followed by the condition. If there are no attributes and no condition, the encoding is empty.
 func (i *Condition) codeEnd(c *codec.Coder, o *Optional) {
 	has := i.Kind != 0
 	if o.codeEnd(c, &has); has {

@@ -21,10 +21,10 @@ type CopyObject struct {
 	Key      string
 	Headers  Headers // the headers of the copy
 	Modified time.Time
-	Move     bool // atomically deletes the source; refused if object lock protects the source
+	Move     bool // also delete the source, atomically with the copy; refused if object lock protects the source
 
-	// SourceByID allows Source to be a noncurrent version. It needs cluster version 7 and cannot be combined with
-	// Move.
+	// SourceByID selects the source by its version ID, so Source may be a noncurrent version. It needs cluster
+	// version 7 and cannot be combined with Move.
 	SourceByID bool
 
 	// Optional holds the tags, owner and object lock of the copy. If it has no checksum or no data key (the key
@@ -124,14 +124,15 @@ func (x *CopyObjectCommand) copy(m *Machine) (txn.Result, error) {
 	if access.Refused(r, err) {
 		return r, err
 	}
-	// AddName increments the upload's reference count. It must run before Push, which stores the copy and may
-	// thereby delete the only other version that references these parts.
+	// AddName increments the reference count of the source's parts, and must run before Push. Push stores the
+	// copy, which may replace the only other version that references these parts. The count would then drop to
+	// zero, and the parts would become garbage.
 	return ObjectResult(&o, m.AddName(o.ID), to.Push(plan, &o, x.Request, ChangeCopy), to.Save())
 }
 
-// inPlace handles a move of an object onto itself with the same time and headers. Callers that cannot use the
-// command ChangeVersion, such as older releases, change tags and ACLs this way. inPlace therefore changes the
-// existing version, and must not add a new one.
+// inPlace handles a move of an object to its own key that keeps its modification time and headers. Such a move is
+// a request to change the object's tags or ACL. It comes from callers that cannot use the command ChangeVersion,
+// such as older releases. inPlace therefore updates the existing version, and must not add a new one.
 func (x *CopyObjectCommand) inPlace(b *BucketState, v *VersionRow) (txn.Result, error) {
 	before := v.Optional
 	if b.Versioning != Unversioned {

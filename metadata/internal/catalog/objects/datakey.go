@@ -78,10 +78,10 @@ func walkUploadKeys(rows pebble.Reader, after []byte, visit func(position []byte
 	})
 }
 
-// walkVersionKeys visits current and noncurrent versions in one merged pass. It orders them by VersionKey, the row
-// key that a version has while it is noncurrent. It uses that position for a current version too, so a version
-// keeps its position when it becomes current or noncurrent. Two separate passes could miss a version that moved
-// from one kind of row to the other between two pages.
+// walkVersionKeys visits current and noncurrent versions in one merged pass. The position of each version in the
+// pass is its VersionKey, even if the version is current and therefore not stored under that row key. A version
+// thus keeps its position when it becomes current or noncurrent. With a separate pass for each kind of row, the
+// scan could miss a version that moved from one kind to the other between two pages.
 func walkVersionKeys(rows pebble.Reader, after []byte, visit func(position []byte, held HeldKey) error) (err error) {
 	old, err := rows.NewIter(&pebble.IterOptions{LowerBound: append(bytes.Clone(after), 0), UpperBound: []byte{txn.RowVersion + 1}})
 	if err != nil {
@@ -157,8 +157,9 @@ func (r *Catalog) ResealDataKeys(ctx context.Context, keys []ResealedKey) error 
 	return r.db.Do(ctx, &ResealKeys{keys})
 }
 
-// ResealKeys is the command for ResealDataKeys. It is harmless to apply it twice. Encryption never produces the
-// same value twice, so a row never returns to the old value, and the second application finds nothing to replace.
+// ResealKeys is the command for ResealDataKeys. It is harmless to apply it twice, because it replaces a data key
+// only if the row still holds the old encrypted value. A row never returns to that value, because encrypting the
+// same key again always gives different bytes.
 type ResealKeys struct {
 	Keys []ResealedKey
 }
@@ -230,8 +231,8 @@ func (k *ResealedKey) reseal(m *Machine) error {
 	)
 }
 
-// replace rewrites a row if it still has the old data key. The function `code` encodes or decodes the row, and
-// `held` points to the field in which that function stores the data key.
+// replace stores k.Sealed as the data key of a row, if the row still has the old value, k.DataKey. `code` is the
+// Code method of a variable of the row's type, and `held` points to the DataKey field of that variable.
 func (k *ResealedKey) replace(m *Machine, row []byte, code func(*codec.Coder), held *[]byte) error {
 	if found, err := m.Get(row, code); err != nil || !found || !bytes.Equal(*held, k.DataKey) {
 		return err

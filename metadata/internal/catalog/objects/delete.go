@@ -39,7 +39,8 @@ func (b *BucketState) marker(key string) *Object {
 }
 
 // deleteCurrent adds a delete marker as the current version of a key. In an unversioned bucket, it removes the
-// object instead. `command` is the request ID, from which the marker's version ID is derived.
+// object instead. `command` is the request ID of the calling command, from which the marker's version ID is
+// derived.
 func (b *BucketState) deleteCurrent(key string, command [16]byte) (Deleted, txn.Result, error) {
 	marker := b.marker(key)
 	if key == "" && b.keeps(marker) {
@@ -146,17 +147,20 @@ type DeleteWhen uint8
 
 // The values are part of the log format.
 const (
-	DeleteAlways        DeleteWhen = iota
-	DeleteIfNoncurrent             // the version is not the current one
-	DeleteIfLoneMarker             // the version is a delete marker and the only version of its key
-	DeleteCurrentIfSeen            // like ExpireObject; VersionDelete.ID is ignored, and VersionDelete.Seen is required
+	DeleteAlways       DeleteWhen = iota
+	DeleteIfNoncurrent            // the version is not the current one
+	DeleteIfLoneMarker            // the version is a delete marker and the only version of its key
+	// delete the current version if it equals VersionDelete.Seen, which is required; VersionDelete.ID is ignored
+	DeleteCurrentIfSeen
 )
 
 // VersionDelete is one entry of DeleteVersions.
 type VersionDelete struct {
-	Key  string
-	ID   VersionID // the version to remove permanently; "" does what DeleteCurrent does
-	Seen *Object   // if not nil, the version must still equal Seen
+	Key string
+	// the version to remove permanently; if "", the entry is a delete without a version ID, as in DeleteCurrent
+	ID VersionID
+	// if not nil, the version as the caller read it; the delete is refused if the version has changed since
+	Seen *Object
 	When DeleteWhen
 }
 
@@ -180,10 +184,12 @@ type DeleteVersions struct {
 	Bypass  bool
 	List    []VersionDeleteEntry
 
-	Retained bool // see Catalog.DeleteRetained
+	// delete only versions that a replica has kept after its source deleted them; see Catalog.DeleteRetained
+	Retained bool
 }
 
-// VersionDeleteEntry is a VersionDelete with a digest in place of the object.
+// VersionDeleteEntry is the form of a VersionDelete in a command. Seen is a digest of the version instead of the
+// whole version.
 type VersionDeleteEntry struct {
 	Key  string
 	ID   VersionID
@@ -206,7 +212,8 @@ func (x *DeleteVersions) Code(c *codec.Coder) {
 }
 
 // DeleteResult is the encoded form of a DeleteOutcome. The state machine stores each result for a time, to answer
-// duplicates of the command. To keep the result small, VersionID is empty if the command already contains that ID.
+// duplicates of the command. To keep the result small, VersionID is set only for a newly created delete marker.
+// For a delete by version ID, the caller takes the ID from its own request.
 type DeleteResult struct {
 	txn.Result
 	Deleted
@@ -356,8 +363,8 @@ func nextDeletes(list []VersionDelete) (batch []VersionDeleteEntry, err error) {
 			break
 		}
 		next := VersionDeleteEntry{Key: d.Key, ID: d.ID, When: d.When}
-		// An ID that is too long cannot be encoded, and would fail the whole command. Truncate it, so that only
-		// this entry is affected.
+		// An ID that is too long cannot be encoded, and would fail the whole command. Truncate it, so that the
+		// other deletes in the command can still be applied.
 		if len(d.ID) > txn.MaxNameSize {
 			next.ID = d.ID[:txn.MaxNameSize]
 		}

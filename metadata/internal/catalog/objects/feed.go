@@ -89,7 +89,9 @@ type FeedRow struct {
 	Owner         string // the owner of the bucket
 	Trimmed, Head uint64
 	Start, End    FeedOffset // the offsets of the first entry and of the end of the feed
-	Time          time.Time  // the time of the last entry; the next entry gets it too if its command carries no wall-clock time
+	// the time of the last entry; reused for the next entry if the command that writes it carries no wall-clock
+	// time
+	Time time.Time
 
 	Deleted time.Time           // when the bucket was deleted
 	Expires layout.RegistryTime // when the entries of the deleted bucket are dropped; 0 while the bucket exists
@@ -147,12 +149,14 @@ func (b *BucketState) nextChange() uint64 {
 	return b.takeSeq()
 }
 
-// takeSeq assigns the next change number. In two cases, it raises the number to the wall clock (see FollowClock):
+// takeSeq assigns the next change number. In two cases, it raises the number to at least the wall-clock time in
+// microseconds (see FollowClock):
 //
-//   - The bucket is replicated. If the registry is later restored from a backup, the bucket then does not reuse
-//     numbers that its replication destinations already have.
-//   - The bucket was a read-only replica of another bucket and has been made writable (promoted). The versions of
-//     the two buckets then sort by the time of their writes.
+//   - The bucket is replicated. A restore of the registry from a backup sets the counter back. Following the clock
+//     keeps the bucket from reusing numbers that its replication destinations already have.
+//   - The bucket was a read-only replica of a source bucket and has been made writable (promoted). Both buckets
+//     may now accept writes. Following the clock makes their change numbers comparable: a later write has a higher
+//     number, whichever bucket received it.
 func (b *BucketState) takeSeq() uint64 {
 	if b.Seq++; b.Replicated || b.Promoted() {
 		b.FollowClock()
@@ -170,8 +174,8 @@ func (b *BucketState) FollowClock() {
 
 // record appends a change to the bucket's feed, and queues it for the in-memory subscribers on this node (see
 // Listener). It fills in the entry's bucket, time and origin (the request that caused the change). It also assigns
-// a change number, unless the caller has already put a new number in e.Seq. The caller must call b.Save
-// afterwards.
+// a change number, unless e.Seq is already higher than the number of the feed's last entry. The caller must call
+// b.Save afterwards.
 func (b *BucketState) record(e FeedEntry) error {
 	m := b.M
 	e.Bucket, e.Time, e.Origin = b.Name, m.Now, m.Origin
@@ -202,8 +206,9 @@ func (b *BucketState) record(e FeedEntry) error {
 	return errors.Join(m.Set(key, value), m.Put(ref.Key(txn.RowFeed), feed.Code))
 }
 
-// RecordChange records a change to the version o, other than its removal. In a replicated bucket it stores the
-// change number in o.Changed, so the caller must write the row of o afterwards.
+// RecordChange adds a feed entry for a change to the version o. It must not be used for the removal of a version.
+// In a replicated bucket it stores the entry's change number in o.Changed, so the caller must write the row of o
+// afterwards.
 func (b *BucketState) RecordChange(change ChangeType, o *Object) error {
 	e := entryOf(change, o)
 	if e.Seq = b.nextChange(); b.Replicated {
@@ -265,9 +270,9 @@ func (f *FeedRow) EntryAfter(rows pebble.Reader, ref FeedRef, after uint64) (nex
 }
 
 // FeedEntries returns, in order, up to limit entries whose change number is greater than `after`. It reads this
-// node's copy of the registry. If the cluster has a second node, it then waits until a second node has stored the
-// entries too, so that they survive the loss of this node. It returns ErrConsumerChanged if the feed no longer
-// exists.
+// node's copy of the registry. Unless this is the only node of the cluster, it then waits until another node has
+// stored the entries too, so that they survive the loss of this node. It returns ErrConsumerChanged if the feed no
+// longer exists.
 func (r *Catalog) FeedEntries(ctx context.Context, id ConsumerID, after uint64, limit int) (entries []FeedEntry, err error) {
 	var at txn.Position
 	err = r.db.ReadLocal(func(rows pebble.Reader) (err error) {
@@ -305,9 +310,9 @@ func (r *Catalog) VersionBefore(bucket, key string, seq uint64) (o Object, found
 	return o, found, err
 }
 
-// Excess returns the change number up to which entries must be dropped so that the remaining ones fit in `keep`, a
-// size in bytes. It returns 0 if the feed already fits, or if that size is negative. It uses a binary search, so
-// it reads at most 64 entries.
+// Excess returns the change number up to which entries must be dropped so that the remaining ones take at most
+// `keep` bytes. It returns 0 if the feed is already small enough, or if `keep` is negative. It uses a binary
+// search over the 64-bit change numbers, so it reads at most 64 entries.
 func (f *FeedRow) Excess(rows pebble.Reader, ref FeedRef, keep int64) (uint64, error) {
 	if keep < 0 || f.End.Bytes-f.Start.Bytes <= keep {
 		return 0, nil

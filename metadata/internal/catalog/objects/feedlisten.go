@@ -54,8 +54,8 @@ const ListenerBuffer = 4096
 // the registry, and also works for a bucket that has no feed.
 type Listener struct {
 	// C delivers the changes. It is closed as soon as a change would be missed, which happens when the buffer is
-	// full, the node installs a Raft snapshot, or the registry closes. Changes in a bucket without a feed have no
-	// stored Seq, so the Hub assigns increasing values that are valid only on this node.
+	// full, the node installs a Raft snapshot, or the registry closes. The registry assigns no Seq to the entries
+	// of a bucket without a feed, so the Hub fills in increasing values, which are meaningful only on this node.
 	C <-chan FeedEntry
 
 	c      chan FeedEntry
@@ -85,7 +85,7 @@ type Hub struct {
 	watchedBytes int                              // the total size of the changes in the watchers' queues
 }
 
-// HubOf returns the Hub that serves r's Listen and FeedSignal.
+// HubOf returns the Hub behind r.Listen, r.Watch and r.FeedSignal.
 func HubOf(r *Catalog) *Hub { return &r.hub }
 
 // Attach connects m to h, so that m.Publish passes the changes of m to h. It closes the existing listeners and
@@ -163,7 +163,7 @@ func (h *Hub) Deliver(c *Changes) {
 	defer h.deliverToWatchers(c)
 	for i := range c.Entries {
 		e := &c.Entries[i]
-		if e.Time.IsZero() { // the command carried no wall clock
+		if e.Time.IsZero() { // the command that made the change carried no wall-clock time
 			e.Time = time.Now().UTC()
 		}
 		if e.Seq == 0 {

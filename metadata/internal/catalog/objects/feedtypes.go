@@ -78,13 +78,14 @@ type Subscription struct {
 	Rules  []byte // opaque to the registry
 }
 
-// Consumer is a reader of a feed, and its position.
+// Consumer is a reader of a feed, together with its position in that feed.
 type Consumer struct {
 	ConsumerID
-	Kind   ConsumerKind
-	Owner  string // the owner of the bucket
-	Rules  []byte
-	Cursor uint64 // each entry up to this change number was delivered, dropped, or handed over to a Retry or to Scan
+	Kind  ConsumerKind
+	Owner string // the owner of the bucket
+	Rules []byte
+	// all entries up to this change number were delivered or dropped, or will be handled by a Retry or by the Scan
+	Cursor uint64
 	Paused bool   // set when the registry is restored from a backup, until an operator resumes the consumer
 	Lost   uint64 // the number of notifications that were dropped
 	Error  string // the last failure, or "" after a success
@@ -92,47 +93,55 @@ type Consumer struct {
 
 	Receipt Receipt // used only by a replication consumer
 
-	Epoch    uint64    // changes when new rules, dropped entries or a pause make the deliveries in progress obsolete
-	LostSeen uint64    // the value of Lost when an operator last acknowledged it
-	Deleted  time.Time // when the bucket was deleted, or zero; a later bucket with the same name is unrelated
+	// changes on new rules, dropped entries or a pause; progress that is reported with an older Epoch is refused
+	Epoch    uint64
+	LostSeen uint64 // the value of Lost when an operator last acknowledged the dropped notifications
+	// when the bucket was deleted, or zero; it stays set even if a new bucket is created with the same name
+	Deleted time.Time
 }
 
 // Scan is the progress of a replication consumer in comparing the source bucket with the destination, key by key.
 type Scan struct {
-	Running  bool
-	CatchUp  bool      // the feed lacks changes that only this scan will deliver
-	Since    uint64    // versions that were last changed after this change number may not have been sent yet
+	Running bool
+	CatchUp bool // the scan must deliver changes that are not in the feed, for example because entries were dropped
+	// a version that was last changed after this change number may not have been sent to the destination yet
+	Since    uint64
 	After    string    // all keys up to this one have been compared
-	Began    time.Time // if CatchUp is set, the time of the oldest change that the scan covers
+	Began    time.Time // if CatchUp is set, the time of the oldest change that the scan must deliver
 	Finished time.Time // when the last complete scan ended
 }
 
-// Retry is a key whose replication is postponed, so that the consumer's cursor can advance past its entries.
+// Retry records a key whose replication is postponed. Once it is stored, the consumer's cursor can advance past
+// the key's undelivered entries.
 type Retry struct {
-	Key   string
-	Seq   uint64    // the change number of the key's oldest undelivered change; 0 if a Scan found the key
+	Key string
+	// the change number of the key's oldest undelivered change; 0 if unknown, as for a key that a Scan found
+	Seq   uint64
 	Since time.Time // the time of that change
-	Error string    // the last failure; "" if the key was postponed because of a long transfer or a Rename
+	// the last failure; "" if the key was postponed only because its transfer is slow or it is waiting for a
+	// Rename
+	Error string
 
-	// Deleted is 0 unless a client has deleted data of the key. It is then a change number, and the data that was
-	// written before that change has been deleted. The field needs cluster version 8.
+	// Deleted is 0 unless the postponed changes include a delete by a client. Otherwise it is a change number: the
+	// client has deleted what was written to the key before that number. The field needs cluster version 8.
 	Deleted uint64
 
 	Rename Rename // stored since cluster version 9
 }
 
-// Rename records how the key of a Retry is involved in renames. Replication uses it to keep the old key at the
-// destination until the new key has arrived there.
+// Rename records whether the key of a Retry is the old key or the new key of a rename. Replication uses it to
+// delay deleting the old key at the destination until the new key has been copied there.
 type Rename struct {
-	To  string // the key that this key's object was renamed to
-	Seq uint64 // the change number of the entry that wrote To
+	To  string // the new key, if the object at Retry.Key was renamed
+	Seq uint64 // the change number of the feed entry that wrote the object to the new key
 
-	// If To is empty, Size and ETag describe the object that this key had. That object may have been moved to
-	// another bucket.
+	// Size and ETag describe the object that was deleted from Retry.Key, if no new key was found in this bucket
+	// (To is empty). The object may have been moved to another bucket, so replication uses them to look for it
+	// there.
 	Size int64
 	ETag string
 
-	Copied bool // this key's current object is a copy, so this key may be the new key of a rename
+	Copied bool // the current object at Retry.Key was created by a copy, so Retry.Key may be the new key of a rename
 }
 
 func (r *Rename) Code(c *codec.Coder) {
@@ -211,11 +220,13 @@ type Receipt struct {
 	Replica bool
 
 	// If the destination is a replica, these are the last known values from its transfer.ReplicaState. Copy is a
-	// random ID of the replica's contents, Writes counts the writes that it has received, and Damaged counts the
-	// versions that it has found unreadable.
+	// random ID that the replica gets anew each time the source starts over with comparing all objects. Writes
+	// counts the writes that the replica has received, and Damaged counts the versions that it has found
+	// unreadable.
 	Copy            layout.RequestID
 	Writes, Damaged uint64
-	Diverged        bool // the replica refuses this source, because the source seems to have lost changes that it had sent
+	// the replica refuses this source, because the source no longer seems to have changes that it sent earlier
+	Diverged bool
 
 	// If the destination is an ordinary bucket, these describe the last change that was replicated to it: the
 	// object key, the change number, and whether the change was a delete.
@@ -224,7 +235,8 @@ type Receipt struct {
 	Deleted bool
 
 	// If Deleted is set, these are the key and change number of the last object that was replicated and has not
-	// been deleted since. They are zero if no such object is known.
+	// been deleted since. They are zero if no such object is known. The consumer checks this object too, because a
+	// deleted key would also be absent from a destination that has lost data.
 	CopyKey    string
 	CopyChange uint64
 }

@@ -75,8 +75,8 @@ func (r *Catalog) Watch(bucket string) *Watcher {
 func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 
 // Take returns the changes since the last call. ok is false if the watcher is closed, in which case changes may
-// have been missed. Besides Close, a watcher is closed when it falls too far behind, when the node installs a Raft
-// snapshot, and when the registry closes.
+// have been missed. A watcher is closed by a call to Close, when it falls too far behind, when the node installs a
+// Raft snapshot, and when the registry closes.
 func (w *Watcher) Take() (changes []*Changes, ok bool) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()

@@ -92,8 +92,8 @@ func RestKey(id layout.UploadID) []byte { return txn.RowKey(txn.RowRest, id[:]) 
 
 // DiscardPart adds a single part to the garbage queue. The caller must delete or overwrite the part's row.
 //
-// DiscardPart also stores the part's attempt ID, which identifies the try that uploaded the part. If a delayed
-// duplicate of the part's CommitPart command arrives, it finds that ID and does not write the part record again.
+// DiscardPart also stores the part's attempt ID in a separate row (AttemptKey). If a delayed duplicate of the
+// part's CommitPart command arrives, it finds that row and does not write the part record again.
 func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	g := Garbage{Upload: id, Part: &p}
 	return errors.Join(
@@ -102,8 +102,8 @@ func (m *Machine) DiscardPart(id layout.UploadID, p Part) error {
 	)
 }
 
-// DiscardUpload adds all parts of an upload to the garbage queue, as one entry. If discardRest has already written
-// an entry for some of the parts, DiscardUpload deletes that entry.
+// DiscardUpload adds all parts of an upload to the garbage queue, as one entry. The new entry replaces the entry
+// that discardRest may have written for the upload's unused parts.
 func (m *Machine) DiscardUpload(id layout.UploadID) error {
 	g := Garbage{Upload: id}
 	return errors.Join(m.forgetRest(id), m.Put(GarbageKey(m.Meta.Time, m.NextSequence()), g.Code))
@@ -253,8 +253,8 @@ func (f *FreedGarbage) free(m *Machine) error {
 	return m.Delete(key)
 }
 
-// FreeGarbage removes garbage whose chunks have been deleted. The part rows of an entry may be removed over
-// several calls. The entry itself is removed with the last of them.
+// FreeGarbage removes garbage entries and part rows whose chunks have been deleted. The part rows of an entry may
+// be removed over several calls. The entry itself is removed together with its last part row.
 func (r *Catalog) FreeGarbage(ctx context.Context, freed []FreedGarbage) error {
 	return r.db.Do(ctx, &FreeGarbage{Freed: freed})
 }

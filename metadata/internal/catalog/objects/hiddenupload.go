@@ -16,14 +16,14 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A hidden upload is a multipart upload for internal use. It collects parts for an object version, its
-// destination, which takes over ("adopts") the parts later. The upload belongs to no bucket, so clients cannot
-// list or address it, and no change feed reports it. Its Bucket is "", and its Key is the "bucket/key" of its
-// destination.
+// A hidden upload is a multipart upload for internal use. It collects the parts for one object version, which is
+// called its destination. That version later takes over ("adopts") the parts. The upload belongs to no bucket, so
+// clients cannot list or address it, and no change feed reports it. Its Bucket is "", and its Key is the
+// "bucket/key" of its destination.
 //
 // A hidden upload counts toward quotas only if its destination is in a replica, a read-only bucket that
-// replication fills from another cluster. The hidden uploads of a migration need not count, because a migration
-// counts each version before it copies the data.
+// replication fills from another cluster. The hidden uploads of a migration need not count, because the size of
+// each version was already added to the bucket's usage when the migration listed it.
 
 // Content is stored data that no object references yet: either a single part, or all parts of a hidden upload.
 // Migration and replication use it to attach data to a version whose ETag, time and ID come from another object
@@ -35,7 +35,7 @@ type Content struct {
 
 	// These fields are used only for a single part. DataKey is the encrypted form of the key that encrypts the
 	// data. A hidden upload stores its own parts and data key.
-	Part    Part // Number is ignored; Checksum becomes the checksum of the version
+	Part    Part // Part.Number is ignored, and Part.Checksum becomes the checksum of the version
 	DataKey []byte
 }
 
@@ -70,8 +70,8 @@ func (r UploadRef) Destination() (bucket, key string) {
 	return bucket, key
 }
 
-// ChargedBucket returns the bucket whose usage the upload counts toward. For a hidden upload this is the
-// destination bucket, even if the upload is one that does not count.
+// ChargedBucket returns the bucket whose usage the upload counts toward. For a hidden upload it always returns the
+// destination bucket, although only some hidden uploads count toward usage (see PartCount.Tracked).
 func (r UploadRef) ChargedBucket() string {
 	if r.Hidden() {
 		r.Bucket, _ = r.Destination()
@@ -136,8 +136,8 @@ func (o *Object) takeContent(id layout.UploadID, size int64, parts int, dataKey 
 	}
 }
 
-// AdoptContent makes the content that CheckContent accepted belong to its version. For a single part, it writes
-// the part record. For a hidden upload, it ends the upload and keeps the part records, which the version
+// AdoptContent completes the transfer of x to the version that was passed to CheckContent. For a single part, it
+// writes the part record. For a hidden upload, it ends the upload and keeps the part records, which the version
 // references by the upload's ID.
 func (b *BucketState) AdoptContent(x *Content) error {
 	m := b.M
@@ -250,7 +250,8 @@ func (r *Catalog) FindHiddenUpload(ctx context.Context, ref UploadRef) (Upload, 
 // IdleHiddenUploads returns the hidden uploads that appear to be abandoned. These are:
 //
 //   - uploads whose last activity (their creation or their newest part) is earlier than the given time;
-//   - uploads of a large PUT whose last part came from a node that has since restarted or left the cluster.
+//   - uploads that hold the body of a large PUT (see PutParts), if the node that wrote their last part has since
+//     restarted or left the cluster. Only the process that was receiving the PUT could have finished them.
 func (r *Catalog) IdleHiddenUploads(ctx context.Context, before time.Time) ([]UploadRef, error) {
 	return txn.Query(ctx, r.db, func(rows pebble.Reader) (idle []UploadRef, err error) {
 		fence, err := topology.ReadFence(rows)

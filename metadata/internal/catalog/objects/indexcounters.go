@@ -28,7 +28,9 @@ var ErrIndexDamaged = errors.New("the registry index has an impossible counter")
 // statistics need not scan the parts. A shape says which slots hold chunks, but not which chunk is in which slot.
 // This keeps the number of shapes small.
 type Shape struct {
-	Group   layout.GroupID // the group in the part record, even if it was split since; 0 for an empty part
+	// the placement group as stored in the part record, even if that group has since been split; 0 for an empty
+	// part
+	Group   layout.GroupID
 	Scheme  layout.Scheme
 	Small   bool    // the part has at most layout.BlockSize bytes
 	Slots   []uint8 // the slots that hold its chunks, in ascending order
@@ -77,7 +79,7 @@ func DecodeShape(key []byte) (Shape, error) {
 	}, nil
 }
 
-// GarbageCountKey returns the key of the counter for the entries of the garbage queue.
+// GarbageCountKey returns the row key of the Tally that counts the entries in the garbage queue.
 func GarbageCountKey() []byte { return []byte{txn.RowTally} }
 
 // Tally is a counter in the index (a txn.RowTally), or a change to a counter. A counter whose fields are all zero
@@ -88,9 +90,11 @@ func GarbageCountKey() []byte { return []byte{txn.RowTally} }
 // each Pebble batch. Nodes end their batches at different log entries, so one node may see a negative intermediate
 // value that another node never sees. Reacting to that value would make the nodes diverge.
 type Tally struct {
-	Count      int64 // the number of parts, or of garbage entries
-	Bytes      int64 // the sum of Layout.Size
-	ChunkBytes int64 // the size of one chunk of each part, summed; this is the space used in each slot
+	Count int64 // the number of parts, or of garbage entries
+	Bytes int64 // the sum of Layout.Size
+	// the sum, over all parts, of the size of one chunk; this is the space that the parts use in each of their
+	// slots
+	ChunkBytes int64
 	Overhead   int64 // how much of Bytes was added by encryption
 }
 
@@ -165,8 +169,8 @@ func (c TallySet) at(key []byte) *Tally {
 	return t
 }
 
-// List returns the tallies in the order of their keys. It omits tallies without parts, and the tally of empty
-// parts, which have no chunks.
+// List returns the tallies in the order of their keys. It omits tallies whose Count is not positive. It also omits
+// the tally of zero-length parts, which have no chunks.
 func (c TallySet) List() (tallies []layout.Tally, err error) {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		s, err := DecodeShape([]byte(key))

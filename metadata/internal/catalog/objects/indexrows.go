@@ -23,7 +23,7 @@ import (
 
 // Derived is what one primary row contributes to the index. It shares no memory with that row.
 type Derived struct {
-	Rows    []derivedRow // of the kinds RowReference and RowPending; no other primary row derives the same keys
+	Rows    []derivedRow // RowReference and RowPending rows; each of their keys belongs to only one primary row
 	Counter []byte       // the key of the RowTally that counts the primary row, or nil
 	Tally   Tally        // what the primary row adds to that counter
 }
@@ -74,7 +74,7 @@ func deriveObject(key, value []byte) (Derived, error) {
 	if c.Err != nil {
 		return Derived{}, c.Err
 	}
-	if ref.Parts == 0 && id == (layout.UploadID{}) { // the object may be a stub, which a migration has not copied yet and which references no upload
+	if ref.Parts == 0 && id == (layout.UploadID{}) { // this may be a stub (a version whose data a migration has not copied yet), which references no upload
 		var o Object
 		if err := codec.Decode(value, o.Code); err != nil || o.Stub != NoStub {
 			return Derived{}, err

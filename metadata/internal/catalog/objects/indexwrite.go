@@ -25,8 +25,8 @@ const (
 	IndexStepBytes = 1 << 20 // the total size of the primary rows that a step reads
 )
 
-// MaxCursorSize limits IndexState.Cursor, and exceeds the longest key of a primary row. That is the row key of a
-// noncurrent version, in which escaping can double the length of the object key.
+// MaxCursorSize limits the length of IndexState.Cursor, and is greater than the length of any primary row's key.
+// Noncurrent versions have the longest row keys, because escaping can double the length of the object key.
 const MaxCursorSize = 3 * txn.MaxKeySize
 
 // IndexState says how far the index is built. It is stored in txn.RowIndex. Without that row, the index covers
@@ -34,7 +34,7 @@ const MaxCursorSize = 3 * txn.MaxKeySize
 type IndexState struct {
 	Complete bool
 	Cursor   []byte // the key of the last primary row that is indexed; empty if Complete
-	Rows     uint64 // how many primary rows the steps have read
+	Rows     uint64 // how many primary rows have been read so far to build the index
 }
 
 func (s *IndexState) Code(c *codec.Coder) {
@@ -165,8 +165,8 @@ func (m *Machine) flushTallies() error {
 	return nil
 }
 
-// DropIndex deletes the index from a database that no running registry uses yet. The leader later builds the index
-// again.
+// DropIndex deletes the index from a database. It must be called before a registry starts to use the database. The
+// leader later builds the index again.
 func DropIndex(db *pebble.DB) (err error) {
 	for _, kind := range []byte{txn.RowIndex, txn.RowTally, txn.RowReference, txn.RowPending} {
 		err = errors.Join(err, db.DeleteRange([]byte{kind}, []byte{kind + 1}, pebble.NoSync))

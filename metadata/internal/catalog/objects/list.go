@@ -20,7 +20,7 @@ import (
 type ListQuery struct {
 	Prefix    string
 	Delimiter string
-	Marker    string // start after this key; if it is within a common prefix, skip that whole prefix
+	Marker    string // start after this key; if the key falls under a common prefix, start after all keys with that prefix
 	Limit     int
 }
 
@@ -36,7 +36,8 @@ type UploadPage struct {
 	Uploads        []Upload
 	CommonPrefixes []string
 	NextKey        string // last key or prefix of the page; "" when nothing follows
-	NextID         string // last upload ID of the page, "" at the end or if the page ends in a prefix
+	// the ID of the last upload of the page; "" if nothing follows, or if the page ends with a common prefix
+	NextID string
 }
 
 // A listing describes the rows that a listing of objects or uploads reads. The rows are sorted by key, so walk can
@@ -44,7 +45,7 @@ type UploadPage struct {
 type listing struct {
 	base   []byte                                 // the key prefix that all of the bucket's rows share
 	encode func(b []byte, key string) []byte      // appends an object key, or a prefix of one, to b
-	decode func(row []byte) (key string, ok bool) // extracts the object key from a row key without base
+	decode func(row []byte) (key string, ok bool) // extracts the object key from a row key from which base has been removed
 	after  []byte                                 // the row key at which the page starts; nil for the beginning
 }
 
@@ -79,8 +80,8 @@ func (l listing) walk(rows pebble.Reader, q ListQuery, row func(value []byte) er
 				return nil, "", err
 			}
 			// Pebble may hold many obsolete values for a row that is overwritten often. NextPrefix seeks past
-			// them, whereas Next steps over each one. Its "prefix" is the whole row key, and is unrelated to the
-			// query's prefix.
+			// them, whereas Next steps over each one. In the name NextPrefix, "prefix" is Pebble's term and here
+			// means the whole row key. It is unrelated to the query's prefix.
 			count, last, ok = count+1, key, it.NextPrefix()
 			continue
 		}
@@ -188,8 +189,9 @@ func ListUploads(rows pebble.Reader, bucket string, q ListQuery, afterID string)
 		page.Uploads = append(page.Uploads, u.Upload)
 		return err
 	})
-	// Set NextID only if the page ends in an upload. If it ends in a common prefix, NextKey cannot equal the key
-	// of a listed upload, because an upload with that key would have been grouped under the prefix.
+	// Set NextID only if the page ends with an upload. Comparing the last upload's key with NextKey is enough to
+	// tell. If the page ends with a common prefix, NextKey is that prefix, and an upload with such a key would
+	// have been grouped under the prefix instead of being listed.
 	if n := len(page.Uploads); n > 0 && page.Uploads[n-1].Key == page.NextKey {
 		page.NextID = page.Uploads[n-1].ID.String()
 	}

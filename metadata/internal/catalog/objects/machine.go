@@ -15,8 +15,9 @@ import (
 // layer below. Commands write rows (key-value pairs) to an open Pebble batch, which Commit then commits.
 
 // Machine is the layer of the state machine that applies commands on buckets and objects. It also maintains the
-// index, the derived rows and counters that spare background tasks a scan (see Derive). Through a Hub, it reports
-// changes to subscribers on this node. See txn.Machine for the rules that all layers follow.
+// index, a set of derived rows and counters that lets background tasks find their work without scanning all
+// objects (see Derive). Through a Hub, it reports changes to subscribers on this node. See txn.Machine for the
+// rules that all layers follow.
 type Machine struct {
 	*access.Machine
 
@@ -37,8 +38,8 @@ type Machine struct {
 // Publish invalidates the cached query results whose rows have changed since the last call, and passes the changes
 // to the attached Hub. Call it after OpenMachine and after Commit.
 //
-// Reads and proposals wait until the state machine has reached a given log index. Publish must run before they are
-// woken. If it ran later, their callers could still get outdated results from the cache.
+// Reads and proposals wait until the state machine has applied a given log index. Publish must run before those
+// waiting goroutines are woken, because they could otherwise get outdated results from the cache.
 func (m *Machine) Publish(g *txn.Generations) {
 	wake := m.FeedsTouched || m.Touched[txn.BucketTable]
 	m.RaiseGenerations(g)

@@ -27,7 +27,7 @@ const (
 	MigrationCanceling                       // canceled during indexing, and the stubs are being deleted; clients cannot use the bucket
 )
 
-// Amount counts versions, without delete markers, and their bytes.
+// Amount is a number of versions and their total size. Delete markers are not counted.
 type Amount struct{ Versions, Bytes int64 }
 
 func (a *Amount) Add(versions, size int64) {
@@ -42,7 +42,8 @@ func (p *ListPosition) Code(c *codec.Coder) {
 	c.String(&p.Version, txn.MaxKeySize)
 }
 
-// MigrationRequest asks for an empty bucket to be filled from the remote bucket that Target names.
+// MigrationRequest is a request to fill an empty bucket from a bucket in another object store. Target is the name
+// of the target that describes that source bucket.
 type MigrationRequest struct {
 	Bucket, Target string
 	Notes          string // remarks for the operator, such as which settings are not copied
@@ -77,8 +78,9 @@ type Migration struct {
 	ID layout.RequestID
 	MigrationRequest
 	State  MigrationState
-	Paused bool   // stops the background task that copies; the state machine ignores it
-	Error  string // why the migration as a whole is stuck; the next indexing step clears it
+	Paused bool // pauses the background task that copies the data; the state machine does not enforce the pause
+	// the error that blocks the whole migration, as opposed to a single stub; the next indexing step clears it
+	Error string
 
 	Started, Indexed, Finished time.Time
 	Position                   ListPosition // where the next page of the source's listing starts
@@ -87,7 +89,7 @@ type Migration struct {
 	Total    Amount // all versions that were indexed so far
 	Left     Amount // stubs that remain to be copied
 	Copied   Amount
-	Replaced Amount // overwritten or deleted by clients before they were copied
+	Replaced Amount // stubs that clients overwrote or deleted before their data was copied
 	Dropped  Amount // stubs that the migration deleted without copying their data
 	Markers  int64  // delete markers that were indexed
 	SizeOnly int64  // how many versions in Copied were verified only by their size, not by their ETag
@@ -101,7 +103,7 @@ type Migration struct {
 }
 
 // IndexedVersion identifies the last version that was indexed. While the migration is being canceled, Key is
-// instead the last key that was deleted.
+// instead the last object key whose stubs the cancellation has deleted.
 type IndexedVersion struct {
 	Key      string
 	Seq      uint64
@@ -142,9 +144,10 @@ func SourceVersionOf(o *Object) *SourceVersion {
 // Version returns the ID as clients see it.
 func (s SourceVersion) Version() VersionID { return cmp.Or(s.VersionID, NullVersion) }
 
-// MayHaveIndexed helps to explain why the source's version s is missing from the bucket. It reports whether the
-// migration may have indexed s, and a client may then have deleted s without leaving a record. That is possible
-// only if the migration is not Tracked. If the result is false, the migration has simply missed s.
+// MayHaveIndexed is called for a version s that the source has and the bucket lacks. It reports whether the
+// migration may have indexed s, and a client may then have deleted it without leaving a VersionTrace. That is
+// possible only if j.Tracked is false. If the result is false and s has no VersionTrace, the migration has missed
+// s.
 func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	if until := j.Reopening.IndexedUntil; !until.IsZero() {
 		return s.Modified.Before(until.Add(MaxClockStep))
@@ -152,9 +155,10 @@ func (j Migration) MayHaveIndexed(s SourceVersion) bool {
 	return !j.Tracked && j.State != MigrationIndexing && s.Key <= j.Last.Key && s.Modified.Before(j.Indexed.Add(MaxClockStep))
 }
 
-// MigrationOutcome holds the evidence for whether a migration has copied everything. It needs cluster version 8.
+// MigrationOutcome holds the results that show whether a migration has copied everything. It needs cluster version
+// 8.
 type MigrationOutcome struct {
-	Tracked bool // clients' overwrites and deletes of migrated versions were all recorded; see VersionTrace
+	Tracked bool // every overwrite or delete of a migrated version by a client has been recorded in a VersionTrace
 
 	Compared    time.Time // when the bucket was last compared with the source
 	Differences int64     // how many differences remained after that comparison
@@ -231,7 +235,8 @@ func (m *Machine) EndStub(j *Migration, stub *Object, outcome *Amount) error {
 	return m.Delete(StubKey(stub))
 }
 
-// releaseStub counts a stub that is being deleted as Replaced, unless it was already counted as Dropped.
+// releaseStub updates the migration's counters for a stub that is being deleted. It counts the stub as Replaced,
+// unless EndStub was already called for it, as happens when the migration itself drops the stub.
 func (m *Machine) releaseStub(stub *Object) error {
 	var j Migration
 	if err := txn.Find(m.Batch, MigrationKey(stub.Bucket), j.Code, codec.ErrMalformed); err != nil {

@@ -16,9 +16,12 @@ import (
 // needs cluster version 9.
 type Reopening struct {
 	Reopened bool
-	// IndexedUntil is the time at which the migration last finished after adding versions that the first listing
-	// had missed. It is zero if the migration never added any. Added versions can have any key, so any source
-	// version that is older than IndexedUntil may have been copied and then deleted by a client.
+	// IndexedUntil is the most recent time at which the migration finished with Added greater than zero, that is,
+	// after adding versions that the first listing had missed. It is zero if that has never happened.
+	//
+	// MayHaveIndexed uses it. The first listing covers only the keys up to Migration.Last.Key, but added versions
+	// can have any key. Any source version that is older than IndexedUntil may therefore have been copied and then
+	// deleted by a client.
 	IndexedUntil time.Time
 }
 

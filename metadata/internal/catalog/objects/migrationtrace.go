@@ -19,8 +19,9 @@ import (
 //
 // These are the kinds of trace. The kind follows the bucket's name in the row's key.
 const (
-	TraceChange     = 'c' // a VersionTrace; deleted when the migration ends
-	TraceUnverified = 'u' // a version that was copied without verifying an ETag or checksum; kept as long as the Migration
+	TraceChange = 'c' // a VersionTrace; deleted when the migration ends
+	// a version that was copied without verifying an ETag or checksum; kept as long as the Migration row exists
+	TraceUnverified = 'u'
 )
 
 // maxUnverified limits the number of TraceUnverified rows. Further unverified copies are only counted.
@@ -38,7 +39,7 @@ func TraceKey(bucket string, kind byte, key string, id VersionID) []byte {
 // changed it.
 type VersionTrace struct {
 	ByClient bool      // a client has written or deleted the version
-	At       time.Time // the time of the last write, delete or drop
+	At       time.Time // when a client last wrote or deleted the version, or when the migration dropped its stub
 	Locked   bool      // a client has changed the object lock of the version while it was a stub
 
 	// Ended is true if a version from the source was overwritten, deleted or dropped. ETag and Modified then
@@ -74,8 +75,9 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 		return o.Imported()
 	case t != nil:
 		return !t.ByClient
-	// Between the end of a migration and its reopening, no traces are written. A client may have renamed or
-	// appended to the object then, so an old modification time does not prove that it came from the source.
+	// No traces are written between the end of a migration and its reopening. A client may have changed the object
+	// during that time, for example by a rename or an append. An object without a trace is therefore treated as a
+	// client's, whatever its modification time.
 	case j.Reopening.Reopened:
 		return false
 	}
@@ -84,9 +86,9 @@ func (j *Migration) Owns(o *Object, t *VersionTrace) bool {
 
 func (b *BucketState) keepsTraces() bool { return b.Migrating && b.M.Meta.Version() >= txn.Version8 }
 
-// TraceEnd records that the version with the given ID is being written, replaced or removed. byClient is true for
-// a client's write or delete, and false if the migration drops a stub. `old` is the version that had the ID until
-// now, or nil if there was none.
+// TraceEnd updates the VersionTrace of a version ID when the version with that ID is written, replaced or removed.
+// byClient is true for a client's write or delete, and false if the migration drops a stub. `old` is the version
+// that had the ID until now, or nil if there was none.
 func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClient bool) error {
 	if !b.keepsTraces() || id != NullVersion && !old.Imported() {
 		return nil
@@ -112,8 +114,9 @@ func (b *BucketState) TraceEnd(key string, id VersionID, old *VersionRow, byClie
 	return b.M.Put(TraceKey(b.Name, TraceChange, key, id), t.Code)
 }
 
-// tracePush records a client's write or delete of a key, unless versioning is enabled. Without versioning, such a
-// change replaces the version with the ID NullVersion, which may have come from the source.
+// tracePush updates the VersionTrace for a client's write or delete of a key, if the bucket is unversioned or its
+// versioning is suspended. In such a bucket, the change replaces the version with the ID NullVersion, which may
+// have come from the source.
 func (b *BucketState) tracePush(p pushPlan, key string) error {
 	if b.Versioning == VersioningEnabled {
 		return nil

@@ -38,8 +38,9 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if o.Appendable {
 		return o.Parts, true, nil
 	}
-	// Do not extend an object in a bucket that is being migrated, or an object that replication wrote. Migration
-	// and replication notice a client's change only if it replaces the object.
+	// Do not extend an object in a bucket that is being migrated, or an object that has any ObjectSync field other
+	// than Changed set, such as one that replication wrote. Migration and replication notice a client's change
+	// only if it replaces the object, so they would miss an append.
 	var b Bucket
 	if _, err := txn.GetRow(rows, txn.BucketKey(o.Bucket), b.Code); err != nil || b.Migrating || o.ObjectSync != (ObjectSync{Changed: o.Changed}) {
 		return 0, false, err
@@ -61,12 +62,14 @@ func nextPart(rows pebble.Reader, o *Object) (next int, ok bool, err error) {
 	if it.Last() {
 		err = codec.Decode(it.Value(), last.Code)
 	}
-	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // only the last part may be empty, so nothing can follow an empty part
+	return int(last.Number) + 1, last.Size > 0, errors.Join(err, it.Close()) // the second result is false after an empty part, because only the last part of an object may be empty
 }
 
-// CheckNextPart checks that replication can append p to o, a version in a replica bucket. nextPart refuses objects
-// that replication wrote, but that rule is meant for clients, so CheckNextPart clears o.ObjectSync in its copy of
-// o. It writes nothing to the registry.
+// CheckNextPart checks that replication can append p to o, a version in a replica bucket. It writes nothing to the
+// registry.
+//
+// nextPart refuses to extend objects that replication wrote, but that rule is meant only for clients.
+// CheckNextPart bypasses it by clearing ObjectSync in its own copy of o.
 func (m *Machine) CheckNextPart(o Object, p *Part) (txn.Result, error) {
 	o.ObjectSync = ObjectSync{}
 	next, grows, err := nextPart(m.Batch, &o)

@@ -24,12 +24,13 @@ import (
 
 // Object is one version of an object. It results from a PUT, a completed multipart upload, a copy or an append.
 type Object struct {
-	Bucket   string
-	Key      string
-	ID       layout.UploadID // the upload that created it; a plain PUT gets an upload ID too
-	Size     int64
-	ETag     string // without quotes: the hex MD5, "md5-n" for n parts, or the value passed to CompleteUpload
-	Parts    int    // number of part records
+	Bucket string
+	Key    string
+	ID     layout.UploadID // the upload under whose ID the part records are stored; a plain PUT gets an upload ID too
+	Size   int64
+	// without quotes; the MD5 in hex, "<MD5>-<n>" for an upload of n parts, or the value passed to CompleteUpload
+	ETag     string
+	Parts    int // number of part records
 	Modified time.Time
 	Headers  Headers
 	// Appendable is true if AppendObject can extend the object. Each append adds a part. No other object may
@@ -38,7 +39,7 @@ type Object struct {
 	Optional
 
 	VersionID    VersionID // "" if written while versioning was not enabled; the method Version then returns "null"
-	Seq          uint64    // orders the versions of a key, the newest highest; 0 if written before the bucket was versioned
+	Seq          uint64    // orders the versions of a key (higher is newer); 0 if written before the bucket was versioned
 	DeleteMarker bool      // the version has no data, and hides the older versions of its key
 	ObjectSync
 }
@@ -119,7 +120,8 @@ func (m *Machine) seen(from SeenObject, id VersionID) (*VersionRow, error) {
 }
 
 // PutObject is a request to create or replace an object that consists of one part, whose chunks are already
-// stored. ID must be new for every client request, because it also identifies duplicates of the command.
+// stored. ID must be new for every client request, because the state machine also uses it to recognize duplicates
+// of the command.
 type PutObject struct {
 	Bucket  string
 	Key     string
@@ -276,7 +278,7 @@ func ObjectParts(rows pebble.Reader, o *Object) ([]Part, error) {
 // of the whole object, to save space. That is enough to answer a duplicate of the command, because the duplicate
 // itself contains all the other fields.
 type putOutcome struct {
-	seq      uint64 // Object.Seq; if it is 0 (an unversioned bucket), modified and hasID are not set
+	seq      uint64 // Object.Seq; it is 0 in an unversioned bucket, and modified and hasID are then not stored
 	modified time.Time
 	hasID    bool   // whether Object.VersionID is set
 	changed  uint64 // Object.Changed; 0 unless the bucket is replicated
@@ -305,7 +307,7 @@ func (m *Machine) donePut(digest [16]byte, o *Object) DoneRow {
 	return DoneRow{digest: digest, put: &putOutcome{seq: o.Seq, modified: o.Modified, hasID: o.VersionID != "", changed: o.Changed}}
 }
 
-// object returns the object that x created.
+// object rebuilds the object that the PUT created, from its command x and the fields in p.
 func (p *putOutcome) object(x *PutObjectCommand) *Object {
 	o := x.object()
 	o.Lock, o.Changed = Lock{}, p.changed

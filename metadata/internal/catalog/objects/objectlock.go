@@ -99,19 +99,20 @@ func (b *BucketState) timeLeft(l Lock) time.Duration {
 	return left
 }
 
-// endsAtDate reports whether a retention ends at its date on the wall clock, regardless of Lock.NotBefore. That
-// needs cluster version 8. It then applies to every governance retention. It also applies to a compliance
-// retention if the proposing node has the setting trust_clock.
+// endsAtDate reports whether a retention ends as soon as the wall clock reaches its retain-until date, regardless
+// of Lock.NotBefore. Below cluster version 8, no retention does. From version 8 on, every governance retention
+// does, and a compliance retention does if the proposing node has the setting trust_clock.
 func (m *Machine) endsAtDate(mode txn.LockMode) bool {
 	return m.Meta.Version() >= txn.Version8 && (mode == txn.Governance || m.ClockTrusted)
 }
 
-// lateEnd returns the time at which a retention really ends, for the error that a client gets (LockedError.Ends).
-// `until` is the retain-until date, and `left` is the result of timeLeft. The real end can be later than the
-// retain-until date because of Lock.NotBefore.
+// lateEnd returns the time at which a retention really ends, if Lock.NotBefore delays the end beyond the
+// retain-until date. The time is reported to the client in LockedError.Ends. `until` is the retain-until date, and
+// `left` is the result of timeLeft.
 //
-// lateEnd returns the zero time if there is no delay to report. The wall clock and registry time always differ a
-// little, so it ignores a delay of under a minute if the retain-until date is still in the future.
+// lateEnd returns the zero time if there is no delay to report. While the retain-until date is still in the
+// future, it ignores a delay of under a minute, because the wall clock and registry time always drift apart a
+// little.
 func (b *BucketState) lateEnd(until time.Time, left time.Duration) time.Time {
 	ends := b.Now().Add(left)
 	onTime := b.Now().Before(until) && ends.Sub(until) < time.Minute
@@ -175,7 +176,8 @@ func (b *BucketState) changeRetention(l *Lock, to txn.Retention, bypass bool) (t
 	if r := b.acceptLock(&next); r.Code != txn.CodeOK {
 		return r, nil
 	}
-	// Compare whole seconds, because many clients drop the fraction when they read a date and write it back.
+	// Compare whole seconds. Many clients drop the fraction of a second when they read a date and write it back,
+	// and that must not count as shortening the retention.
 	if b.timeLeft(*l) > 0 && to.Mode == l.Mode && to.Until.Unix() >= l.Until.Unix() {
 		next.Until, next.NotBefore = txn.Later(l.Until, to.Until), max(l.NotBefore, next.NotBefore)
 	} else if r, err := b.CheckLock(Lock{Retention: l.Retention, NotBefore: l.NotBefore}, bypass); access.Refused(r, err) {

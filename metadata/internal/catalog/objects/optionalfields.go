@@ -50,7 +50,7 @@ type Tags map[string]string
 
 // The flags that say which optional fields are present in an encoding. They are stored and must not change.
 const (
-	FlagOwn uint16 = 1 << iota // a boolean of the enclosing value, such as Object.Appendable
+	FlagOwn uint16 = 1 << iota // stores a boolean field of the value that contains the Optional, such as Object.Appendable
 	flagChecksum
 	flagTags
 	flagOwner
@@ -75,9 +75,10 @@ func codeFlags(c *codec.Coder, flags *uint16) {
 	*flags = uint16(first) | uint16(second)<<8
 }
 
-// Code encodes or decodes the flags, followed by the fields that are present. The enclosing value, such as an
-// Object, stores flags of its own in the same bytes. *own is the value of FlagOwn, and *ofObject holds the bits
-// flagVersion and flagSync. Code reads both when it encodes, and sets both when it decodes.
+// Code encodes or decodes the flags, followed by the fields that are present. The value that contains the
+// Optional, such as an Object, stores its own flags in the same flag bytes, and passes them as arguments. *own
+// says whether FlagOwn is set, and *ofObject holds the bits flagVersion and flagSync. Code reads both arguments
+// when it encodes, and sets both when it decodes.
 func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	var flags uint16
 	if !c.Decoding {
@@ -86,7 +87,9 @@ func (o *Optional) Code(c *codec.Coder, own *bool, ofObject *uint16) {
 	codeFlags(c, &flags)
 	*ofObject = flags & (flagVersion | flagSync)
 	if flags &^= *ofObject; *ofObject&flagSync != 0 && flags < flagPublicRead {
-		flags &^= flagSecondByte // only flagSync needed the second byte, so o.flags below will not include this bit
+		// the second byte is present only for flagSync; clear its flag so that the comparison with o.flags below
+		// succeeds
+		flags &^= flagSecondByte
 	}
 	if flags&^flagsKnown != 0 {
 		c.Fail("optional fields %#x; this release reads %#x", flags, flagsKnown)
@@ -183,8 +186,9 @@ func (s *Checksum) Code(c *codec.Coder) {
 	}
 }
 
-// Since returns the cluster version that added the algorithm. It returns Version1 for the oldest algorithms.
-// Storing any checksum needs version 2, but the callers that encode a checksum enforce that separately.
+// Since returns the cluster version that added the algorithm, which is Version1 for the oldest algorithms. The
+// result covers only the algorithm. Storing any checksum at all needs version 2, which Optional.Code and Part.Code
+// check separately.
 func (s Checksum) Since() txn.Version {
 	switch {
 	case s.Algorithm >= checksum.XXHASH64:
@@ -197,8 +201,8 @@ func (s Checksum) Since() txn.Version {
 
 // OfParts computes the checksum of an object from the checksums of its parts. s is the upload's Checksum, which
 // selects the algorithm and whether the result is Composite. OfParts returns the zero value if parts is empty. It
-// also does so if s asks for a checksum of the whole data, and the algorithm cannot derive one from the parts'
-// checksums.
+// also returns the zero value if s is not Composite and its algorithm cannot combine the parts' checksums into a
+// checksum of the whole data.
 func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 	switch {
 	case len(parts) == 0 || !s.Composite && !s.Algorithm.HasFullObject():
@@ -211,8 +215,9 @@ func (s Checksum) OfParts(parts []checksum.Part) Checksum {
 	return s
 }
 
-// dropUnsupported clears the fields that the cluster version does not support yet and that may be dropped. It
-// keeps the fields that must cause a refusal; see Optional.
+// dropUnsupported clears the fields that the cluster version does not support yet, if the comments in Optional
+// describe them as "dropped". It keeps the unsupported fields that are described as "refused", so that the command
+// fails.
 func (r *Catalog) dropUnsupported(o Optional) Optional {
 	if !r.db.Replica.Knows(txn.Version2) {
 		o.Checksum, o.Owner = Checksum{}, ""

@@ -17,9 +17,9 @@ import (
 )
 
 // A row is a key-value pair in the registry's Pebble database. A node proposes a command again if the outcome is
-// unknown, so the log may contain duplicates of a command. Most commands carry a request ID, under which the state
-// machine stores the result that it returns for a duplicate. The CommitPart command instead recognizes a duplicate
-// by its attempt ID. An attempt is one try to upload a part, and has a unique ID.
+// unknown, so the log may contain duplicates of a command. Most commands carry a request ID. The state machine
+// stores the command's result under that ID, and returns the stored result for a duplicate. The CommitPart command
+// instead recognizes a duplicate by its attempt ID. An attempt is one try to upload a part, and has a unique ID.
 
 // ETag is the MD5 of a payload.
 type ETag [16]byte
@@ -33,7 +33,8 @@ type Part struct {
 	Modified time.Time // the wall clock of the node that received the part; informational only
 	Layout   layout.Layout
 	Salt     Salt // zero unless the part is encrypted
-	// Checksum is the checksum of the data, if the client supplied one. It is dropped below cluster version 2.
+	// Checksum is the checksum of the data, if the client supplied one. Below cluster version 2, it is silently
+	// cleared before the command is proposed.
 	Checksum Checksum
 }
 
@@ -66,7 +67,8 @@ func (p *Part) codeBare(c *codec.Coder) {
 	}
 }
 
-// CodeHead encodes or decodes the fields that precede the layout. The next bytes are the layout's attempt ID.
+// CodeHead encodes or decodes the fields that precede the layout. In an encoded part, they are directly followed
+// by the layout's attempt ID.
 func (p *Part) CodeHead(c *codec.Coder) {
 	codec.Uint(c, &p.Number, layout.MaxPartNumber)
 	c.Size(&p.Size)
@@ -102,8 +104,9 @@ type PartCount struct {
 	Counted bool
 	Bytes   int64
 
-	// Tracked is true if the bucket's usage also includes the upload itself and its number of parts. It implies
-	// Counted, and is set for uploads that are opened at cluster version 8 or later.
+	// Tracked is true if the upload also counts toward the bucket's number of open uploads and of their parts
+	// (Usage.Uploads and Usage.UploadParts). It implies Counted. It is set for uploads that are opened at cluster
+	// version 8 or later, except for hidden uploads whose destination is not a replica.
 	Tracked bool
 }
 
@@ -151,7 +154,7 @@ type keyDigest [16]byte
 
 func DigestKey(bucket, key string) keyDigest {
 	b := make([]byte, 0, len(bucket)+1+len(key))
-	b = append(b, bucket...) // no bucket name contains a zero byte
+	b = append(b, bucket...) // no bucket name contains a zero byte, so the separator that follows is unambiguous
 	b = append(b, 0)
 	b = append(b, key...)
 	sum := sha256.Sum256(b)
@@ -263,8 +266,8 @@ func (m *Machine) PartIsValid(p *Part) bool {
 	}
 	g := m.GroupOf(p.Layout)
 	if g.Ended && m.Meta.Version() >= txn.Version4 {
-		// The group no longer accepts parts. Let the part pass here, so that the caller refuses it with the more
-		// specific error ErrSlotsMoved.
+		// The group no longer accepts parts. Report the part as valid anyway, so that the caller's later call of
+		// ForgetMoved fails and the part is refused with the more specific error ErrSlotsMoved.
 		return p.Layout.Validate() == nil
 	}
 	return g.Check(p.Layout) == nil
@@ -321,10 +324,10 @@ func (r *Catalog) PartRows(id layout.UploadID, after, limit int) (parts []Part, 
 	return parts, err
 }
 
-// Displaced identifies a chunk that is missing from a new part, because the chunk's slot was reassigned to another
-// drive during the upload. After a reassignment, the new drive scans the part records once for the chunks of the
-// slot. That scan can miss a part that is committed later, so the drive must be told separately to rebuild this
-// chunk.
+// Displaced identifies a chunk of a new part whose slot was reassigned to another drive during the upload, so that
+// the drive which holds the slot now lacks the chunk. After a reassignment, the new drive scans the part records
+// once to find the chunks that it must store. That scan can miss a part that is committed later, so the drive must
+// be told separately to rebuild this chunk.
 type Displaced struct {
 	PartRef
 	Index  uint8
@@ -342,7 +345,7 @@ func (m *Machine) putNewPart(id layout.UploadID, p *Part) error {
 	return m.Put(PartKey(id, p.Number), p.Code)
 }
 
-// PartRef identifies one attempt to upload a part.
+// PartRef identifies a part, and the attempt that uploaded it.
 type PartRef struct {
 	Upload  layout.UploadID
 	Number  layout.PartNumber

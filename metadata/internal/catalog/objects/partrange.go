@@ -18,7 +18,9 @@ import (
 // Length bytes starting at Offset. Otherwise it selects the Nth part.
 type PartSelection struct {
 	Offset, Length int64
-	Nth            int // the position among the object's parts, from 1; part numbers can differ because they may have gaps
+	// Nth counts the object's parts from 1. It can differ from the part number, because part numbers may have
+	// gaps.
+	Nth int
 }
 
 // PartRun is a sequence of consecutive parts of an object.
@@ -49,8 +51,8 @@ func (r *Catalog) VersionRun(ctx context.Context, bucket, key string, id Version
 }
 
 // PartOffsets holds the part numbers of an object and the byte offset of each part. These values never change for
-// a given upload ID, part count and size, so they can be cached. The locations of a part's chunks can change, so
-// the locations are always read from the part's row.
+// a given upload ID, part count and size, so they can be cached. A part's layout, which says where its chunks are,
+// can change, so it is not cached and is always read from the part's row.
 type PartOffsets struct {
 	numbers []layout.PartNumber
 	starts  []int64 // the offset of each part, followed by the size of the object

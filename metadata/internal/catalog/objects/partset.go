@@ -108,8 +108,9 @@ func PartNumberOf(key []byte) (int, error) {
 	return int(binary.BigEndian.Uint16(key[len(key)-2:])), nil
 }
 
-// keptParts returns the parts that the object of a completed upload uses, if the upload also has unused parts that
-// are waiting in the garbage queue. It returns nil if all part rows of the upload belong to the object.
+// keptParts returns the numbers of the parts that belong to the object of a completed upload. It returns nil if
+// every part row of the upload belongs to the object. The set is stored in the garbage queue entry for the
+// upload's unused parts, so it exists only while those parts await deletion.
 func keptParts(rows pebble.Reader, id layout.UploadID) (PartSet, error) {
 	key := GarbageKey(0, 0)
 	found, err := txn.GetRow(rows, RestKey(id), func(c *codec.Coder) { c.Fixed(key[1:]) })

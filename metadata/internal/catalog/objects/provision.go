@@ -95,8 +95,9 @@ type BucketDocument struct {
 	// encoded.
 	ChangeNumber uint64
 
-	// These fields are used only to write the item. They are empty in an item that was read.
-	Owner         string         // the owner that the bucket must have
+	// The following two fields are used only when provisioning writes the setting. They are empty in a
+	// BucketDocument that was read from the registry.
+	Owner         string         // the write is refused unless the bucket has this owner
 	Subscriptions []Subscription // only for a notification or replication setting
 }
 

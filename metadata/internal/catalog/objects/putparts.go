@@ -12,9 +12,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// SplitPutHeader is the name of a stored header that marks an upload as holding the body of one large PUT; see
-// PutParts. Only the partd process that receives the body can finish such an upload. The upload can therefore be
-// aborted once that process has exited.
+// SplitPutHeader is the name of an entry in Upload.Headers. It marks an upload that holds the body of one large
+// PUT; see PutParts. Only the partd process that receives the body can finish such an upload. The upload can
+// therefore be aborted once that process has exited.
 const SplitPutHeader = "split-put"
 
 // PutParts is a request to create or replace an object with a PUT whose body is too large for one part. The caller
@@ -26,7 +26,7 @@ type PutParts struct {
 	ETag      ETag // the MD5 of the whole body
 	Modified  time.Time
 	Headers   Headers
-	Optional            // its DataKey is ignored, because the upload's is used
+	Optional            // Optional.DataKey is ignored, because the object gets the upload's DataKey
 	If        Condition // a condition on the object that is replaced; if it fails, the upload stays open
 }
 

@@ -41,9 +41,9 @@ func refuseQuota(e *txn.QuotaError) (r txn.Result, err error) {
 // exceeded returns an error if a change in usage (`net`), added to the current usage (`used`), would exceed a
 // limit of q. A change that does not increase the usage is always allowed.
 //
-// If q has no limit, the very large limit MaxQuota applies, so that the usage counters cannot overflow. The
-// capacity of the drives does not prevent an overflow, because a copy of an object shares its data and uses no
-// drive space.
+// A limit that q does not set defaults to the very large value MaxQuota, so that the usage counters cannot
+// overflow. Without that default, the usage could grow far beyond the capacity of the drives, because a copy of an
+// object counts toward the usage but shares the original's data.
 func (q Quota) exceeded(used, net Charge) *txn.QuotaError {
 	if limit := cmp.Or(q.Bytes, MaxQuota); net.Bytes > 0 && net.Bytes > limit-used.Bytes {
 		return &txn.QuotaError{Limit: limit}
@@ -113,13 +113,17 @@ func (m *Machine) admitOwner(user string, net Charge) (txn.Result, error) {
 // toward a quota. From cluster version 8 on, every quota therefore also limits the number of these records. The
 // constants must not change, because all nodes must reach the same decisions.
 const (
-	baseRecords    = 256      // the number of records that even the smallest quota allows
-	bytesPerRecord = 256      // a quota without an object limit allows one more record for each bytesPerRecord of its byte limit
-	bytesPerPart   = 64 << 10 // a byte limit allows txn.MaxParts parts in open uploads, plus one for each bytesPerPart
+	baseRecords = 256 // the number of records that even the smallest quota allows
+	// A quota that limits only bytes allows one additional record for every bytesPerRecord bytes of its limit.
+	bytesPerRecord = 256
+	// If a quota limits bytes, open uploads may have txn.MaxParts parts in total, plus one for every bytesPerPart
+	// bytes of the limit.
+	bytesPerPart = 64 << 10
 )
 
 // RecordLimit returns how many versions, delete markers and open uploads the quota allows together, or 0 if there
-// is no quota. An object limit allows two records for each object, so that every object can get a delete marker.
+// is no quota. If the quota limits the number of objects, the result includes two records for each allowed object:
+// one for the object, and one for a delete marker that hides it.
 func (q Quota) RecordLimit() int64 {
 	switch {
 	case q.Objects > 0:
@@ -145,9 +149,9 @@ func (m *Machine) exceeded(q Quota, used, net Charge) *txn.QuotaError {
 	return nil
 }
 
-// AdmitMarker checks the quotas for a new delete marker. `hidden` is the version that the marker would hide, or
-// nil if there is none. A marker that hides an object is always accepted, so that an object can be deleted even if
-// the quota is used up.
+// AdmitMarker checks the quotas for a new delete marker. `hidden` is the key's current version, which the marker
+// would hide, or nil if there is none. If that version is an object rather than another delete marker, the new
+// marker is always accepted, so that an object can be deleted even if the quota is used up.
 func (b *BucketState) AdmitMarker(hidden *VersionRow, delta Usage) (txn.Result, error) {
 	if hidden != nil && !hidden.DeleteMarker {
 		return txn.Result{}, nil
@@ -155,19 +159,21 @@ func (b *BucketState) AdmitMarker(hidden *VersionRow, delta Usage) (txn.Result, 
 	return b.M.Admit(UsageChange{b, delta})
 }
 
-// PlannedWrite is an object, a part or an append whose data has not arrived yet.
+// PlannedWrite describes a write whose data has not arrived yet. The write stores an object, uploads a part, or
+// appends to an object.
 type PlannedWrite struct {
 	Bucket, Key string
 	Size        int64
 
 	Append bool              // extends the object instead of replacing it
-	Upload layout.UploadID   // set for a part
+	Upload layout.UploadID   // the multipart upload that the part belongs to; zero unless the write is a part
 	Part   layout.PartNumber // the part's number
 }
 
-// CheckQuota returns a QuotaError if committing the write now would exceed a quota. It lets a node refuse a write
-// before the node reads the body. A refusal is confirmed with a linearizable read. Success does not guarantee that
-// the commit will be accepted. If neither the bucket nor its owner has a quota, the call costs one cache lookup.
+// CheckQuota returns a QuotaError if committing the write now would exceed a quota's limit on bytes or objects. It
+// lets a node refuse a write before the node reads the body. A refusal is confirmed with a linearizable read.
+// Success does not guarantee that the commit will be accepted. If neither the bucket nor its owner has a quota,
+// the call costs one cache lookup.
 func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	if limited, err := bucketLimited.Local(r.db, &r.limited, w.Bucket); err != nil || !limited {
 		return err
@@ -175,10 +181,11 @@ func (r *Catalog) CheckQuota(ctx context.Context, w PlannedWrite) error {
 	return r.db.Recent(ctx, txn.ErrQuotaExceeded, w.check)
 }
 
-// bucketLimited is the cached query for whether a bucket or its owner has a quota. A user's quota is stored
-// together with the user's usage (txn.RowQuota), which changes with every object write. Invalidating the cache on
-// each such change would make it useless. Only PutUserQuota and DeleteUserQuota, which add or remove a user's
-// quota, therefore invalidate it for a user.
+// bucketLimited is the cached query for whether a bucket or its owner has a quota.
+//
+// A user's quota and usage share one row (txn.RowQuota), which changes with every object write. The cache would be
+// useless if each such change invalidated it, so writing that row does not. Instead, PutUserQuota and
+// DeleteUserQuota invalidate the cache explicitly when they set or remove a user's quota.
 var bucketLimited = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, Load: func(rows pebble.Reader, name string) (bool, int, error) {
 	var b Bucket
 	if found, err := txn.GetRow(rows, txn.BucketKey(name), b.Code); err != nil || !found || b.Quota != (Quota{}) {
@@ -188,8 +195,8 @@ var bucketLimited = txn.CachedQuery[bool]{Table: txn.BucketTable, Absent: nil, L
 	return limited, 0, err
 }}
 
-// check returns a QuotaError if the write would exceed a quota. It ignores other problems, such as a missing
-// bucket, which the commit reports.
+// check returns a QuotaError if the write would exceed a quota's limit on bytes or objects. It ignores other
+// problems, such as a missing bucket, because the command that commits the write reports them.
 func (w PlannedWrite) check(rows pebble.Reader) error {
 	var b Bucket
 	if found, err := txn.GetRow(rows, txn.BucketKey(w.Bucket), b.Code); err != nil || !found {

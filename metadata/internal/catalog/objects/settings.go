@@ -35,8 +35,9 @@ const (
 	SettingBlockedEncryption Setting = "blockedEncryption" // the encryption types that uploads may not use; since cluster version 9
 )
 
-// LaterForm is the first byte of a document in a format that cluster version 2 added. The registry refuses to
-// store such a document below that version, because older binaries would misread it as one of their own formats.
+// LaterForm is a format marker: it is the first byte of a setting's document if the document uses a format that
+// cluster version 2 added. While the cluster version is below 2, the registry refuses to store such a document,
+// because older binaries would misread it as one of the formats that they know.
 const LaterForm = 2
 
 // PolicyForm is the first byte of an S3 bucket policy in the format that cluster version 7 added. In that format,
@@ -122,18 +123,20 @@ func (r *Catalog) BucketsWith(ctx context.Context, s Setting) (documents map[str
 type BucketRights struct {
 	Bucket
 	ACL, Policy []byte
-	Public      []byte // Block Public Access; not loaded unless the bucket has an ACL, has a policy, or enables ACLs
-	CORS        []byte // the cross-origin rules for browsers
-	Lifecycle   []byte // the lifecycle rules, so that a response can say when an object expires
-	Ownership   Ownership
-	Mirror      []byte // the external site from which objects that the bucket lacks are fetched
-	Logging     []byte // where requests are logged
-	Website     []byte // the configuration for serving the bucket as a static website
+	// Public is the Block Public Access setting. It is loaded only if the bucket has an ACL or a policy, or if
+	// Ownership enables ACLs.
+	Public    []byte
+	CORS      []byte // the cross-origin rules for browsers
+	Lifecycle []byte // the lifecycle rules, so that a response can say when an object expires
+	Ownership Ownership
+	Mirror    []byte // the external site from which objects that the bucket lacks are fetched
+	Logging   []byte // where requests are logged
+	Website   []byte // the configuration for serving the bucket as a static website
 }
 
 // BucketRights returns a bucket and its settings. They may be out of date by up to one second
-// (metadata.RightsAge), but ErrBucketNotFound is confirmed with a linearizable read. The documents are shared and
-// must not be modified.
+// (metadata.RightsAge), but ErrBucketNotFound is confirmed with a linearizable read. The byte slices in the result
+// are shared with other callers and must not be modified.
 //
 // BucketRights also pins the bucket, which means that it records the bucket's owner and creation time in ctx. If
 // the bucket is then deleted and another is created with its name, later calls with ctx fail; see txn.PinBuckets.

@@ -15,14 +15,18 @@ import (
 // is the list of changes that consumers read to send notifications or to replicate the bucket. BucketSync needs
 // cluster version 7.
 type BucketSync struct {
-	Feed       FeedID // set while the bucket has consumers
-	FeedFull   bool   // the feed has reached its size limit and may not drop entries, so object writes are refused
-	Replicated bool   // the bucket is replicated to another bucket, so its versions store ObjectSync.Changed
-	Migrating  bool   // a migration into the bucket is not finished, so it may have stubs (see StubState)
-	Replica    bool   // the bucket is a replica, and only replication may write to it
-	Source     FeedID // identifies a replica's source by the source's feed ID; 0 until the source first writes or reports
-	Indexing   bool   // a migration is still listing its source, so objects can be neither read nor written
-	Imported   bool   // the bucket may have versions whose IDs come from another object store
+	Feed FeedID // set while the bucket has consumers
+	// FeedFull is set while object writes are refused because the feed is at its size limit. That happens only if
+	// a notification target is configured to block writes rather than lose entries.
+	FeedFull   bool
+	Replicated bool // the bucket is replicated to another bucket, so writes set ObjectSync.Changed in its versions
+	Migrating  bool // a migration into the bucket is not finished, so it may have stubs (see StubState)
+	Replica    bool // the bucket is a replica, and only replication may write to it
+	// Source identifies a replica's source bucket by that bucket's feed ID. It is 0 until the source first writes
+	// to the replica or reports its state.
+	Source   FeedID
+	Indexing bool // a migration is still listing its source, so objects can be neither read nor written
+	Imported bool // the bucket may have versions whose IDs come from another object store
 }
 
 func (s *BucketSync) Code(c *codec.Coder) {
@@ -50,14 +54,16 @@ const (
 
 // ObjectSync holds the state of a version that concerns migration and replication. It needs cluster version 7.
 type ObjectSync struct {
-	Changed uint64 // in a replicated bucket or a replica, the change number of the last write, tag or lock change
+	// Changed is the change number of the version's creation, or of the last change to its tags or lock. It is set
+	// only in a replicated bucket or a replica.
+	Changed uint64
 	Stub    StubState
 	Replica bool // the version was written by replication
 
 	// These fields are set only in a replica bucket, and need cluster version 8.
 	Damaged bool // the data cannot be read, so the source must send it again
-	// Retained is set if the source has deleted the version but the replica keeps it, and is the time at which the
-	// replica recorded that. The replica's lifecycle rules apply only to such versions.
+	// Retained is nonzero if the source has deleted the version but the replica keeps it. It is the time at which
+	// the replica learned of the deletion. The replica's lifecycle rules apply only to such retained versions.
 	Retained time.Time
 }
 

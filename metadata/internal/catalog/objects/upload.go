@@ -63,9 +63,13 @@ func (u *UploadRow) ListingKey() []byte { return ListingKey(u.Bucket, u.Key, u.s
 // DoneRow records how an upload ended, so that a duplicate of the command that ended it gets the same result. It
 // is kept for one day (txn.AttemptLifetime). A plain PUT has an upload ID too, and also writes a DoneRow.
 type DoneRow struct {
-	seq    uint64   // the upload's UploadRow.seq, so that a listing can continue after it
+	// seq is the upload's UploadRow.seq. It lets a listing of uploads continue from a marker that names this
+	// upload, although the upload has ended.
+	seq    uint64
 	digest [16]byte // the digest of the command that created the object
-	Object *Object  // the object; nil after an abort, or if put holds a shorter form of a PUT's result
+	// Object is the object that was created. It is nil if the upload was aborted, or if the field put holds the
+	// result instead.
+	Object *Object
 	put    *putOutcome
 }
 
@@ -142,14 +146,15 @@ func (x *CreateUpload) create(m *Machine) (txn.Result, error) {
 	if b.Indexing {
 		return txn.Refuse(txn.ErrBucketIndexing), nil
 	}
-	// Opening an upload adds nothing to the bucket's change feed, but aborting it does, and an abort cannot be
-	// refused. So a bucket that accepts no writes must refuse the upload now.
+	// A bucket that accepts no writes, for example because its change feed is full, must not accept new uploads
+	// either. Opening an upload adds no feed entry, but aborting it later adds one, and an abort cannot be
+	// refused.
 	if why := b.ReadOnly(); why != nil {
 		return txn.Refuse(why), nil
 	}
 	row := UploadRow{Upload: x.Upload}
-	// The object lock is validated only now. The object gets it even if its retention has ended by the time the
-	// upload is completed.
+	// The requested object lock is validated here, and not again when the upload is completed. The object
+	// therefore gets the lock even if its retention period has ended by then.
 	if r := b.acceptLock(&row.Lock); r.Code != txn.CodeOK {
 		return r, nil
 	}
@@ -192,7 +197,9 @@ func (x *AbortUpload) Apply(m *Machine) (txn.Result, error) {
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if u.Hidden() && !count.Tracked { // this hidden upload counts toward no bucket's usage, and the bucket that it was meant for may be gone
+	// A hidden upload that is not tracked counts toward no bucket's usage. Do not open its destination bucket,
+	// which may have been deleted.
+	if u.Hidden() && !count.Tracked {
 		return txn.Result{}, errors.Join(m.endUpload(&u, DoneRow{seq: u.seq}), m.DiscardUpload(u.ID))
 	}
 	b, r, err := m.OpenBucket(u.ChargedBucket())
@@ -253,9 +260,9 @@ func (r *Catalog) Upload(ctx context.Context, ref UploadRef) (Upload, error) {
 	return row.Upload, err
 }
 
-// UploadOpen is a cheaper form of Upload, for callers whose next command checks the upload again. If this node's
-// copy of the registry has the upload, UploadOpen returns it, although that copy may lag. If the local read fails
-// for any reason, UploadOpen repeats it as a linearizable read.
+// UploadOpen is a cheaper form of Upload, for callers that go on to propose a command which itself checks that the
+// upload is open. If this node's copy of the registry has the upload, UploadOpen returns it, although that copy
+// may lag. If the local read fails for any reason, UploadOpen repeats it as a linearizable read.
 func (r *Catalog) UploadOpen(ctx context.Context, ref UploadRef) (u Upload, err error) {
 	if err = r.db.Replica.InService(); err == nil {
 		err = r.db.View(ctx, func(rows pebble.Reader) error {

@@ -16,7 +16,8 @@ import (
 // counters, a UsageRow. "Restore" in this file means a point-in-time restore, which returns a versioned bucket to
 // an earlier state by using the modification times of its versions.
 
-// Below these amounts, old versions and delete markers are not worth an operator's attention.
+// MostlyNoncurrent and MostlyMarkers use these thresholds. Smaller amounts of noncurrent versions and delete
+// markers are not worth an operator's attention.
 const (
 	manyVersions     = 10_000
 	manyVersionBytes = 1 << 30
@@ -38,7 +39,7 @@ func (u Usage) MostlyMarkers() bool {
 type NoncurrentBucket struct {
 	Name      string
 	Usage     Usage
-	Lifecycle []byte // its rules; nil if it has none
+	Lifecycle []byte // the bucket's lifecycle rules; nil if it has none
 }
 
 // LocalNoncurrentBuckets returns every NoncurrentBucket, sorted by name. It reads this node's rows, which may lag.
@@ -91,11 +92,16 @@ func (u Usage) Minus(d Usage) Usage {
 type UsageRow struct {
 	Usage
 
+	// Seq is the bucket's change number, a counter that increases with each change to its objects. A new version
+	// stores the counter's value in Object.Seq.
+	//
 	// Seq is zero until the bucket is versioned or has a change feed. Stamp, Base and Horizon are zero until the
 	// bucket is versioned. See "Versions" in DESIGN.md.
-	Seq     uint64    // the number of the last change; a new version stores its number in Object.Seq
-	Stamp   time.Time // the time of the last change, in whole milliseconds
-	Base    uint64    // versions whose Seq is at most Base have modification times that a restore cannot rely on
+	Seq   uint64
+	Stamp time.Time // the time of the last change, in whole milliseconds
+	// Base is the value that Seq had when Stamp was last initialized or reset. A restore cannot rely on the
+	// modification times of versions whose Object.Seq is at most Base.
+	Base    uint64
 	Horizon time.Time // the earliest time to which the bucket can be restored exactly
 }
 
@@ -139,7 +145,7 @@ type BucketState struct {
 
 	M       *Machine
 	saved   UsageRow // the stored value of UsageRow
-	Stamped bool     // Stamp has already been set for this command, so the method Tick must not set it again
+	Stamped bool     // UsageRow.Stamp is final for this command, so the method Tick leaves it unchanged
 }
 
 // OpenBucket reads the state of a bucket, or refuses with ErrBucketNotFound.

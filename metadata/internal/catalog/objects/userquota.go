@@ -21,8 +21,8 @@ type UserQuota struct {
 	Quota          Quota
 	Bytes, Objects int64
 
-	// Cluster version 8 added OtherRecords and UploadParts. A row from before that version gets them when it is
-	// next written. Counted is true if the row has them.
+	// Cluster version 8 added OtherRecords and UploadParts. If a row was stored before that version, they are
+	// computed and added the next time the row is written. Counted is true if the row contains these two counters.
 	OtherRecords int64 // delete markers and open uploads
 	UploadParts  int64
 	Counted      bool
@@ -147,7 +147,7 @@ func (m *Machine) PutUserQuota(user string, change Quota) (txn.Result, error) {
 	if err != nil || !fits {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // Touched invalidates the cache of which buckets are subject to a quota
+	m.limitedUsers[user], m.Touched[txn.BucketTable] = true, true // setting Touched invalidates the cached results of bucketLimited
 	q := UserQuota{Quota: limit, Counted: m.Meta.Version() >= txn.Version8}
 	q.setCharge(used)
 	return txn.Result{}, m.Put(QuotaKey(user), q.Code)

@@ -66,7 +66,9 @@ func (x *ChangeVersion) change(m *Machine) (txn.Result, error) {
 	if err != nil || v == nil {
 		return txn.Refuse(txn.ErrObjectChanged), err
 	}
-	if v.Stub == StubListed { // a migration has yet to fetch this version's tags and lock, which would overwrite the change
+	// A migration has not fetched a StubListed version's tags and lock yet, and would overwrite this change when
+	// it does.
+	if v.Stub == StubListed {
 		return txn.Refuse(txn.ErrStub), nil
 	}
 	before := v.Optional

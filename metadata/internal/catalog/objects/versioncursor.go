@@ -28,10 +28,12 @@ type VersionCursor struct {
 	bucket                  string
 	objects, markers, Older *pebble.Iterator
 
-	Key     string           // the key that the cursor is at
-	Current *pebble.Iterator // objects or markers, whichever is positioned at Key; nil at the end
-	inOlder bool             // the cursor is at a noncurrent version
-	end     []byte           // the upper bound of the noncurrent rows of Key
+	Key string // the key that the cursor is at
+	// Current is the iterator that is at the current version of Key, either `objects` or `markers`. It is nil
+	// after the last key.
+	Current *pebble.Iterator
+	inOlder bool   // the cursor is at a noncurrent version
+	end     []byte // the exclusive upper bound for the row keys of Key's noncurrent versions
 }
 
 // NewVersionCursor returns a cursor over the keys with a prefix. Call Seek first, and Close at the end.
@@ -102,9 +104,9 @@ func (c *VersionCursor) atOlder() bool {
 	return c.inOlder
 }
 
-// objectLimit returns the limit for the objects iterator, which need not look beyond the next delete marker. The
-// limit is the row key that an object with that marker's object key would have. objectLimit returns nil if no
-// marker follows.
+// objectLimit returns the row key at which the objects iterator should stop. That iterator need not look beyond
+// the next delete marker, so the limit is the marker's row key with its kind changed from txn.RowMarker to
+// txn.RowObject. objectLimit returns nil, meaning no limit, if no delete marker follows.
 func (c *VersionCursor) objectLimit() []byte {
 	if !c.markers.Valid() {
 		return nil

@@ -18,10 +18,10 @@ import (
 // VersionQuery selects versions. Limit counts versions, delete markers and common prefixes together.
 type VersionQuery struct {
 	ListQuery
-	// VersionMarker makes the listing continue after this version of the key in Marker, even if the version has
-	// been deleted. Some IDs, such as NullVersion, contain no change number, so the position of a deleted version
-	// with such an ID is unknown. The listing then continues at the key's newest version, so it may repeat
-	// versions but never skips any.
+	// VersionMarker names a version of the key ListQuery.Marker. The listing continues after that version, even if
+	// the version has been deleted, because the change number in its ID gives its position. Some IDs, such as
+	// NullVersion, contain no change number, so the position of a deleted version with such an ID is unknown. The
+	// listing then continues at the key's newest version, so it may repeat versions but never skips any.
 	VersionMarker VersionID
 }
 
@@ -90,7 +90,7 @@ func ListVersions(rows pebble.Reader, bucket string, q VersionQuery) (page Versi
 // resumeVersions moves the cursor to the first version after the markers of a query.
 func resumeVersions(rows pebble.Reader, c *VersionCursor, q VersionQuery) (ok bool, err error) {
 	if q.VersionMarker == "" {
-		return c.Seek(q.Marker + "\x00"), nil // no key is empty, so this is also right without a marker
+		return c.Seek(q.Marker + "\x00"), nil // the empty string is not a valid key, so this starts at the first key if q.Marker is ""
 	}
 	if ok := c.Seek(q.Marker); !ok || c.Key != q.Marker {
 		return ok, nil
@@ -100,9 +100,10 @@ func resumeVersions(rows pebble.Reader, c *VersionCursor, q VersionQuery) (ok bo
 		return false, err
 	}
 	seq, known := q.VersionMarker.Seq()
-	// An ID that a migration imported from another store may appear to contain any change number. A number that is
-	// too high only repeats versions, but one that is too low could skip some. This cluster generates no number
-	// below FirstSeq, so such a number is treated as unknown.
+	// An ID that a migration imported from another store may happen to look like a generated ID, and seq is then
+	// an arbitrary number. If seq is too high, the listing only repeats versions, but if it is too low, the
+	// listing could skip some. Generated IDs never contain a number below FirstSeq, so a lower seq is treated as
+	// an unknown position.
 	known = known && seq >= FirstSeq
 	if marker != nil {
 		seq, known = marker.Seq, true

@@ -45,7 +45,8 @@ func (id VersionID) Valid() bool {
 	return ok || id == NullVersion
 }
 
-// Importable reports whether an imported version could have this ID.
+// Importable reports whether id is acceptable as the ID of a version that a migration imports from another object
+// store.
 func (id VersionID) Importable() bool { return id != "" && Printable(string(id)) }
 
 // Printable reports whether a string from another object store is short enough to store, and safe to send in an
@@ -54,8 +55,8 @@ func Printable(s string) bool {
 	return len(s) <= txn.MaxNameSize && !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// ChangeNumber returns the change number of the version with this ID, or 0 if the ID has none. For an
-// imported version, the result means nothing.
+// ChangeNumber returns the change number that the ID contains, or 0 if it contains none. The result is meaningless
+// for an imported version, whose ID was chosen by another object store.
 func (id VersionID) ChangeNumber() uint64 {
 	seq, _ := id.Seq()
 	return seq
@@ -118,7 +119,7 @@ func VersionIDKey(bucket, key string, id VersionID) []byte {
 
 func CodeSeq(seq *uint64) func(*codec.Coder) { return func(c *codec.Coder) { c.Uint(seq) } }
 
-// VersionRow is a version and where it is stored.
+// VersionRow is a version, together with whether it is current. That determines which kind of row stores it.
 type VersionRow struct {
 	Object
 	Superseded time.Time // when the version became noncurrent
@@ -251,7 +252,7 @@ func (r *Catalog) ObjectVersion(ctx context.Context, bucket, key string, id Vers
 	if err := r.db.Replica.Sync(ctx); err != nil {
 		return o, err
 	}
-	if id == "" { // the common case needs one row and no snapshot
+	if id == "" { // fast path: a current object can be read from a single row, without a snapshot
 		found, err := txn.LocalRow(r.db.Replica, ObjectKey(bucket, key), o.Code)
 		if err != nil {
 			return o, err
@@ -284,7 +285,7 @@ func (r *Catalog) versionWith(ctx context.Context, bucket, key string, id Versio
 	checked := false
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		found := false
-		if id == "" { // the common case does not read the bucket's row
+		if id == "" { // fast path: if the key has a current object, the bucket's row need not be read
 			if found, err = txn.GetRow(rows, ObjectKey(bucket, key), o.Code); err != nil {
 				return err
 			}

@@ -24,8 +24,8 @@ import (
 // the stamp is assumed to have come from a wrong clock. The value is the clock skew that request signatures allow.
 const MaxClockStep = 15 * time.Minute
 
-// FirstSeq is the lowest change number of a new change. Lower numbers are reserved for versions that a migration
-// imports.
+// FirstSeq is the lowest change number that a versioned bucket assigns to its own changes. Lower numbers are
+// reserved for versions that a migration imports.
 const FirstSeq = 1 << 32
 
 // Now returns the wall clock of the node that proposed the command, or the bucket's last stamp if the command
@@ -46,10 +46,10 @@ func (b *BucketState) BeginVersions() {
 
 // Tick sets b.Stamp to the stamp of the current command. Further calls for the same command do nothing.
 //
-// Stamps normally never decrease, so they follow the order of the log. However, a single command from a clock that
-// is years ahead would then freeze the stamps for years. So if the command's clock is more than MaxClockStep
-// behind the last stamp, Tick moves the stamp back to that clock. It then also resets the horizon and records a
-// cluster event.
+// The new stamp is normally the later of the last stamp and the command's clock, so stamps follow the order of the
+// log. With only that rule, a single command from a clock that is years ahead would keep the stamp at that future
+// time for years. So if the command's clock is more than MaxClockStep behind the last stamp, Tick moves the stamp
+// back to that clock. It then also resets the horizon and records a cluster event.
 func (b *BucketState) Tick() error {
 	if b.Stamped {
 		return nil
@@ -81,9 +81,11 @@ func (b *BucketState) Current(key string) (*VersionRow, error) {
 
 // pushPlan describes the effect of a new version on the existing versions of its key.
 type pushPlan struct {
-	demoted   *VersionRow // the current version, if it becomes noncurrent
-	destroyed *VersionRow // the null version, which is replaced unless versioning is enabled
-	delta     Usage       // the net change in the bucket's usage, including the new version
+	demoted *VersionRow // the current version, if it becomes noncurrent
+	// destroyed is the key's existing null version, if the new version replaces it. It is always nil while
+	// versioning is enabled.
+	destroyed *VersionRow
+	delta     Usage // the net change in the bucket's usage, including the new version
 }
 
 // PlanPush checks that o may become the current version of its key, and returns the plan to pass to Push.
@@ -113,7 +115,7 @@ func (b *BucketState) PlanPush(o *Object) (p pushPlan, r txn.Result, err error) 
 	return p, r, err
 }
 
-// keeps reports whether o is stored. It is false only for a delete marker in an unversioned bucket.
+// keeps reports whether Push stores a row for o. It is false only for a delete marker in an unversioned bucket.
 func (b *BucketState) keeps(o *Object) bool { return !o.DeleteMarker || b.Versioning != Unversioned }
 
 // planWrite is like PlanPush, but also checks the quotas.
@@ -187,7 +189,9 @@ func (b *BucketState) recordPush(p pushPlan, o *Object, change ChangeType) error
 // MayDestroy returns a refusal if a version must not be removed permanently. bypass overrides an S3 Object Lock
 // retention in governance mode.
 func (b *BucketState) MayDestroy(v *VersionRow, bypass bool) (txn.Result, error) {
-	if b.ObjectLock && !v.DeleteMarker { // after a registry restore, such buckets allow no deletes until an operator agrees; see restorehold.go
+	// After the registry is restored from a backup, objects in buckets with object lock cannot be deleted
+	// permanently until an operator releases the hold; see restorehold.go.
+	if b.ObjectLock && !v.DeleteMarker {
 		if held, err := b.M.Has(holdKey()); held || err != nil {
 			return txn.Refuse(txn.ErrRegistryHold), err
 		}
@@ -212,7 +216,9 @@ func (b *BucketState) Destroy(v *VersionRow) error {
 		return nil
 	}
 	below, err := VersionBelow(b.M.Batch, v)
-	if err != nil || below == nil && v.DeleteMarker { // removing a key's only version, a delete marker, changes no earlier state, so the horizon stays
+	// If v is a delete marker with no older version, the horizon need not change. With or without v, the key
+	// appears absent at all past times.
+	if err != nil || below == nil && v.DeleteMarker {
 		return err
 	}
 	err = b.Tick()
@@ -224,7 +230,8 @@ func (b *BucketState) Destroy(v *VersionRow) error {
 	return errors.Join(err, b.Insert(below))
 }
 
-// raiseHorizon records that the bucket can no longer be restored to a time at which v was current.
+// raiseHorizon advances the horizon because v is being removed. Without v, the bucket can no longer be restored
+// exactly to a time at which v was current.
 func (b *BucketState) raiseHorizon(v *VersionRow) {
 	if v.Current {
 		b.Horizon = b.Stamp
