@@ -33,6 +33,8 @@ func (x *AddStore) Apply(m *Machine) (txn.Result, error) {
 	s.Zone = member.Zone
 	m.Stores[s.ID] = s
 	m.Meta.TopologyVersion++
-	m.MembersChanged = true // the leader avoids nodes without a usable drive as Raft voters, so this node may now qualify
+	// The leader avoids making a node a Raft voter if all of its drives are draining, out or dead. A new drive may
+	// therefore make this node eligible.
+	m.MembersChanged = true
 	return txn.Result{}, m.Put(StoreKey(s.ID), s.Code)
 }

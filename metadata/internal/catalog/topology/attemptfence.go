@@ -49,10 +49,11 @@ func (f fence) MayEverCommit(a layout.AttemptID) bool {
 // Ended reports whether the node that had this incarnation has restarted or left the cluster.
 func (f fence) Ended(inc layout.Incarnation) bool { return inc <= f.assigned && !f.live[inc] }
 
-// IsClosed reports whether a class is closed. A class selects the erasure coding scheme for new parts, and its
-// field Since is the time of its last scheme change. For a while after such a change, attempts that began earlier
-// may still be committed to placement groups with a previous scheme. The CloseClass command ends that period by
-// setting Since to 0, and the class is then closed. A class whose Version is 0 has never been changed.
+// IsClosed reports whether a class is closed, which means that placement groups with its previous schemes accept
+// no more parts. A class selects the erasure coding scheme for new parts, and its field Since is the time of its
+// last scheme change. For a while after such a change, attempts that began earlier may still be committed to
+// groups with a previous scheme. The CloseClass command ends that period by setting Since to 0. Since is also 0 in
+// a class that has never been changed (its Version is 0), but such a class does not count as closed.
 func (m *Machine) IsClosed(class string) bool {
 	c := m.Class(class)
 	return m.Meta.Version() >= txn.Version4 && c.Version > 0 && c.Since == 0

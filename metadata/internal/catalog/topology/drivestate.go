@@ -76,8 +76,8 @@ func (t Topology) Store(id layout.StoreID) (Store, bool) {
 	return Store{}, false
 }
 
-// LeavingNodes returns an entry for each node that has drives. The value is true if all of the node's drives are
-// draining, out or dead. The leader avoids choosing such nodes as Raft voters.
+// LeavingNodes returns an entry for each node that has drives. The value is true if the node is leaving, which
+// means that all of its drives are draining, out or dead. The leader avoids choosing leaving nodes as Raft voters.
 func LeavingNodes(t Topology) map[layout.NodeID]bool {
 	leaving := map[layout.NodeID]bool{}
 	for _, s := range t.Stores {

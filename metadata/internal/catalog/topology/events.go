@@ -30,22 +30,23 @@ type Event struct {
 
 // These are the kinds of events. Filters and alerts depend on the values, so they must not change.
 const (
-	EventDuty          = "store-duty"     // a drive was marked in, draining, out or dead
-	EventSlotsMove     = "slots-move"     // the leader began to reassign placement group slots to other drives
-	EventSlotsWait     = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
-	EventStoreFenced   = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
-	EventStoreMissing  = "store-missing"  // a node could not open a drive, or stopped using one
-	EventHealBlocked   = "heal-blocked"   // a node found chunks that it cannot rebuild now
-	EventHealClear     = "heal-clear"     // healing is no longer blocked on a node
-	EventRebuilt       = "chunks-rebuilt" // a healing pass rebuilt chunks
-	EventWidened       = "parts-widened"  // a healing pass re-encoded parts that had been written with less than the full scheme
+	EventDuty         = "store-duty"     // a drive was marked in, draining, out or dead
+	EventSlotsMove    = "slots-move"     // the leader began to reassign placement group slots to other drives
+	EventSlotsWait    = "slots-wait"     // slots must leave a drive, but no eligible drive has free space
+	EventStoreFenced  = "store-fenced"   // a drive permanently stopped accepting writes after an I/O error
+	EventStoreMissing = "store-missing"  // a node could not open a drive, or stopped using one
+	EventHealBlocked  = "heal-blocked"   // a node found chunks that it cannot rebuild now
+	EventHealClear    = "heal-clear"     // healing is no longer blocked on a node
+	EventRebuilt      = "chunks-rebuilt" // a healing pass rebuilt chunks
+	// EventWidened means that a healing pass re-encoded parts that had been written while drives were offline.
+	EventWidened       = "parts-widened"
 	EventScrubDamage   = "scrub-damage"   // a scrub pass found corrupt chunks
 	EventGarbageNamed  = "garbage-named"  // chunks queued for deletion are still referenced, which must never happen
 	EventMember        = "member-changed" // an operator changed the membership
 	EventScheme        = "scheme-raised"  // the cluster chose a wider erasure coding scheme because drives were added
 	EventRepairChanged = "repair-changed" // an operator paused, resumed or throttled healing
-	EventFindingBegins = "finding-begins" // a health problem has persisted; Reason starts with its code and a colon
-	EventFindingEnds   = "finding-ends"   // a health problem has cleared; Reason is its code
+	EventFindingBegins = "finding-begins" // a health finding has lasted long enough to be logged; Reason starts with its health code and a colon
+	EventFindingEnds   = "finding-ends"   // a health finding has cleared; Reason is its health code
 
 	EventRegistryRebuilt = "registry-rebuilt"   // the only Raft voter rebuilt its damaged copy of the registry without losing data
 	EventGroupsSplit     = "groups-split"       // the leader doubled the number of placement groups
@@ -197,7 +198,7 @@ func LastEvents(rows pebble.Reader, limit int) (events []Event, now layout.Regis
 		if err != nil {
 			return nil, 0, err
 		}
-		if found { // the event may have been deleted to make way for a newer one, if rows is not a snapshot
+		if found { // unless rows is a snapshot, a concurrent command may have deleted the event to stay within MaxEvents
 			events = append(events, e)
 		}
 	}

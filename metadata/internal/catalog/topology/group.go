@@ -89,7 +89,8 @@ func (r *Catalog) CreateGroups(ctx context.Context, scheme layout.Scheme, groups
 // proposes one command for every MaxAdded groups, so the first groups may have been added even if it fails.
 //
 // From cluster version 9 on, AddGroups sets the flag BySize on each group whose scheme has more than
-// layout.BySizeAbove data shards. In a group with that flag, smaller parts are split into fewer data chunks.
+// layout.BySizeAbove data shards. In a group with that flag, a small part is stored with fewer data chunks than
+// the group's scheme specifies.
 func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	t, _ := r.source.LocalTopology()
 	groups = slices.Clone(groups)
@@ -105,8 +106,8 @@ func (r *Catalog) AddGroups(ctx context.Context, groups []layout.Group) error {
 	return nil
 }
 
-// MaxAdded is the maximum number of groups that one command adds or changes. That many groups stay within the size
-// limit of a command, even with the largest possible number of slots.
+// MaxAdded is the maximum number of groups that one command adds or changes. A command with that many groups stays
+// within the size limit for commands, even if every group has the largest possible number of slots.
 const MaxAdded = 800
 
 type AddGroups struct {

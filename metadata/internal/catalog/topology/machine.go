@@ -16,7 +16,9 @@ type Machine struct {
 	*txn.Machine
 	Members map[layout.NodeID]Member
 	Stores  map[layout.StoreID]Store
-	Groups  []layout.Group // slices inside a group are shared with readers; clone them before a change
+	// The slices in each group, such as Slots, are shared with readers of the topology. Clone such a slice before
+	// modifying it.
+	Groups  []layout.Group
 	Classes map[string]layout.Class
 	Duties  map[layout.StoreID]Duty
 	Live    map[layout.Incarnation]bool

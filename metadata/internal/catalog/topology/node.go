@@ -55,7 +55,7 @@ type StartNode struct {
 	Node    layout.NodeID
 	Name    string
 	Zone    string
-	Stores  []Store // their Node and Zone fields are overwritten with the values above
+	Stores  []Store // the node's drives; the command overwrites each drive's Node and Zone with those of this request
 }
 
 type StartNodeCommand struct{ StartNode }

@@ -46,9 +46,9 @@ type Maintenance struct {
 // SetMaintenance starts, changes or ends the maintenance of a node.
 //
 // Before it starts or changes a maintenance, the caller checks that the cluster tolerates the outage of x.Node
-// together with x.Others. SetMaintenance returns ErrMembersChanged if any further node is in maintenance, because
-// that check is then out of date. This keeps two concurrent requests from each assuming that the other's node
-// stays up.
+// together with x.Others. SetMaintenance returns ErrMembersChanged if a node other than these is in maintenance,
+// because that check is then out of date. Otherwise, two concurrent requests for different nodes could both
+// succeed, each assuming that the other node stays up.
 func (r *Catalog) SetMaintenance(ctx context.Context, x Maintenance) error {
 	return r.db.Do(ctx, &SetMaintenance{Request: layout.NewRequestID(), Maintenance: x})
 }

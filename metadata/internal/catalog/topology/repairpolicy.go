@@ -16,11 +16,11 @@ import (
 // chunks.
 type RepairPolicy struct {
 	Paused    bool   // no chunks are rebuilt or moved
-	Bandwidth uint64 // bytes per second on each node; 0 uses each node's own setting
+	Bandwidth uint64 // bytes per second on each node; if 0, each node uses the limit in its own configuration
 	Total     uint64 // bytes per second on all nodes together; 0 means no limit
 	AtOnce    uint64 // chunks rebuilt concurrently on all nodes together; 0 means no limit
-	// Hurries selects high priority: healing, moves and re-encoding do not slow down for client traffic. It needs
-	// cluster version 6.
+	// Hurries gives healing, chunk moves and re-encoding high priority, so that they do not slow down to make room
+	// for client traffic. It needs cluster version 6.
 	Hurries bool
 }
 
@@ -137,8 +137,10 @@ const (
 
 // RepairChange is a change to one setting of the RepairPolicy.
 type RepairChange struct {
-	Verb  RepairVerb
-	Limit uint64        // bytes per second or chunks, if the verb takes a limit; 0 removes the limit
+	Verb RepairVerb
+	// Limit is in bytes per second, or in chunks for RepairAtOnce. A value of 0 removes the limit. Verbs that take
+	// no limit ignore this field.
+	Limit uint64
 	Node  layout.NodeID // the node that received the operator's request
 }
 

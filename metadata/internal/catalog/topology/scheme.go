@@ -15,20 +15,20 @@ import (
 
 // A class (layout.Class) selects the erasure coding scheme for new parts. The purpose of a placement group
 // (layout.Purpose) is the class, scheme and fault tolerance that the group provides. A group has "ended" once it
-// has released its slots, and can then never be used again.
+// has been retired and no drives are assigned to its slots any more. It can then never be used again.
 //
-// Classes and purposes are stored in rows (key-value pairs in Pebble) of kinds that cluster version 3 added. A
-// class has no row until it is first changed. A group has no purpose row while it uses the values that the cluster
-// was created with.
+// Classes and purposes are stored in rows (key-value pairs in Pebble). Cluster version 3 added both kinds of row.
+// A class has no row until it is first changed. A group that was created together with the cluster has no purpose
+// row until its purpose changes; see defaultPurpose.
 
 // SetClass changes a class, and with it the scheme of new parts. Placement groups with the new scheme must already
 // exist. The registry ignores c.Since, and itself records the time of a scheme change in that field. SetClass
 // returns ErrClassChanged if c.Version is not the current version of the class.
 //
-// The leader ends groups that no class uses, so it may end the groups with the new scheme before this call takes
-// effect. The command then fails with ErrInvalid. That error is misleading, but the command must keep it, because
-// every release must store the same result for a log entry. SetClass therefore detects this case afterwards, and
-// returns ErrClassChanged instead.
+// The leader ends groups whose scheme no class uses, so it may end the groups with the new scheme before the
+// SetClass command is applied. The command then fails with ErrInvalid. That error is misleading, but the state
+// machine must continue to return it, because every release must store the same result for a log entry. This
+// method therefore detects the case after the command has failed, and returns ErrClassChanged instead.
 func (r *Catalog) SetClass(ctx context.Context, c layout.Class) error {
 	refusal := r.db.Do(ctx, &SetClass{Request: layout.NewRequestID(), Class: c})
 	if !errors.Is(refusal, txn.ErrInvalid) {

@@ -46,7 +46,9 @@ func (t Topology) Settled(s MoveSlot) bool {
 type SettledSlot struct {
 	Group layout.GroupID
 	Slot  uint8
-	Epoch uint32 // the epoch of the slot's last move
+	// Epoch is the epoch that the group got when this slot last moved. Moves of other slots may have raised the
+	// group's epoch since then.
+	Epoch uint32
 }
 
 // SettleSlot records that the former holders of a slot are no longer needed. It returns ErrSlotChanged if the slot
@@ -79,9 +81,9 @@ type MoveSlotCommand struct {
 	MoveSlot
 
 	// One selects the older command kind, txn.KindMoveSlot, which records only one former holder. This release
-	// uses that kind to move a settled slot, because one former holder is enough there and older releases can
-	// apply the command. Older releases also used that kind for unsettled slots, so Apply must handle that case
-	// too.
+	// uses that kind to move a settled slot, because such a move produces only one former holder, and because
+	// older releases can apply the command. Older releases also used that kind for unsettled slots, so Apply must
+	// handle that case too.
 	One bool
 }
 
@@ -152,17 +154,18 @@ func (m *Machine) fill(g layout.Group, x *MoveSlotCommand) error {
 
 // MaxPast is the maximum length of Group.Past. The latest former holder of each slot is in Group.Moves, and
 // Group.Past lists the earlier ones, oldest first. When the list is full, new entries are dropped rather than old
-// ones. The oldest entry of a slot is the most valuable, because that drive had all chunks of the slot.
+// ones. The oldest entry of a slot is the most valuable, because that drive held the slot when it was last
+// settled, and so had all of its chunks.
 const MaxPast = 64
 
-// pastHolders returns the new value of g.Past for a slot whose latest former holder is about to be replaced. For
-// MoveSlot, newHolder is the drive that receives the slot. For UnsettleSlot, it is the drive that becomes the
-// latest former holder.
+// pastHolders returns the new value of g.Past. It is called just before the slot's latest former holder in g.Moves
+// is overwritten, and appends that drive to the list. For MoveSlot, newHolder is the drive that receives the slot.
+// For UnsettleSlot, it is the drive that becomes the latest former holder.
 //
-// If the slot is unsettled, its chunks are scattered. The first holder is the drive that held the slot when it was
-// last settled, and has the chunks written before the first move. Each later holder has those written while it
-// held the slot. All these drives therefore stay in the list, including drives that are out, because they may
-// return. Dead drives and newHolder are removed.
+// The chunks of an unsettled slot may be spread over all of its former holders. The first holder is the drive that
+// held the slot when it was last settled, and has the chunks written before the first move. Each later holder has
+// those written while it held the slot. All these drives therefore stay in the list, including drives that are
+// out, because they may return. The slot's entries for dead drives and for newHolder are removed.
 //
 // From cluster version 9 on, there is one exception: the first holder stays the slot's first entry even if it is
 // dead or is newHolder. Group.Origin relies on that entry to find the first holder.

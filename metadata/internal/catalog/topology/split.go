@@ -46,9 +46,10 @@ func (x *SplitGroups) Apply(m *Machine) (txn.Result, error) {
 
 // split splits the groups of x.Class, but skips old groups.
 //
-// The EndGroups command in package maintenance relies on this. Its caller finds old groups without parts, and the
-// command then releases their slots. Such a group must not be split between those two steps. It could be split
-// only if the class first changed back to the group's scheme, and EndGroups fails if the class has changed.
+// The EndGroups command in package maintenance relies on old groups never being split. Its caller first finds the
+// old groups that have no parts, and the command then releases their slots. A group must not be split between
+// those two steps. An old group can be split only after its class has changed back to the group's scheme, and any
+// change of the class makes EndGroups fail.
 func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
 	current := slices.DeleteFunc(slices.Clone(m.Groups), func(g layout.Group) bool { return g.Class != x.Class || m.IsOld(g) })
 	switch {
@@ -71,7 +72,7 @@ func (x *SplitGroups) split(m *Machine) (txn.Result, error) {
 }
 
 // PutGroupRows stores everything about a group: its slots, its Purpose (class, scheme and fault tolerance) and the
-// moves of its slots.
+// record of which slots were reassigned to other drives.
 func (m *Machine) PutGroupRows(g layout.Group) error {
 	err := errors.Join(m.Put(GroupKey(g.ID), func(c *codec.Coder) { CodeGroup(&g, c) }), m.putPurpose(g))
 	if g.Moves == nil {
@@ -95,8 +96,8 @@ func CodePurposeRow(g *layout.Group, count int) func(*codec.Coder) {
 	}
 }
 
-// GroupOf returns the group that a part now belongs to, following any splits of the group in its layout. l.Group
-// must exist.
+// GroupOf returns the group that the part with layout l now belongs to. That is l.Group, unless l.Group has been
+// split. In that case it is the half that has the part, after any further splits. l.Group must exist.
 func (m *Machine) GroupOf(l layout.Layout) *layout.Group {
 	return &m.Groups[layout.Resolve(m.Groups, l)]
 }
