@@ -60,7 +60,7 @@ type BucketRestore struct {
 	Stamp    time.Time           // modification time of all versions that the restore adds; later than all earlier changes
 	Cursor   string              // the last key that has been processed
 	Advanced layout.RegistryTime // when the last step was applied, on the registry's monotonic clock
-	Problem  string              // why the next step failed, if it did
+	Problem  string              // why the last try to advance the restore failed; "" once a step succeeds
 
 	// These count keys. Checked counts all keys that were examined. Restored keys got an old version back, and
 	// Deleted keys got a delete marker. Skipped keys were left unchanged because their old version no longer
@@ -91,8 +91,9 @@ func RestoreKey(bucket string) []byte { return txn.RowKey(txn.RowRestore, []byte
 // restoreStamp returns the Stamp for a restore that begins now. The result is always later than u.Stamp, the time
 // of the bucket's last change, even if u.Stamp is far ahead of the clock.
 //
-// In that situation, an ordinary write would move u.Stamp back to the clock and mark all earlier modification
-// times as unreliable. A restore must not do so, because it selects versions by those times.
+// When u.Stamp is far ahead, an ordinary write resets it to the clock's time and marks the modification times of
+// all existing versions as unreliable. A restore must not do that, because it uses those times to select the
+// versions to restore.
 func restoreStamp(u *objects.UsageRow, now time.Time) time.Time {
 	next := u.Stamp.Add(time.Millisecond)
 	if now = now.Truncate(time.Millisecond); now.After(next) {
@@ -108,7 +109,9 @@ func (q *RestoreRequest) refusal(b *objects.Bucket, u *objects.UsageRow, now tim
 		return txn.ErrBucketRestoring
 	case b.Migrating:
 		return txn.ErrMigrating
-	case b.ReadOnly() != nil: // not checked again in later steps, because a running restore must finish to reopen the bucket
+	// only checked at the start: if the bucket becomes read-only later, the restore must still finish, so that the
+	// bucket reopens
+	case b.ReadOnly() != nil:
 		return b.ReadOnly()
 	case b.Versioning != objects.VersioningEnabled:
 		return txn.ErrBucketState
@@ -148,8 +151,9 @@ func (x *BeginRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	})
 }
 
-// RestorePosition is the restore and cursor that a command expects. A step advances the cursor, so if the same
-// step appears in the log twice, the second one no longer matches and is rejected.
+// RestorePosition holds the restore ID and the cursor that a command expects the bucket's restore to have. A step
+// advances the cursor, so if the same step appears in the log twice, the second one no longer matches and is
+// rejected.
 type RestorePosition struct {
 	Bucket string
 	ID     layout.RequestID
@@ -213,8 +217,9 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil || !valid {
 		return txn.Refuse(txn.ErrInvalid), err
 	}
-	// Setting Stamped keeps b.Push from choosing a new modification time (b.Stamp) for the versions. b.Stamp still
-	// equals r.Stamp, because the bucket is closed to other writes.
+	// b.Push uses b.Stamp as the modification time of each version, and setting Stamped keeps it from advancing
+	// b.Stamp first. All versions thus get the time r.Stamp: b.Stamp still has that value, because the bucket is
+	// closed to other writes.
 	b.Stamped = true
 	for i := range versions {
 		if err := r.push(m, b, &versions[i]); err != nil {
@@ -234,7 +239,7 @@ func (x *StepRestore) Apply(m *objects.Machine) (txn.Result, error) {
 }
 
 // versions returns the object versions and delete markers that the step adds. It validates the whole step before
-// anything is written, because a rejection does not roll back writes.
+// anything is written, because the state machine does not roll back the writes of a command that is rejected.
 func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []objects.Object, valid bool, err error) {
 	last := r.Cursor
 	for _, c := range x.Changes {
@@ -261,7 +266,9 @@ func (x *StepRestore) versions(m *objects.Machine, r *BucketRestore) (all []obje
 // than a bucket that exceeds its quota.
 func (r *BucketRestore) push(m *objects.Machine, b *objects.BucketState, o *objects.Object) error {
 	p, res, err := b.PlanPush(o)
-	if access.Refused(res, err) { // cannot happen: with versioning enabled, a new version replaces none, so no lock can forbid it
+	// cannot happen: with versioning enabled, adding a version deletes no other version, so no object lock can
+	// forbid it
+	if access.Refused(res, err) {
 		return cmp.Or(err, res.Err())
 	}
 	if o.DeleteMarker {

@@ -163,8 +163,8 @@ func finishMigration(b *objects.BucketState, j *objects.Migration) (txn.Result, 
 }
 
 // StartMigration starts a migration into an empty bucket, and closes the bucket to clients until the index is
-// complete. The bucket gets the versioning and object lock settings of the source. If the bucket already has
-// versioning or object lock and the source does not, the bucket keeps it.
+// complete. The bucket gets the versioning and object lock settings of the source, except that versioning and
+// object lock are never removed from a bucket that already has them.
 //
 // StartMigration returns ErrMigrating if a migration is already running, and ErrInvalid if the bucket is a
 // read-only replica of another bucket.
@@ -180,8 +180,8 @@ func (r *Catalog) changeMigration(ctx context.Context, j *objects.Migration, x C
 	return now, err
 }
 
-// PauseMigration pauses or resumes a migration. It returns ErrMigrationChanged if j has ended, as do
-// ReportMigration and FinishMigration.
+// PauseMigration pauses or resumes a migration. Like ReportMigration and FinishMigration, it returns
+// ErrMigrationChanged if j has ended.
 func (r *Catalog) PauseMigration(ctx context.Context, j objects.Migration, paused bool) (objects.Migration, error) {
 	return r.changeMigration(ctx, &j, ChangeMigration{Paused: &paused})
 }

@@ -29,14 +29,16 @@ const renumberBy = 1024
 // imports a version that the bucket lacks, or removes an imported version that the source has deleted.
 //
 // The caller passes the Verdict from its comparison. The command computes the verdict again, and changes nothing
-// if the result differs. A client's change in the meantime therefore takes precedence, and a duplicate of the
-// command has no effect.
+// if the two verdicts differ. It therefore never undoes a change that a client has made since the comparison, and
+// a duplicate of the command has no effect.
 type CatchUp struct {
 	Job     MigrationRef
 	State   objects.MigrationState
 	Version objects.SourceVersion
-	Verdict Verdict           // to remove Version, pass VerdictSame, which checks that the bucket still has exactly that version
-	Above   objects.VersionID // the next newer imported version of the key; "" if there is none
+	// VerdictSame requests the removal of Version, provided that the bucket still has exactly that version; other
+	// verdicts request its import
+	Verdict Verdict
+	Above   objects.VersionID // the imported version of the same key that is directly newer than Version; "" if there is none
 }
 
 func (*CatchUp) CommandKind() txn.Kind { return txn.KindCatchUp }
@@ -111,18 +113,21 @@ func (x *CatchUp) add(b *objects.BucketState, j *objects.Migration, old *objects
 	return txn.Result{}, errors.Join(err, insertImport(b, j, &o, superseded), saveCatchUp(b, j))
 }
 
-// freeSeq returns success if no version of the key has the change number seq.
+// freeSeq makes the change number seq available for a new version of the key. It returns success if no version has
+// that number.
 //
-// If seq is taken, the version with that number must be moved down, and so must the older versions that are
-// numbered closely below it. freeSeq lowers the numbers of the oldest of these versions, at most MaxStubs of them,
-// which preserves their order. It then returns a result with ErrNoSlot. Unlike other errors, this one comes with
-// writes. The caller repeats the command until seq is free.
+// If a version has it, that version's number must be lowered by renumberBy. To preserve the order of the versions,
+// the next older version must be lowered too if its number is within renumberBy, and so on. One call lowers at
+// most MaxStubs of these versions, starting with the oldest, and then returns a result with ErrNoSlot. This is the
+// only rejection after which the registry has changed. The caller repeats the command until seq is free.
 func freeSeq(b *objects.BucketState, key string, seq uint64) (txn.Result, error) {
 	current, err := b.Current(key)
 	if current == nil {
 		return txn.Result{}, err
 	}
-	var run []uint64 // the numbers to lower, highest first; the renumberBy numbers below the last one are free
+	// the change numbers to lower, highest first; after the scan, no version has a number within renumberBy below
+	// the last one
+	var run []uint64
 	if current.Seq == seq {
 		run = append(run, seq)
 	}
@@ -172,7 +177,7 @@ func renumber(b *objects.BucketState, v *objects.VersionRow, seq uint64) error {
 
 // mayRemoveImport returns a rejection if v must not be removed. That is the case if a client wrote v, or if an
 // object lock protects v. A lock that came from the source is ignored while v is a stub, provided that the
-// migration has recorded which locks clients have set (j.Tracked). If v is nil, there is nothing to check.
+// migration has recorded which locks clients have set (j.Tracked). If v is nil, mayRemoveImport returns success.
 func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.VersionRow) (txn.Result, error) {
 	if v == nil {
 		return txn.Result{}, nil
@@ -187,7 +192,7 @@ func mayRemoveImport(b *objects.BucketState, j *objects.Migration, v *objects.Ve
 	case j.Tracked:
 		return b.MayDropStub(v)
 	}
-	return b.CheckLock(v.Lock, false) // without that record, any lock may have been set by a client
+	return b.CheckLock(v.Lock, false) // the migration has not recorded which locks clients have set, so every lock is enforced
 }
 
 // removeImport removes a version from the bucket and from the migration's counters, as if it had never been

@@ -28,8 +28,10 @@ const (
 	VerdictMissing                 // the version was never indexed
 	VerdictNewer                   // the source has overwritten the indexed version with this one, under the same key and ID
 	VerdictOlder                   // like VerdictNewer, but this version has an earlier modification time than the indexed one
-	VerdictConflict                // the source wrote the version after a client had changed the same key locally
-	VerdictUnknown                 // the bucket lacks the version; a client may have deleted it at a time when deletes were not recorded
+	VerdictConflict                // the source wrote this version after a client had already changed the same key in the local bucket
+	// the bucket lacks the version, either because it was never indexed or because a client deleted it while the
+	// migration was not recording deletes
+	VerdictUnknown
 )
 
 // classifyVersion returns the verdict on a version of the source. It also returns the bucket's version with the
@@ -66,8 +68,8 @@ func classifyVersion(j *objects.Migration, rows pebble.Reader, s *objects.Source
 // it.
 //
 // If j had already finished when the caller read it, readOpenMigration returns the state that the migration would
-// have if it were reopened (see ReopenMigration). An operator can thus see the differences before deciding to
-// reopen it.
+// have if it were reopened (see ReopenMigration). An operator can thus compare the bucket with the source before
+// deciding whether to reopen the migration.
 func readOpenMigration(rows pebble.Reader, j *objects.Migration) (now objects.Migration, err error) {
 	err = txn.Find(rows, objects.MigrationKey(j.Bucket), now.Code, txn.ErrMigrationChanged)
 	if j.State == objects.MigrationFinished && now.State == objects.MigrationFinished {
@@ -99,8 +101,8 @@ type ImportCursor struct {
 }
 
 // Imports reads up to limit versions of the bucket, starting at the cursor, and returns those that were imported
-// from the source. The page may therefore be short or empty although more follow; next.Done marks the end. Imports
-// also works while the bucket is closed to clients.
+// from the source. The page may therefore be short or empty even if more imported versions follow; next.Done marks
+// the end. Imports also works while the bucket is closed to clients.
 func (r *Catalog) Imports(ctx context.Context, j objects.Migration, at ImportCursor, limit int) (page []objects.SourceVersion, next ImportCursor, err error) {
 	err = r.db.Read(ctx, func(rows pebble.Reader) error {
 		now, err := readOpenMigration(rows, &j)
@@ -150,15 +152,15 @@ type Conclusion uint8
 // still waiting for its data.
 const (
 	ConcludeCompared  Conclusion = iota // records a comparison; during indexing, it also completes the index and opens the bucket
-	ConcludeFinished                    // a comparison has just found no difference
-	ConcludeUnchecked                   // the operator has skipped the comparison
+	ConcludeFinished                    // the migration ends because a comparison has just found no difference
+	ConcludeUnchecked                   // the migration ends without a final comparison, at the operator's request
 	ConcludeCanceled
 )
 
 type ConcludeMigration struct {
 	Request     layout.RequestID
 	Job         MigrationRef
-	State       objects.MigrationState // the state in which the comparison began
+	State       objects.MigrationState // the state that the migration had when the comparison began
 	Conclusion  Conclusion
 	Differences int64
 }
@@ -193,9 +195,9 @@ func (x *ConcludeMigration) Apply(m *objects.Machine) (txn.Result, error) {
 }
 
 // openMigrationIn reads a migration and its bucket, like openMigration. It also rejects the command unless the
-// migration is still in the given state, which is the state in which the caller made its decision. A decision made
-// during indexing assumes that clients cannot use the bucket, so it must not be applied after the bucket has
-// opened.
+// migration is still in the given state, which is the state that it had when the caller decided to propose the
+// command. A command that was proposed during indexing assumes that clients cannot use the bucket, so it must not
+// be applied after the bucket has opened.
 func openMigrationIn(m *objects.Machine, ref MigrationRef, state objects.MigrationState) (*objects.BucketState, *objects.Migration, txn.Result, error) {
 	b, j, r, err := openMigration(m, ref)
 	if !access.Refused(r, err) && (j.State != state || state == objects.MigrationCanceling) {

@@ -22,7 +22,8 @@ const (
 	maxStubBytes = 128 << 10 // total size of the object keys
 )
 
-// MaxIndexedBytes limits the total size that a source may report, so that the usage counters cannot overflow.
+// MaxIndexedBytes limits the total size of the versions in a source's listing, so that the usage counters cannot
+// overflow.
 const MaxIndexedBytes = 100 << 50
 
 // checkSourceVersion returns an error if s is not a valid entry of the source's listing, or if its key sorts
@@ -61,9 +62,9 @@ func objectOf(s *objects.SourceVersion, bucket string) objects.Object {
 	return o
 }
 
-// IndexStubs is the command that adds the next entries of the source's listing to the index. Step must equal the
-// migration's Step, which each of these commands increments. If the command appears in the log twice, the second
-// one is therefore rejected.
+// IndexStubs is the command that adds the next entries of the source's listing to the index. It is accepted only
+// if its Step equals the migration's Step, and it then increments the migration's Step. If the command appears in
+// the log twice, the second one is therefore rejected.
 type IndexStubs struct {
 	Job      MigrationRef
 	Step     uint64
@@ -111,8 +112,8 @@ func (x *IndexStubs) Apply(m *objects.Machine) (txn.Result, error) {
 	return saveMigration(m, j, err, b.Save())
 }
 
-// plan returns the versions to write, and sets j.Last to the last of them. It skips a version that is listed
-// twice.
+// plan returns the versions to write, and sets j.Last to the last of them. If the listing repeats a version, plan
+// skips the repetition.
 //
 // A change number (Seq) orders the versions of a key, and the newest has the highest. The source lists the newest
 // version first, so plan numbers the versions of each key downwards from objects.FirstSeq-1. Clients' writes get
@@ -152,8 +153,9 @@ func (x *IndexStubs) plan(b *objects.BucketState, j *objects.Migration) (rows []
 }
 
 // completeIndex opens the bucket to clients. In a versioned bucket, it also sets Horizon to the present. Horizon
-// is the earliest time to which a point-in-time restore can return the bucket exactly. Earlier states cannot be
-// reconstructed, because the source may have deleted some of their versions.
+// is the earliest time to which a point-in-time restore can return the bucket exactly. Earlier states of the
+// bucket cannot be reconstructed, because the source may have permanently deleted versions that were current at
+// those times.
 func completeIndex(b *objects.BucketState, j *objects.Migration) (err error) {
 	b.Indexing, j.State, j.Indexed = false, objects.MigrationCopying, b.M.Now
 	if b.Versioning != objects.Unversioned {
@@ -238,9 +240,9 @@ func (x *CancelMigration) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, b.Save(), m.Put(objects.MigrationKey(b.Name), j.Code))
 }
 
-// nextToCancel returns up to MaxStubs versions for CancelMigration to delete, starting at the given object key.
-// The current version of a key comes after its noncurrent versions, because noncurrent versions must never exist
-// without a current one.
+// nextToCancel returns up to MaxStubs versions for CancelMigration to delete, starting at the given object key. It
+// lists the current version of a key after the key's noncurrent versions. The current version is thus deleted
+// last, because noncurrent versions must never exist without a current one.
 func nextToCancel(b *objects.BucketState, from string) (rows []*objects.VersionRow, err error) {
 	c, err := objects.NewVersionCursor(b.M.Batch, b.Name, "")
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 type PastEntry struct {
 	Key    string
 	Folder bool // if set, all fields except Key are zero
-	Lost   bool // the version that the key had then was permanently deleted; if set, the fields below are zero
+	// the version that the key had at the earlier time was permanently deleted; if set, the fields below are zero
+	Lost bool
 
 	Version  objects.VersionID
 	Size     int64
 	Modified time.Time
-	Differs  bool // the key has changed since, so a restore would bring this version back
-	Deleted  bool // the key has been deleted since: its current version is a delete marker
+	Differs  bool // the key has changed since the earlier time, so a restore would bring this version back
+	Deleted  bool // the key has been deleted since the earlier time: its current version is a delete marker
 }
 
 // ListPast lists the objects and folders directly under req.Prefix, as a restore to the time req.To would leave
@@ -40,7 +41,8 @@ func (r *Catalog) ListPast(ctx context.Context, req RestoreRequest, afterKey str
 	return all, nil
 }
 
-// subfolder returns the folder directly below prefix that contains key, without its final slash.
+// subfolder returns the folder directly below prefix that contains key, without the folder's final slash. It
+// returns false if key is in no such folder.
 func subfolder(prefix, key string) (string, bool) {
 	rest, inside := strings.CutPrefix(key, prefix)
 	name, _, found := strings.Cut(rest, "/")
@@ -51,7 +53,7 @@ func subfolder(prefix, key string) (string, bool) {
 // position is after that whole subfolder.
 func beyond(prefix, key string) string {
 	if folder, ok := subfolder(prefix, key); ok {
-		return folder + "0" // the character after "/"
+		return folder + "0" // "0" follows "/" in byte order, so this sorts after every key in the folder
 	}
 	return key + "\x00"
 }
@@ -92,8 +94,8 @@ func listPast(rows pebble.Reader, req RestoreRequest, from string, limit int) (p
 }
 
 // entry describes the state that the cursor's key had at the time s.To. existed is false if the key had no object
-// then. entry calls RestorePlan.add, which plans the change of one key in a real restore, so that the listing
-// always agrees with what a restore would do.
+// then. entry uses RestorePlan.add, the same function that plans the change of a key in a real restore, so that
+// the listing always agrees with what a restore would do.
 func (s *PastState) entry(cursor *objects.VersionCursor) (_ PastEntry, existed bool, _ error) {
 	current, err := cursor.Version()
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 // version in a replica is lost, the version is marked as damaged, and the source sends the data again. A version
 // references its parts by an upload ID, and copies of the version share that ID.
 
-// MarkDamaged is the command that marks a version in a replica as damaged, provided that the version still has the
-// upload ID in Upload. Repairing a version gives it a new upload ID, so a delayed duplicate of the command cannot
-// mark the repaired version.
+// MarkDamaged is the command that marks a version in a replica as damaged, provided that the version's upload ID
+// still equals the field Upload. Repairing a version gives it a new upload ID, so a delayed duplicate of the
+// command cannot mark the repaired version.
 type MarkDamaged struct {
 	Bucket, Key string
 	Version     objects.VersionID
@@ -52,7 +52,7 @@ func (x *MarkDamaged) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, errors.Join(err, m.PutVersion(v), saveReplicaState(b, s))
 }
 
-// repairs reports whether the given version is damaged and x sends its data again.
+// repairs reports whether `old` is damaged and x carries a new copy of the data of that same version.
 func (x *WriteReplica) repairs(old *objects.VersionRow) bool {
 	o := &x.Version
 	return old != nil && old.Damaged && x.Content != nil && o.Seq == old.Seq && o.ETag == old.ETag && o.Modified.Equal(old.Modified)

@@ -18,17 +18,18 @@ import (
 // A replica is a read-only copy of a source bucket in another cluster. Checkpoints let the replica detect a source
 // that has gone back to an earlier state, for example by restoring a backup. See "Replicas" in DESIGN.md.
 //
-// A checkpoint consists of a link and a number. A link is a random ID that the sending process chooses, and the
-// numbers increase within a link. A process never continues a link from an earlier run.
+// A checkpoint consists of a link and a number. A link is a random ID that names a series of checkpoints with
+// increasing numbers. The process that sends the changes chooses the link, and no other process adds checkpoints
+// to that link, so the source uses a new link after every restart.
 //
-// After a change, and before sending it, the source stores a new checkpoint and reports it to the replica. The
-// replica keeps the last checkpoint that was reported. If the source later loses a change that it has sent, it
-// also loses that checkpoint, which was stored after the change. The source cannot reach the checkpoint again,
-// because it continues with a new link.
+// After a change is made, and before the change is sent, the source stores a new checkpoint and reports it to the
+// replica. The replica keeps the last checkpoint that was reported. If the source later loses a change that it has
+// sent, it also loses that checkpoint, which was stored after the change. The source can never create the same
+// checkpoint again, because its further checkpoints have a new link.
 
 // These are the limits on the links that a source bucket remembers, for each replication target (a configured
-// remote bucket) and in total. If the source has forgotten the link of a replica's checkpoint, the replica refuses
-// the source until an operator tells it to accept the source.
+// remote bucket) and in total. If the source has forgotten the link of a replica's checkpoint, the replica rejects
+// the source's writes until an operator tells the replica to accept them.
 const (
 	MaxTargetLinks = 32
 	maxLinks       = feeds.MaxSubscriptions * MaxTargetLinks
@@ -45,8 +46,8 @@ func (p *Checkpoint) Code(c *codec.Coder) {
 	c.Uint(&p.Number)
 }
 
-// Includes reports whether a source that has reached p has also reached the other checkpoint. Every checkpoint
-// includes the zero Checkpoint.
+// Includes reports whether a source that has reached p must also have reached the checkpoint `earlier`. Every
+// checkpoint includes the zero Checkpoint.
 func (p Checkpoint) Includes(earlier Checkpoint) bool {
 	return earlier == Checkpoint{} || p.Link == earlier.Link && p.Number >= earlier.Number
 }
@@ -123,9 +124,9 @@ func (x *SaveCheckpoint) Apply(m *objects.Machine) (txn.Result, error) {
 	return txn.Result{}, m.Put(x.Feed.Key(txn.RowHistory), h.Code)
 }
 
-// ForgetHistories deletes the histories of a deleted bucket. A history belongs to the bucket's change feed, the
-// list of changes to replicate. A feed outlives its bucket until its remaining changes are delivered, and
-// ForgetHistories keeps the history of such a feed.
+// ForgetHistories deletes the histories of a deleted bucket. Each history belongs to a change feed of the bucket,
+// which is a list of changes to replicate. A feed continues to exist after its bucket is deleted, until its
+// remaining changes are delivered. ForgetHistories keeps the history of a feed that still exists.
 func ForgetHistories(m *objects.Machine, bucket string) error {
 	var keys [][]byte
 	err := txn.Scan(m.Batch, objects.FeedsPrefix(txn.RowHistory, bucket), func(key, _ []byte) error {

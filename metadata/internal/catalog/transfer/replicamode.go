@@ -46,8 +46,8 @@ func (x *SetReplica) Apply(m *objects.Machine) (txn.Result, error) {
 //
 // A replica stores a Checkpoint, which marks a point in its source's history. Once it has one, it accepts writes
 // only from a source whose history includes that checkpoint. If the bucket is not empty, becomeReplica gives it a
-// random checkpoint that no source has. An operator must then explicitly accept a source before that source can
-// overwrite the contents.
+// random checkpoint that no source has. No source can then overwrite the bucket's contents until an operator tells
+// the replica to accept that source.
 func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	if b.Replica {
 		return txn.Result{}, nil
@@ -57,8 +57,8 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 	switch {
 	case err != nil || b.Migrating || !none && !x.Reuse:
 		return txn.Refuse(txn.ErrBucketNotEmpty), err
-	// The bucket is itself replicated to another bucket. That is probably its future source, and the two would
-	// then replicate to each other.
+	// The bucket is itself replicated to another bucket. That other bucket is probably meant to become this one's
+	// source, and the two would then replicate to each other.
 	case !none && b.Replicated:
 		return txn.Refuse(txn.ErrReplicated), nil
 	case !none:
@@ -71,8 +71,10 @@ func becomeReplica(b *objects.BucketState, x *SetReplica) (txn.Result, error) {
 // promote turns a replica into an ordinary, writable bucket.
 //
 // A point-in-time restore cannot rely on the replica's existing versions. Their modification times come from
-// another cluster's clocks, and some intermediate changes were never replicated. promote therefore marks these
-// times as unreliable (Base), and sets the earliest time that can be restored exactly (Horizon) to the present.
+// another cluster's clocks, and versions that existed only briefly at the source may never have been replicated.
+// promote therefore sets Base, the highest change number whose version has an unreliable modification time, to the
+// bucket's latest change number. It also sets Horizon, the earliest time to which the bucket can be restored
+// exactly, to the present.
 func promote(b *objects.BucketState) (txn.Result, error) {
 	if b.Promoted() {
 		return txn.Result{}, nil
@@ -111,7 +113,9 @@ func (r *Catalog) setReplica(ctx context.Context, x *SetReplica) error {
 	x.Request = layout.NewRequestID()
 	err := r.db.Do(ctx, x)
 	if err == nil {
-		_ = r.db.Replica.Sync(ctx) // best effort: update this node's copy, so that the client's next request sees the new mode
+		// best effort: update this node's copy of the registry, so that the client's next request sees whether the
+		// bucket is a replica
+		_ = r.db.Replica.Sync(ctx)
 	}
 	return err
 }

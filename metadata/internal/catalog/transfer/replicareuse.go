@@ -23,12 +23,13 @@ import (
 type LinkSource struct {
 	Key     string
 	Version objects.VersionID
-	Digest  [16]byte // a hash of the version as the caller read it; the link fails if the version has changed
-	DataKey []byte   // the version's data key, re-encrypted with the cluster's newest key-encryption key
-	Remove  bool     // delete the reused version in the same command, as in a rename
+	// a hash of the version's metadata as the caller read it; the ReplicaLink fails if the metadata has changed
+	Digest  [16]byte
+	DataKey []byte // the version's data key, re-encrypted with the cluster's newest key-encryption key
+	Remove  bool   // delete the reused version in the same command, as in a rename
 
-	// Swap makes two objects trade keys. The new version normally overwrites the object at its key. With Swap,
-	// that object is moved to LinkSource.Key instead. Swap requires Remove.
+	// Swap makes two objects exchange their object keys. The new version normally overwrites the object that has
+	// its key. With Swap, that object is moved to LinkSource.Key instead. Swap requires Remove.
 	Swap       bool
 	SwappedKey []byte // the data key of the object that Swap moves, re-encrypted like DataKey
 }
@@ -77,7 +78,7 @@ func (x *WriteReplica) append(b *objects.BucketState, old *objects.VersionRow) (
 
 // link adds the version x.Version, which shares the parts of the existing version x.From. `old` is the version
 // that x.Version replaces, or nil. If x.From.Remove is set, the bucket's change feed records a rename. If this
-// replica is itself replicated, the next replica can then reuse its data too.
+// replica is itself replicated to a further replica, that one can then also reuse the data that it already has.
 func (x *WriteReplica) link(b *objects.BucketState, old *objects.VersionRow) (txn.Result, error) {
 	o, valid := x.version()
 	swappable := x.From.Remove && old != nil && b.Versioning == objects.Unversioned && x.Versioning == objects.Unversioned &&

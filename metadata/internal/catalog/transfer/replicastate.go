@@ -23,19 +23,24 @@ type ReplicaState struct {
 	// earlier state lacks the checkpoint, which lets the replica detect such a source.
 	//
 	// Once Checkpoint is set, the replica accepts only writes that carry its Link. A bucket that was not empty
-	// when it became a replica starts with a Link that no source has, so it accepts no source until an operator
-	// intervenes.
+	// when it became a replica starts with a Link that no source has, so it rejects every source until an operator
+	// tells it to accept one.
 	Checkpoint
 
-	// Copy is a random ID for the replica's contents. It changes each time the source begins to compare all
-	// objects with the replica again; see ReplicaReport.NewCopy.
-	Copy    layout.RequestID
-	Writes  uint64 // counts the source's writes, so that the source notices if the replica loses any
+	// Copy is a random ID that changes each time the source begins a new comparison of all its objects with the
+	// replica; see ReplicaReport.NewCopy. The source compares two values of Writes only if it read both with the
+	// same Copy.
+	Copy layout.RequestID
+	// counts the writes received from the source; a count lower than the source last saw shows that the replica
+	// has lost writes
+	Writes  uint64
 	Damaged uint64 // counts the versions that were found unreadable
 
 	Heard    time.Time // when the source last wrote or reported
 	Complete time.Time // when the source first reported that all objects were replicated; reset when Copy changes
-	Refused  time.Time // when the replica first rejected a report whose source lacks Checkpoint; reset by an accepted report
+	// when the replica began to reject reports because the source's history lacks Checkpoint; reset by an accepted
+	// report
+	Refused time.Time
 
 	Defaults SourceDefaults // as last reported by the source
 }
@@ -87,8 +92,9 @@ func saveReplicaState(b *objects.BucketState, s ReplicaState) error {
 type ReplicaReport struct {
 	Bucket string
 	Source objects.FeedID
-	Known  Checkpoint // the latest checkpoint in the source's history that has the Link of the replica's checkpoint
-	To     Checkpoint // the replica's new checkpoint; zero keeps the current one
+	// the source's latest checkpoint among those that have the same Link as the replica's current checkpoint
+	Known Checkpoint
+	To    Checkpoint // the replica's new checkpoint; zero keeps the current one
 
 	NewCopy    bool // the source is about to compare all objects, so ReplicaState.Copy must change; To must be set
 	Complete   bool // every object has been replicated at least once
@@ -132,7 +138,9 @@ func (x *ReportToReplica) report(m *objects.Machine) (txn.Result, error) {
 		return txn.Result{}, err
 	case !x.Known.Includes(s.Checkpoint):
 		s.Refused = cmp.Or(s.Refused, m.Now)
-		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s) // a payload signals divergence; an error code cannot, because a command that fails must not write
+		// the non-empty payload means ErrHistoryDiverged; the command cannot return that error itself, because it
+		// stores s.Refused, and a command that fails must not write
+		return txn.Result{Payload: []byte{1}}, saveReplicaState(b, s)
 	case x.NewCopy && !moves, moves && (x.To.Link == layout.RequestID{} || x.To.Number == 0), moves && x.To != s.Checkpoint && s.Includes(x.To):
 		return txn.Refuse(txn.ErrInvalid), nil
 	case moves:

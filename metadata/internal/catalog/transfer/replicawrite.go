@@ -25,8 +25,10 @@ const (
 	ReplicaDelete                      // removes a version permanently
 
 	// The following operations need cluster version 8.
-	ReplicaRetain  // keeps a version, but marks it as deleted at the source
-	ReplicaRecover // the reverse direction: applied to a source bucket, it adds a lost version that a replica still has
+	ReplicaRetain // marks a version as deleted at the source, but keeps it in the replica
+	// applied to a source bucket, not a replica: adds back a version that the source has lost and a replica still
+	// has
+	ReplicaRecover
 
 	// The following operations need cluster version 9.
 	ReplicaAppend // adds one part to the null version
@@ -37,8 +39,9 @@ const (
 type ReplicaWrite struct {
 	Op     ReplicaOp
 	Source objects.FeedID
-	// Link must equal the ID in the checkpoint that the replica last accepted from its source; see ReplicaState.
-	// This rejects a source that has lost changes. It needs cluster version 8.
+	// Link must equal the random ID (Checkpoint.Link) of the checkpoint that the replica last accepted from its
+	// source; see ReplicaState. This check rejects writes from a source that has lost changes. Link needs cluster
+	// version 8.
 	Link layout.RequestID
 	// Version is the version as the source has it. ReplicaDelete and ReplicaRetain use only its bucket, key and ID.
 	Version objects.Object
@@ -158,8 +161,9 @@ func (x *WriteReplica) change(b *objects.BucketState) (txn.Result, error) {
 }
 
 // mayDestroy returns a rejection if an object lock retention forbids deleting v. It ignores a legal hold on v, for
-// two reasons. The source can only have deleted the version after the hold was removed there. Also, enforcing the
-// hold would protect nothing, because the source could remove it from the replica with ReplicaUpdate.
+// two reasons. First, the source cannot delete a version that has a hold, so the hold must already have been
+// removed at the source. Second, enforcing the hold would protect nothing, because the source could remove it from
+// the replica with ReplicaUpdate.
 func (x *WriteReplica) mayDestroy(b *objects.BucketState, v *objects.VersionRow) (txn.Result, error) {
 	unheld := *v
 	unheld.Lock.Hold = 0
@@ -228,12 +232,12 @@ func (x *WriteReplica) put(b *objects.BucketState, old *objects.VersionRow) (txn
 
 // checkPosition rejects the new version o if it does not fit in the order of its key's versions. `old` is the
 // existing version with the same ID, which o would replace, or nil. Only a null version may be replaced, and not
-// by one with a lower change number. Also, no other version may have the change number of o. Violations indicate
-// that the source has lost changes, for example by restoring a backup.
+// by one with a lower change number. Also, no other version may have the change number of o. A violation of these
+// rules indicates that the source has lost changes, for example by restoring a backup.
 //
-// checkPosition also rejects o if a retention protects the version that it would replace. For ReplicaRecover, it
-// further rejects o if that version has a legal hold, or if o would replace or hide a version with a later
-// modification time.
+// checkPosition also rejects o if a retention protects `old`. For ReplicaRecover, it further rejects o if `old`
+// has a legal hold, if o was not modified later than `old`, or if o would become current in place of a version
+// with a later modification time.
 func (x *WriteReplica) checkPosition(b *objects.BucketState, o *objects.Object, old *objects.VersionRow) (txn.Result, error) {
 	recovers := x.Op == ReplicaRecover
 	if old != nil {

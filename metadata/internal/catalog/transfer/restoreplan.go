@@ -21,9 +21,11 @@ import (
 
 // These are the limits on one step.
 const (
-	maxRestoreChanges = 256       // keys that change or are skipped
-	maxRestoreChecks  = 4096      // keys that are compared
-	maxRestoreBytes   = 256 << 10 // stored size of the versions that the step rewrites; also keeps the command below txn.MaxCommandSize
+	maxRestoreChanges = 256  // keys that change or are skipped
+	maxRestoreChecks  = 4096 // keys that are compared
+	// total size of the stored metadata of the versions that the step writes; also keeps the command below
+	// txn.MaxCommandSize
+	maxRestoreBytes = 256 << 10
 )
 
 // RestoreChange gives a key a new current version.
@@ -111,7 +113,8 @@ func planRestore(rows pebble.Reader, req RestoreRequest, afterKey string) (plan 
 // or nil if there is none.
 func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, to time.Time) bool {
 	switch absent := version == nil || version.DeleteMarker; {
-	// this version was already noncurrent at the target time, and the version that replaced it has been deleted
+	// `version` had already been replaced by the target time, so the version that was current then must have been
+	// permanently deleted.
 	case version != nil && !version.Superseded.After(to):
 		p.Skipped = append(p.Skipped, current.Key)
 		return false
@@ -125,8 +128,9 @@ func (p *RestorePlan) add(current *objects.Object, version *objects.VersionRow, 
 	return true
 }
 
-// sameContent reports whether restoring b over a would change only the version ID and the time. Skipping such keys
-// means that a restore can be repeated, for example after an abort, without adding duplicate versions.
+// sameContent reports whether making a copy of b the current version in place of a would change only the version
+// ID and the modification time. A restore skips such keys, so that it can be repeated, for example after an abort,
+// without adding duplicate versions.
 func sameContent(a, b *objects.Object) bool {
 	return !a.DeleteMarker && a.ID == b.ID && a.ETag == b.ETag && maps.Equal(a.Headers, b.Headers) && maps.Equal(a.Tags, b.Tags) &&
 		a.Owner == b.Owner && a.PublicRead == b.PublicRead && a.Checksum.Algorithm == b.Checksum.Algorithm && bytes.Equal(a.Checksum.Sum, b.Checksum.Sum)
@@ -139,15 +143,20 @@ type PastState struct {
 	To   time.Time
 	Base uint64
 
-	inexact  bool // To is so early that some versions of that time may have been deleted, so the restore is best effort
+	// To is before the bucket's horizon: versions that were current at To may have been permanently deleted, so
+	// the restore is best effort
+	inexact  bool
 	promoted bool // the bucket used to be a read-only replica of a bucket in another cluster
 }
 
-// includes reports whether a version had been written by s.To. If so, all older versions of its key had been too.
+// includes reports whether a version had been written by the time s.To. If so, the same is true of all older
+// versions of its key.
 //
-// Migrated and replicated versions have change numbers up to s.Base, because their modification times come from
-// another system's clock. An exact restore treats them all as older than s.To. An inexact restore has nothing
-// better to go by, so it compares their modification times with s.To.
+// A version with a change number up to s.Base has an unreliable modification time, so it normally counts as
+// written before s.To. This applies to all migrated versions, and to all versions that the bucket received while
+// it was a replica, whose times come from another system's clock. In an inexact restore, however, s.To may be
+// earlier than some of those versions were written. Their modification times are the only evidence of that, so an
+// inexact restore does compare the times of migrated and replicated versions with s.To.
 func (s *PastState) includes(o *objects.Object) bool {
 	dated := o.Seq > s.Base || s.inexact && (o.Imported() || s.promoted && o.Seq > 0)
 	return !dated || !o.Modified.After(s.To)
@@ -162,14 +171,14 @@ const linearProbes = 8
 // needs at most 72 seeks however many versions the key has.
 func (s *PastState) Noncurrent(cursor *objects.VersionCursor, end uint64) (newest *objects.VersionRow, size int, err error) {
 	// The change numbers that remain to be searched are in the range [begin, end). All versions above that range
-	// were written after s.To. `newest` is the best match among the versions below the range.
+	// were written after s.To. `newest` is the newest version below the range, or nil if there is none.
 	for begin, probes := uint64(0), 0; begin < end; probes++ {
 		probe := end - 1
 		if probes >= linearProbes {
 			probe = begin + (end-begin)/2
 		}
 		if !cursor.SeekOlder(probe) {
-			if err := cursor.Older.Error(); err != nil { // the next seek would clear the error
+			if err := cursor.Older.Error(); err != nil { // checked here because the next seek would clear the error
 				return nil, 0, err
 			}
 			begin = probe + 1

@@ -82,8 +82,8 @@ func (d *Description) Code(c *codec.Coder) {
 	objects.CodeOptionalChecksum(c, &d.Checksum)
 }
 
-// describe applies d to a stub that has no description yet. If the stub already has one, describe changes nothing,
-// because a client may have changed the tags or the lock since.
+// describe copies the metadata in d to a stub that has no Description yet. If the stub already has one, describe
+// changes nothing, because a client may have changed the tags or the lock since the Description was stored.
 func (s *openedStub) describe(d *Description) txn.Result {
 	if s.Stub != objects.StubListed {
 		return txn.Result{}
@@ -181,11 +181,12 @@ func (r *Catalog) FillStub(ctx context.Context, stub objects.Object, f Fill) err
 	return r.db.Do(ctx, &FillStub{layout.NewRequestID(), refOfStub(&stub), f})
 }
 
-// CommitContent calls adopt, a function that proposes a command to attach stored data to a version, such as
-// FillStub. That command checks that enough chunks are durable.
+// CommitContent only calls adopt. That function proposes a command, such as FillStub, that attaches stored data to
+// a version. The command checks that enough chunks are durable.
 //
-// The method exists to implement the interface ContentCommitter of package node/object. A running node wraps this
-// implementation, and also checks that the data is redundant enough for the current state of the drives.
+// The method exists to implement the interface ContentCommitter of package node/object. A running node uses a
+// wrapper around this method, which also checks that the data is redundant enough for the current state of the
+// drives.
 func (r *Catalog) CommitContent(_ context.Context, _ objects.Content, adopt func() error) error {
 	return adopt()
 }
