@@ -28,12 +28,12 @@ const (
 // and a cached result is valid for one generation only.
 type Generations struct {
 	counters    [Tables]atomic.Uint64
-	unpublished atomic.Bool // true while readers may see changes that are not counted yet
+	unpublished atomic.Bool // true while readers may see changed rows for which the counters have not been raised yet
 }
 
 // BeginChange marks the start of a period in which queries may see new rows although the generations have not been
-// raised yet. If queries run concurrently, it must be called before rows change. Machine.RaiseGenerations ends the
-// period.
+// raised yet. If queries can run concurrently with a change of rows, BeginChange must be called before that
+// change. Machine.RaiseGenerations ends the period.
 func (g *Generations) BeginChange() { g.unpublished.Store(true) }
 
 // Invalidate raises the generation of every table, so that no cached result is used again.
@@ -52,7 +52,8 @@ func (g *Generations) unchanged(t table, generation uint64) bool {
 }
 
 // touch records that the row with this key was written, so that the cached queries on its table are invalidated.
-// It also notes writes to change feeds, which are not cached, so that their delivery can be woken.
+// Change feeds are not cached, but touch records writes to them too, so that the worker that delivers their
+// entries can be woken.
 func (m *Machine) touch(key []byte) {
 	switch key[0] {
 	case RowUser, RowAccess, RowItem:
@@ -64,8 +65,8 @@ func (m *Machine) touch(key []byte) {
 	}
 }
 
-// RaiseGenerations raises the generation of each table that was written since the last call, and ends the change
-// that BeginChange began.
+// RaiseGenerations raises the generation of each table that was written since the last call, and ends the period
+// that BeginChange started.
 func (m *Machine) RaiseGenerations(g *Generations) {
 	for t, touched := range m.Touched {
 		if touched {
@@ -89,7 +90,7 @@ const (
 
 const (
 	CacheBytes      = 16 << 20 // the size limit of each cache
-	CacheEntryBytes = 512      // the estimated overhead of an entry: structs, short strings and the map
+	CacheEntryBytes = 512      // the estimated memory overhead of one entry: its structs, its short strings and its share of the map
 )
 
 // Cache holds immutable query results of one generation. The zero value is empty.
@@ -127,7 +128,7 @@ func (c *Cache[V]) Add(generation uint64, key string, value V, bytes int) V {
 	if first, ok := g.values.Get(key); ok {
 		return first
 	}
-	g.values.Put(strings.Clone(key), value, bytes+CacheEntryBytes+len(key), CacheBytes) // key is cloned because it may be a substring of a large request header, which it would keep in memory
+	g.values.Put(strings.Clone(key), value, bytes+CacheEntryBytes+len(key), CacheBytes) // key may be a substring of a large request header; cloning it lets the header be freed
 	return value
 }
 
@@ -147,8 +148,8 @@ type CachedQuery[V any] struct {
 }
 
 // Run returns the result of the query for key, with the given freshness. It uses the cache c, but does not cache
-// errors. Unless f is ReadRecent and this node's copy is recent enough, Run first waits for the copy to catch up,
-// as for a linearizable read.
+// errors. Run first waits for this node's copy of the registry to catch up, as for a linearizable read. It skips
+// that wait if f is ReadRecent and the copy is at most one second out of date.
 func (q *CachedQuery[V]) Run(ctx context.Context, r *Client, c *Cache[V], key string, f Freshness) (v V, err error) {
 	if f == ReadRecent && r.Replica.Recent() {
 		if v, err = q.Local(r, c, key); err == nil || !errors.Is(err, q.Absent) {

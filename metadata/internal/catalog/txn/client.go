@@ -152,8 +152,8 @@ func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Read
 		if err := r.Replica.InService(); err != nil {
 			return err
 		}
-		// ErrBucketReplaced must be confirmed too. The request may have just created and pinned a bucket that the
-		// local rows do not have yet.
+		// ErrBucketReplaced must also be confirmed with a linearizable read. The request may have just created and
+		// pinned a bucket that the local rows do not have yet.
 		if err := r.View(ctx, read); err == nil || !errors.Is(err, absent) && !errors.Is(err, ErrBucketReplaced) {
 			return err
 		}
@@ -166,7 +166,7 @@ func (r *Client) Recent(ctx context.Context, absent error, read func(pebble.Read
 //
 // From cluster version 8 on, the command carries the identities of the pinned buckets, and the state machine
 // checks them. Below that version the log format cannot hold them, so Propose checks them itself, against rows
-// that may be one second old.
+// that may be up to one second out of date.
 func (r *Client) Propose(ctx context.Context, cmd Command) ([]byte, error) {
 	switch buckets, _ := pinsOf(ctx); {
 	case len(buckets) == 0:

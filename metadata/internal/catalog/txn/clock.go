@@ -19,12 +19,13 @@ type ClockedCommand struct {
 	Pinned  bool // refuse the command if one of Buckets was deleted and created again; needs cluster version 8
 	Buckets []BucketIdentity
 
-	// Trusted is true if the proposer has the setting trust_clock. An Object Lock retention then ends as soon as
-	// Now passes its date, without also waiting for the monotonic clock. It needs cluster version 8.
+	// Trusted is true if the proposing node has the setting trust_clock. An Object Lock retention in compliance
+	// mode then ends as soon as Now is past its retain-until date. Without Trusted, the retention period must also
+	// have elapsed on the monotonic clock. Trusted needs cluster version 8.
 	Trusted bool
 }
 
-// Clocked attaches the proposer's wall clock to a command. The result needs cluster version 7.
+// Clocked attaches the proposer's wall clock to a command. The returned command needs cluster version 7.
 func Clocked(cmd Command, now time.Time) Command { return &ClockedCommand{Command: cmd, Now: now} }
 
 // Envelope is like Clocked, but also attaches the Origin stored in ctx. A CommitPart command gets no Origin, to

@@ -38,7 +38,7 @@ const (
 	ClockedCommandVersion = 2
 	OriginCommandVersion  = 3
 	PinnedCommandVersion  = 4
-	TrustedCommandVersion = 5 // like version 4, and also says that the proposer's wall clock is trusted to end object locks
+	TrustedCommandVersion = 5 // encoded like command version 4, and also means that ClockedCommand.Trusted is set
 
 	KindCreateBucket    Kind = 1
 	KindDeleteBucket    Kind = 2
@@ -176,6 +176,6 @@ const (
 	MaxSlots        = 255
 	MaxStores       = 1024
 	MaxGroups       = 4096
-	MaxDesiredRoles = 2         // members whose desired Raft role (voter or not) one command may set
+	MaxDesiredRoles = 2         // the number of members whose desired Raft role (voter or non-voter) one command may set
 	MaxCommandSize  = 480 << 10 // below the 512 KiB that the Raft library recommends as the limit for an entry
 )

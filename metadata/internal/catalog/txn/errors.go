@@ -23,11 +23,11 @@ var (
 	ErrPartMismatch     = errors.New("part ETag differs")   // CompleteUpload lists a part with the wrong ETag
 	ErrPartTooSmall     = errors.New("part too small")      // a part other than the last is smaller than MinPartSize
 	ErrNotAppendable    = errors.New("object is not appendable")
-	ErrPosition         = errors.New("position is not the end of the object") // an append found that the object has another size than expected, or was replaced
+	ErrPosition         = errors.New("position is not the end of the object") // an append found that the object does not have the expected size, or has been replaced
 	ErrObjectTooLarge   = errors.New("object too large")                      // the parts total more than MaxObjectSize
-	ErrAttemptFenced    = errors.New("attempt fenced")                        // the part's upload began too long ago, or the node that received it has restarted
+	ErrAttemptFenced    = errors.New("attempt fenced")                        // the upload of the part began too long ago, or its coordinator has restarted since
 	ErrGroupsExist      = errors.New("groups exist")                          // another node created or added the placement groups first
-	ErrIncarnationStale = errors.New("incarnation is stale")                  // the node has started again since it sent this request to register its start
+	ErrIncarnationStale = errors.New("incarnation is stale")                  // a delayed duplicate of a node's request for an incarnation number; the node has restarted since
 	ErrUserNotFound     = errors.New("user not found")
 	ErrUserExists       = errors.New("user exists")
 	ErrUserInUse        = errors.New("user has access keys or buckets")
@@ -45,7 +45,7 @@ var (
 	ErrRemoved          = errors.New("node was removed by an operator")
 	ErrUnavailable      = errors.New("registry unavailable")                                // no leader, no quorum or a timeout; the outcome is unknown
 	ErrFull             = fmt.Errorf("%w: too little free space", ErrUnavailable)           // the registry's disk is nearly full; deletes and aborts still work
-	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // a second node cannot store the log, so client writes are refused
+	ErrOneCopy          = fmt.Errorf("%w: one of the two nodes is offline", ErrUnavailable) // no second node is available to store the Raft log, so client writes are refused
 	ErrInvalid          = errors.New("invalid registry command")                            // indicates a bug in the caller
 )
 

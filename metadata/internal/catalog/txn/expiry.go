@@ -8,8 +8,8 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// Some rows (key-value pairs in Pebble) exist only to recognize a command that appears in the log twice, such as
-// the stored result of a command. These rows are needed only for a limited time. Machine.PutFor writes such a row
+// Some rows (key-value pairs in Pebble), such as the stored result of a command, exist only to recognize a command
+// that appears in the log twice. These rows are needed only for a limited time. Machine.PutFor writes such a row
 // together with an entry in the expiry queue (RowExpiry). The key of the entry is the registry time at which the
 // row expires, followed by the row's key. Registry time is the monotonic clock that log entries carry.
 

@@ -21,31 +21,34 @@ import (
 //   - A target is a configured external endpoint, such as a webhook or a remote bucket.
 //   - A consumer reads a bucket's change feed and delivers the changes to one target.
 const (
-	RowAttempt     = 'a' // attempt ID: no value; the attempt's part was committed and later replaced
-	RowUsage       = 'B' // bucket name: the number of objects and bytes in the bucket
-	RowBucket      = 'b' // bucket name: the bucket
-	RowCount       = 'c' // upload ID: how many parts and bytes an open upload has
-	RowClass       = 'C' // storage class name: the erasure coding scheme for new parts
-	RowPurpose     = 'P' // placement group ID: the group's erasure coding scheme and fault tolerance
-	RowDriveState  = 'S' // drive ID: the drive state, once one was set
-	RowMoves       = 'M' // placement group ID: the former drives of its reassigned slots
-	RowDone        = 'd' // upload ID: how an upload ended
-	RowDomain      = 'D' // domain name: the bucket that the domain is bound to
-	RowEvent       = 'e' // event number: an event; without a number: the number of the last event
-	RowGarbage     = 'g' // registry time, sequence number: an entry of the garbage queue
-	RowGroup       = 'G' // placement group ID: the group
-	RowRepair      = 'h' // single row: the operator's policy for healing
-	RowItem        = 'I' // item type, name: a named policy, a user group, an OIDC provider or a target
-	RowAccess      = 'k' // access key ID: the access key
-	RowListing     = 'l' // bucket, key, creation order: the ID of an open upload, for listings
-	RowMeta        = 'm' // single row: Meta
-	RowMember      = 'n' // node ID: the member
-	RowRefCount    = 'N' // upload ID: how many objects reference its parts, if more than one does
-	RowObject      = 'o' // bucket, key: the current version of an object
-	RowPart        = 'p' // upload ID, part number: the part record
-	RowQuota       = 'Q' // user ID: the quota and usage of a user that has a quota
-	RowRequest     = 'r' // request ID: the stored result of a command
-	RowRest        = 'R' // upload ID: the key of the garbage entry for the parts that were left out when it was completed
+	// attempt ID: no value; records that the attempt's part was committed and later discarded, so that it is not
+	// committed again
+	RowAttempt    = 'a'
+	RowUsage      = 'B' // bucket name: the number of objects and bytes in the bucket
+	RowBucket     = 'b' // bucket name: the bucket
+	RowCount      = 'c' // upload ID: how many parts and bytes an open upload has
+	RowClass      = 'C' // storage class name: the erasure coding scheme for new parts
+	RowPurpose    = 'P' // placement group ID: the group's erasure coding scheme and fault tolerance
+	RowDriveState = 'S' // drive ID: the drive state, once one was set
+	RowMoves      = 'M' // placement group ID: the drives that formerly held the group's reassigned slots
+	RowDone       = 'd' // upload ID: how an upload ended
+	RowDomain     = 'D' // domain name: the bucket that the domain is bound to
+	RowEvent      = 'e' // event number: an event; without a number: the number of the last event
+	RowGarbage    = 'g' // registry time, sequence number: an entry of the garbage queue
+	RowGroup      = 'G' // placement group ID: the group
+	RowRepair     = 'h' // single row: the operator's policy for healing
+	RowItem       = 'I' // item type, name: a named policy, a user group, an OIDC provider or a target
+	RowAccess     = 'k' // access key ID: the access key
+	RowListing    = 'l' // bucket, key, creation order: the ID of an open upload, for listings
+	RowMeta       = 'm' // single row: Meta
+	RowMember     = 'n' // node ID: the member
+	RowRefCount   = 'N' // upload ID: how many objects reference its parts, if more than one does
+	RowObject     = 'o' // bucket, key: the current version of an object
+	RowPart       = 'p' // upload ID, part number: the part record
+	RowQuota      = 'Q' // user ID: the quota and usage of a user that has a quota
+	RowRequest    = 'r' // request ID: the stored result of a command
+	// upload ID: the key of the garbage entry for the uploaded parts that the completed object does not use
+	RowRest        = 'R'
 	RowStore       = 's' // drive ID: the drive
 	RowSetting     = 't' // bucket, setting name: a document such as the bucket policy
 	RowUpload      = 'u' // upload ID: an open upload
@@ -54,17 +57,21 @@ const (
 	RowExpiry      = 'x' // registry time, key of another row: schedules the deletion of that row
 	RowServers     = 'z' // single row: the last applied Raft configuration
 
-	RowProvision = 'V' // item type, name: the revision of the configuration document that last provisioned the item
+	RowProvision = 'V' // item type, name: the revision of the provisioning document that last created or changed the item
 	RowRestore   = 'T' // bucket: its running or most recent point-in-time restore
 
-	// single row: set by a registry restore; while it exists, buckets with object lock allow no permanent deletes
-	RowHold      = 'H'
-	RowMarker    = 'O' // bucket, key: the current version, if it is a delete marker
-	RowVersion   = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
-	RowVersionID = 'i' // bucket, key, version ID: the change number of a noncurrent version whose ID does not contain it
+	// single row: written when the registry is restored from a backup; while it exists, buckets with object lock
+	// allow no permanent deletes
+	RowHold    = 'H'
+	RowMarker  = 'O' // bucket, key: the current version, if it is a delete marker
+	RowVersion = 'v' // bucket, key, inverted change number: a noncurrent version or delete marker
+	// bucket, key, version ID: the change number of a noncurrent version, if that number cannot be derived from
+	// the version ID
+	RowVersionID = 'i'
 
 	RowMigration = 'J' // bucket: its running or most recent migration
-	// bucket, key, inverted change number: marks a version that is not migrated yet, and holds its last copy error
+	// bucket, key, inverted change number: marks a version whose data a migration has not copied yet, and holds
+	// the error of the last try to copy it
 	RowStub  = 'L'
 	RowTrace = 'W' // bucket, trace type, key, version ID: what happened to a version during a migration
 
@@ -78,18 +85,22 @@ const (
 	RowReplica = '1' // bucket: what a replica (a read-only copy of a remote bucket) knows about its source
 	RowHistory = '2' // bucket, feed ID: the points in its history that a source bucket has reported to its replicas
 
-	// single row: the last failed consistency check of the registry, or the successful one that followed it
+	// single row: the result of the registry's latest consistency check; absent until a check has failed
 	RowAudit = 'A'
 
 	RowComparisons = 'Z' // bucket: the result of its last comparison with each target
 
-	// The index, which lets background tasks find their work without a scan; see objects/indexrows.go.
-	RowReference = 'j' // upload ID, key of a RowGarbage, RowObject or RowVersion: records that this row references the upload
+	// The next four kinds belong to the index, which lets background tasks find their work without a scan; see
+	// objects/indexrows.go.
+	//
+	// upload ID, key of a RowGarbage, RowObject or RowVersion: records that the row with that key references the
+	// upload
+	RowReference = 'j'
 	RowPending   = 'y' // placement group ID, slot, upload ID, part number: a part to heal or re-encode
-	// layout properties (objects.Shape): the number of parts that have them; without properties: the number of
-	// garbage entries
+	// an objects.Shape (a part's placement group, scheme, slots and so on): the number of parts with that shape;
+	// without a shape: the number of garbage entries
 	RowTally = 'Y'
-	RowIndex = 'X' // single row: how far the index is built
+	RowIndex = 'X' // single row: the progress of building the index
 
 	// These are values of Meta.Format, the version of the stored format. Formats 1 and 2 are no longer readable.
 	// Formats 3 and 4 both belong to cluster version 1. A registry changes from 3 to 4 when it writes its first
@@ -102,7 +113,8 @@ func RowKey(kind byte, id []byte) []byte    { return append([]byte{kind}, id...)
 func RequestKey(id layout.RequestID) []byte { return RowKey(RowRequest, id[:]) }
 
 // RefusalKey returns the key under which the error result of a failed command is stored, so that a duplicate of
-// the command fails too. It is for commands that have no request ID and are identified by a new upload ID.
+// the command fails too. It is for commands that have no request ID, and are instead identified by the ID of the
+// upload or object data that they create.
 func RefusalKey(id layout.UploadID) []byte { return append(RowKey(RowRequest, id[:]), 'u') }
 
 // AttemptRefusalKey is like RefusalKey for a command that is identified by an attempt ID.
@@ -161,9 +173,9 @@ func (m *Meta) Code(c *codec.Coder) {
 
 func BucketKey(name string) []byte { return RowKey(RowBucket, []byte(name)) }
 
-// The index consists of the kinds RowReference, RowPending and RowTally. The function objects.Derive computes them
-// from the rows of the kinds in PrimaryKinds, which are called primary rows. Its results are part of the stored
-// format.
+// The index consists of the rows of the kinds RowReference, RowPending and RowTally. The function objects.Derive
+// computes these rows from the primary rows, which are the rows of the kinds in PrimaryKinds. Changing what
+// objects.Derive computes would change the stored format.
 
 // PrimaryKinds are the kinds of row that the index is derived from, in key order.
 var PrimaryKinds = [...]byte{RowGarbage, RowObject, RowPart, RowVersion}

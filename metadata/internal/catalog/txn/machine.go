@@ -13,8 +13,8 @@ import (
 )
 
 // The registry's state is a set of rows, which are key-value pairs in Pebble. A node proposes a command again if
-// the outcome is unknown, so the log may contain duplicates of a command. Most commands carry a request ID, under
-// which the state machine stores the result that it returns for a duplicate.
+// the outcome is unknown, so the log may contain duplicates of a command. Most commands therefore carry a request
+// ID. The state machine stores a command's result under that ID, and answers a duplicate with the stored result.
 
 // AttemptLifetime is how long an attempt (one try to upload a part) may be committed after it began. Results of
 // commands are stored for the same time. It is measured in registry time, the monotonic clock that log entries
@@ -23,7 +23,8 @@ const AttemptLifetime layout.RegistryTime = 24 * 60 * 60 * 1000 // milliseconds
 
 const (
 	MaxParts = int(layout.MaxPartNumber-layout.MinPartNumber) + 1
-	// the most rows that one call of Expire deletes; one log entry adds fewer expiring rows, so Expire keeps up
+	// expiriesPerBatch is the maximum number of expired rows that one call of Expire deletes. Expire is called
+	// once for each log entry. One entry creates fewer expiring rows than this, so expired rows do not accumulate.
 	expiriesPerBatch = 2*MaxBatchCommands + 64
 )
 
@@ -43,21 +44,24 @@ type Machine struct {
 	DB    *pebble.DB
 	Batch *pebble.Batch // the uncommitted writes; reads from it see those writes and DB
 	Meta  Meta
-	Now   time.Time // the proposer's wall clock in the command being applied; zero if it has none
+	// the wall-clock time that the proposer put in the command being applied; zero if the command carries no time
+	Now time.Time
 
 	Origin Origin // the client request that caused the command being applied
-	// ClockTrusted is true if the proposer of the command being applied has the setting trust_clock. Now alone
-	// then decides whether an S3 Object Lock retention has ended.
+	// ClockTrusted is true if the proposer of the command being applied has the setting trust_clock. An S3 Object
+	// Lock retention then ends as soon as the field Now reaches its date, regardless of how much registry time has
+	// passed.
 	ClockTrusted bool
 
 	Index indexer
-	// for each group of rows that queries cache, whether a row was written since RaiseGenerations last invalidated
-	// the caches
+	// Touched has one flag for each table, which is a group of rows whose query results are cached. The flag is
+	// set when a row of the table is written. RaiseGenerations invalidates the caches of the flagged tables and
+	// clears the flags.
 	Touched      [Tables]bool
-	FeedsTouched bool // whether a change feed or one of its consumers was written since the last RaiseGenerations
+	FeedsTouched bool // whether a change feed or one of its consumers was written since the last call of RaiseGenerations
 
 	encoder    codec.Coder         // reused by Put; the batch copies each value
-	absent     []byte              // a key that was just found to have no row, so that a following write need not look it up again
+	absent     []byte              // a key that was just found to have no row; see noteAbsent
 	nextExpiry layout.RegistryTime // no row expires before this time
 }
 
@@ -91,10 +95,10 @@ func (m *Machine) Once(id layout.RequestID, decide func() (Result, error)) (Resu
 	return m.remember(RequestKey(id), true, decide)
 }
 
-// Firmly is like Once, but uses the given key instead of a request ID, and stores the result only if it is a
-// refusal. Firmly is for commands whose duplicates can recognize an earlier success from the rows that the success
-// wrote. A refusal leaves no such rows. The refusal must be stored, because a delayed duplicate must not succeed
-// after the client was told that the command failed.
+// Firmly is like Once, but stores the result under the given key instead of a request ID, and only if the command
+// is refused. Use it for a command that can tell from the existing rows that it has already succeeded, and so
+// needs no stored result for a success. A refusal writes no such rows. It must be stored, because a delayed
+// duplicate must not succeed after the client was told that the command failed.
 func (m *Machine) Firmly(key []byte, decide func() (Result, error)) (Result, error) {
 	return m.remember(key, false, decide)
 }
@@ -157,7 +161,8 @@ func (m *Machine) Create(key []byte, code func(*codec.Coder), exists error) (Res
 	return Result{}, m.Put(key, code)
 }
 
-// Position says how much of the log a set of rows includes.
+// Position identifies the last log entry that was applied to a copy of the registry, and gives the registry time
+// and cluster version after that entry.
 type Position struct {
 	Index, Term uint64 // identify the last applied entry; zero if none was applied
 	Time        layout.RegistryTime
@@ -169,7 +174,7 @@ func (m *Meta) Position() Position { return Position{m.Index, m.Term, m.Time, m.
 // Position returns the position of the machine's rows.
 func (m *Machine) Position() Position { return m.Meta.Position() }
 
-// ReadPosition returns the position of rows.
+// ReadPosition returns the Position that is stored in the given database or snapshot.
 func ReadPosition(rows pebble.Reader) (Position, error) {
 	var m Meta
 	_, err := GetRow(rows, MetaKey(), m.Code)

@@ -58,7 +58,8 @@ const (
 	CauseRequest   Cause = iota // a client's request, other than a form upload
 	CauseForm                   // a browser form upload
 	CauseLifecycle              // a lifecycle rule
-	// a server-side copy that writes the data again, and so is committed like a PUT; since cluster version 9
+	// CauseCopy is a server-side copy that writes new parts instead of sharing those of the source. Such a copy is
+	// committed like a PUT, so only the cause identifies it as a copy. It requires cluster version 9.
 	CauseCopy
 )
 

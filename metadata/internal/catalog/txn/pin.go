@@ -15,18 +15,20 @@ import (
 // While a request is running, its bucket can be deleted and created again by another owner. The request must not
 // act on the new bucket. The request therefore pins each bucket that it is authorized for, which means that it
 // records the bucket's identity in its context. Every command and query with that context then refuses a different
-// bucket of the same name. All commands and queries go through Client, so callers need no check of their own.
+// bucket of the same name. All commands and queries go through Client, which enforces the pins, so callers need no
+// check of their own.
 //
 // A node's copy of the registry may lag. If a bucket was replaced just before a request arrived, the request may
 // therefore pin the old bucket, although the client means the new bucket. To keep such a request working, a pin
 // also accepts a bucket that has the same owner and was created before the request began.
 //
-// That rule compares the clocks of two nodes, so it may wrongly accept a bucket that was created during the
-// request. This is harmless because the owner is the same. For the request, it is as if the owner had changed the
-// policy of the old bucket, which can happen at any time.
+// The bucket's creation time and the request's start time may come from the clocks of different nodes, so a pin
+// may wrongly accept a bucket that was created during the request. The request then acts on the new bucket,
+// although it was authorized under the old bucket's policy. This is harmless because the owner is the same: the
+// owner can also change a bucket's policy at any time after a request has been authorized.
 
-// maxPins limits how many buckets one request may pin. Image processing needs the most pins, because it can
-// overlay an image with ten watermarks from different buckets.
+// maxPins limits how many buckets one request may pin. An image processing request of the QingStor API needs the
+// most pins, because it can overlay an image with ten watermark images, each from a different bucket.
 const maxPins = 32
 
 // BucketIdentity distinguishes a bucket from all earlier and later buckets with the same name. The record of a
@@ -42,8 +44,8 @@ func (id *BucketIdentity) Code(c *codec.Coder) {
 	c.Time(&id.Created)
 }
 
-// accepts reports whether id, which is a pin, accepts b, a bucket with the same name. In a pin, Created is the
-// latest acceptable creation time: the later of the pinned bucket's creation and the start of the request.
+// accepts reports whether the pin id accepts the bucket b, which has the same name. In a pin, Created is the
+// latest acceptable creation time: the later of the pinned bucket's creation time and the request's start time.
 func (id *BucketIdentity) accepts(b *BucketIdentity) bool {
 	return b.Owner == id.Owner && b.Created.UnixMicro() <= id.Created.UnixMicro()
 }
@@ -66,9 +68,9 @@ type Pins struct {
 	mu      sync.Mutex
 	Buckets []BucketIdentity // append-only, so a copy of the slice can be read without mu
 
-	// generation is the value that a change counter had before any of the pinned buckets was read. The counter
-	// (BucketTable in Generations) increases whenever a bucket or a bucket setting changes. As long as it has this
-	// value, no pinned bucket can have been replaced.
+	// Generations has a change counter, for BucketTable, that increases whenever any bucket or bucket setting
+	// changes. generation is the value of that counter from before any of the pinned buckets was read. As long as
+	// the counter still has this value, no pinned bucket can have been replaced.
 	generation uint64
 }
 
@@ -120,9 +122,10 @@ func Pin(ctx context.Context, id BucketIdentity, generation uint64) error {
 	return nil
 }
 
-// SuspectPins returns the pinned buckets that the caller must check with AnyReplaced. It returns nil if no bucket
-// has changed since the buckets were pinned. Call it after reading the database or taking a snapshot of it. An
-// earlier call could miss a change that the read then sees.
+// SuspectPins returns the pinned buckets that may have been replaced, which the caller must check with
+// AnyReplaced. It returns nil if no bucket has changed since the buckets were pinned. Call it after reading the
+// database or taking a snapshot of it. If it were called first, a bucket could be replaced unnoticed between the
+// call and the read.
 func (r *Client) SuspectPins(ctx context.Context) []BucketIdentity {
 	buckets, generation := pinsOf(ctx)
 	if len(buckets) == 0 || r.Replica.Generations().unchanged(BucketTable, generation) {

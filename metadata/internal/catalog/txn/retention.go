@@ -56,15 +56,17 @@ func (r *Retention) Code(c *codec.Coder) {
 type LockedError struct {
 	Hold      bool // the version has a legal hold, which protects it until the hold is removed
 	Retention      // zero if only the legal hold blocks the operation
-	// Left is how long the retention still lasts, up to the maximum Duration of 292 years. Left can exceed the
-	// time that remains before Until, because the registry also measures a retention in the time for which the
-	// cluster has been running. Downtime and setting the clocks forward then do not bring the end closer.
+	// Left is how long the retention still lasts, up to the maximum Duration of 292 years. A retention ends only
+	// when the wall clock has reached Until and the cluster has also been running for the whole retention period.
+	// Neither downtime nor setting the clocks forward counts as running time, so Left can exceed the time that
+	// remains before Until.
 	//
 	// From cluster version 8 on, there are two exceptions, in which only the wall clock counts: governance mode,
 	// and compliance mode with the setting trust_clock.
 	Left time.Duration
-	// Ends is the time at which the retention ends if the cluster keeps running. It is set only if that time is at
-	// least a minute after Until, or if Until has already passed. It is always zero before cluster version 8.
+	// Ends is the time at which the retention will end if the cluster keeps running, and tells the client that
+	// this is later than Until. It is set only if the delay is at least a minute, or if Until has already passed.
+	// It is always zero before cluster version 8.
 	Ends time.Time
 }
 

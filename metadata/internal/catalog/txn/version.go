@@ -18,8 +18,8 @@ import (
 type Version uint8
 
 // These are the cluster versions, each with an example of what it added. docs/design/formats.md lists the formats
-// of each version. It also names the Git commit at which the version was frozen, after which no format may be
-// added to that version.
+// of each version. Once that page names the last Git commit of a version, the version is frozen, and no format may
+// be added to it.
 const (
 	Version1 Version = 1 // the original formats
 	Version2 Version = 2 // the RaiseVersion command
@@ -61,9 +61,10 @@ var (
 	ErrNewer = errors.New("the registry needs a newer release")
 )
 
-// FormatOf returns the number of the database format that belongs to a cluster version. The registry stores this
-// number, in Meta.Format, instead of the version. Version1 has two formats, 3 and 4. FormatOf returns 4
-// (RestFormat) for it, and each later version adds 1.
+// FormatOf returns the number of the database format that belongs to a cluster version. The registry stores only
+// this number, in Meta.Format, and derives the cluster version from it. Both format 3 and format 4 (RestFormat)
+// belong to Version1, for which FormatOf returns 4. Each later version has one format, whose number is one higher
+// than the previous one.
 func FormatOf(v Version) uint8 { return uint8(v) + RestFormat - 1 }
 
 // Version returns the cluster version, which is derived from m.Format; see FormatOf.

@@ -67,9 +67,9 @@ func (m *Machine) DeleteSpan(from, to []byte) error {
 	return m.Batch.DeleteRange(from, to, nil)
 }
 
-// noteAbsent remembers that a read has just found no row with the given key. This saves a second read: most
-// commands look up a key before they create its row, and the indexer would then look up the same key for its old
-// value. Only the most recent key is remembered.
+// noteAbsent remembers that a read has just found no row with the given key. Most commands look up a key before
+// they create its row. When the row is then written, the indexer needs the row's old value, and can use
+// KnownAbsent instead of looking up the key a second time. Only the most recent key is remembered.
 func (m *Machine) noteAbsent(key []byte) {
 	if Indexed(key) {
 		m.absent = append(m.absent[:0], key...)
