@@ -51,7 +51,7 @@ func shorten(problems []string) []string {
 	problems = slices.Clone(problems[:min(len(problems), maintenance.MaxAuditProblems)])
 	for i, p := range problems {
 		if len(p) > maintenance.MaxAuditProblemSize {
-			const gap, half = "...", (maintenance.MaxAuditProblemSize - 3) / 2 // cut the middle, where a long object key would be
+			const gap, half = "...", (maintenance.MaxAuditProblemSize - 3) / 2 // cut out the middle of the message, which is where a long object key would appear
 			problems[i] = strings.ToValidUTF8(p[:half]+gap+p[len(p)-half:], "")
 		}
 	}

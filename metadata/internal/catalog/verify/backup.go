@@ -41,7 +41,9 @@ const (
 	BackupHeaderSize = 41
 	frameHeader      = 8
 	FrameTarget      = 256 << 10
-	frameMax         = FrameTarget + txn.MaxCommandSize + 64<<10 // a frame ends after the row that reaches FrameTarget, so it can be larger by one row
+	// a frame ends with the first row that brings its size to FrameTarget or more, so it can exceed FrameTarget by
+	// one row
+	frameMax = FrameTarget + txn.MaxCommandSize + 64<<10
 )
 
 // BackupInfo holds the fields of a backup's header.

@@ -17,8 +17,8 @@ import (
 // may be nil.
 type BackupVisitor struct {
 	// Part is called for each part that has chunks and belongs to an object version or an open upload. l says
-	// where the part's chunks are. g is the part's placement group. If the group in l has been split since the
-	// part was written, g is the new group that has the part now.
+	// where the part's chunks are. g is the part's placement group. If the group named in l has been split since
+	// the part was written, g is the resulting group to which the part now belongs.
 	Part func(upload layout.UploadID, l layout.Layout, g layout.Group) error
 	// Version is called for each object version, current or not, that is not a delete marker.
 	Version func(o objects.Object) error
@@ -38,12 +38,12 @@ func ScanBackup(r io.Reader, v BackupVisitor) error {
 	return ReadBackupRows(r, s.row)
 }
 
-// backupScan is the state of ScanBackup. To handle a part, it must know the placement groups, and the entries of
-// the garbage queue, which say which parts have been deleted. It relies on the key order of a backup, in which
-// both come before the parts.
+// backupScan is the state of ScanBackup. To handle a part, the scan must already know the placement groups and the
+// entries of the garbage queue, which say which parts have been deleted. A backup is in key order, so the rows of
+// groups and garbage entries come before those of parts.
 //
-// discarded holds the uploads whose parts are all deleted. partlyKept holds the garbage entry of each completed
-// upload whose object uses only some of the parts.
+// The field `discarded` holds the uploads whose parts are all deleted. `partlyKept` holds the garbage entry of
+// each completed upload whose object uses only some of the parts.
 type backupScan struct {
 	visitor    BackupVisitor
 	groups     []layout.Group
@@ -121,7 +121,7 @@ func (s *backupScan) garbage(value []byte) error {
 		return err
 	}
 	switch g.Extent() {
-	case objects.GarbagePart: // the entry is for a single replaced part, whose own row is already gone
+	case objects.GarbagePart: // nothing to record: the entry is for a single replaced part, which no longer has a part row
 	case objects.GarbageRest:
 		s.partlyKept[g.Upload] = &g
 	default:

@@ -10,8 +10,8 @@ import (
 // Such work either does not resume automatically, or depends on another object store. The lists of buckets are
 // sorted.
 type Pending struct {
-	// the buckets that have notifications, and those that are replicated; a restore pauses notifications and
-	// replication
+	// Notifications lists the buckets that send event notifications, and Replications those that are replicated. A
+	// restore pauses both kinds of work.
 	Notifications, Replications []string
 	PausedMigrations            map[string]string // maps each bucket whose migration is paused to the name of the store that it copies from
 	HealingPaused, SchemePaused bool

@@ -15,15 +15,15 @@ import (
 
 // CorrectCount is the command that fixes the reference count of an upload. Parts are stored under the ID of the
 // upload that wrote them, and copies of an object share the parts of the original's upload. The reference count is
-// the number of object versions that share them. When the count reaches zero, the upload enters the garbage queue
-// to be deleted. If a wrong count has put the upload into that queue or kept it out, the command corrects that
-// too.
+// the number of object versions that share those parts. When the count reaches zero, the upload enters the garbage
+// queue to be deleted. The command therefore also removes the upload from that queue if it is still referenced,
+// and adds it to the queue if it is not.
 //
-// The right count is determined twice. The proposer scans all objects, and puts its result in Objects. Apply
-// counts the references in the registry's secondary index, which lists what references each upload. Apply rejects
-// the command unless the two counts are equal. An error in only one of them therefore cannot delete data. The
-// comparison also rejects the command if an object was copied or deleted after the scan. Applying the command
-// twice has the same effect as applying it once.
+// The correct count is determined in two independent ways. The proposer scans all objects, and puts its count in
+// Objects. Apply counts the references in the registry's secondary index, which lists the rows that reference each
+// upload. Apply rejects the command unless the two counts are equal, so an error in only one of the counts cannot
+// cause data to be deleted. The counts also differ if an object was copied or deleted after the scan. Applying the
+// command twice has the same effect as applying it once.
 type CorrectCount struct {
 	Upload  layout.UploadID
 	Objects uint64 // current and noncurrent object versions that reference the upload
@@ -51,7 +51,7 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 	if err != nil {
 		return txn.Result{}, err
 	}
-	if count > 0 { // a count that was too low may have queued a live upload for deletion
+	if count > 0 { // the upload is in use, so remove any garbage entries that were added because its count was too low
 		for _, key := range queued {
 			err = errors.Join(err, m.Delete(key))
 		}
@@ -60,7 +60,7 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 	if none, err := txn.Empty(m.Batch, objects.PartsPrefix(x.Upload)); err != nil || none || len(queued) > 0 {
 		return txn.Result{}, err
 	}
-	return txn.Result{}, m.DiscardUpload(x.Upload) // a count that was too high kept the upload out of the queue
+	return txn.Result{}, m.DiscardUpload(x.Upload) // the upload is unused, but was never queued for deletion because its count was too high
 }
 
 // references returns how many object versions reference the upload according to the secondary index. It also
@@ -68,7 +68,7 @@ func (x *CorrectCount) Apply(m *objects.Machine) (txn.Result, error) {
 func (x *CorrectCount) references(m *objects.Machine) (count uint64, queued [][]byte, err error) {
 	err = txn.Scan(m.Batch, objects.ReferencesPrefix(x.Upload), func(key, _ []byte) error {
 		_, row, ok := objects.SplitReferenceKey(key)
-		if !ok || row[0] != txn.RowGarbage { // a malformed index entry counts too, because it may stand for an object
+		if !ok || row[0] != txn.RowGarbage { // a malformed index entry is counted as a reference, because it may belong to an object
 			count++
 			return nil
 		}
@@ -100,9 +100,9 @@ func (r *Catalog) Recount(ctx context.Context) (corrected int, err error) {
 	return corrected, nil
 }
 
-// FindMiscounts returns corrections for wrong reference counts. It counts the objects themselves, and does not use
-// the secondary index. If very many counts are wrong, it returns only some corrections, because the consistency
-// check (Checker) examines only a limited number of uploads individually.
+// FindMiscounts returns corrections for wrong reference counts. It counts references by reading the rows of the
+// objects, and does not use the secondary index. If very many counts are wrong, it returns only some corrections,
+// because the consistency check (Checker) examines only a limited number of uploads individually.
 func FindMiscounts(ctx context.Context, rows pebble.Reader) (wrong []CorrectCount, err error) {
 	source := func(prefix []byte, visit func(key, value []byte) error) error {
 		return txn.Scan(rows, prefix, func(key, value []byte) error {

@@ -82,19 +82,20 @@ const maxProblems = 100
 // rowCheck is one pass of the registry's consistency check. It reads all rows in key order and reports those that
 // contradict each other. The first byte of a key gives the kind of row; ../txn/DESIGN.md lists the kinds.
 //
-// Objects, versions and parts are too numerous to keep in memory, so the check compares their rows in two other
-// ways. A Ledger compares two sets of rows through sums of their hashes. Cursors reread an earlier kind of row
-// side by side with the kind that is being checked. See "The row check" in DESIGN.md.
+// Objects, versions and parts are too numerous to keep in memory, so the check uses two techniques that need
+// little memory. A Ledger compares two sets of rows by summing their hashes. A cursor (see Cursors) rereads the
+// rows of an earlier kind while those of a later kind are being checked, so that matching rows can be compared.
+// See "The row check" in DESIGN.md.
 //
-// The findings are in three lists. IndexProblems are in the secondary index, which can be rebuilt. DerivedProblems
-// are in other rows that can be recomputed, such as counters, and corrections holds their right values. Problems
-// has all other findings.
+// The problems that the check finds are collected in three lists. IndexProblems describes wrong rows in the
+// secondary index, which can be rebuilt. DerivedProblems describes other wrong rows that can be recomputed, such
+// as counters; the field `corrections` holds their correct values. Problems describes all others.
 type rowCheck struct {
 	Counts        RowCounts
 	servers       []byte // Raft's encoded configuration
 	Problems      []string
 	IndexProblems []string
-	unsafe        bool // a problem could make chunks that are in use appear unused
+	unsafe        bool // true if a problem was found that could make chunks that are in use appear unused
 
 	DerivedProblems []string
 	corrections     []correction
@@ -120,7 +121,7 @@ type rowCheck struct {
 	feeds     map[objects.FeedRef]*feedCheck
 	replicas  []string
 	histories []objects.FeedRef
-	restores  []transfer.BucketRestore // point-in-time restores whose bucket has not been read yet
+	restores  []transfer.BucketRestore // point-in-time restores that have not been matched with the row of their bucket yet
 	compared  []string                 // the buckets that have stored results of "partctl bucket verify"
 
 	repair       topology.RepairPolicy

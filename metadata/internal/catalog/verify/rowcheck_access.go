@@ -22,9 +22,10 @@ import (
 type accessCheck struct {
 	items     map[string]bool // the row keys of all items
 	providers []*access.Provider
-	groups    []access.UserGroup // checked after the last row, because a group comes before the policies that it references
-	targets   []access.Target    // checked after the last row, because a target comes before the users that may use it
-	roles     map[string]bool
+	// checked after the last row, because a group's row comes before those of the policies that it references
+	groups  []access.UserGroup
+	targets []access.Target // checked after the last row, because a target's row comes before those of the users that may use it
+	roles   map[string]bool
 }
 
 func (k *rowCheck) item(key, value []byte) error {

@@ -19,12 +19,12 @@ type rowSource func(prefix []byte, visit func(key, value []byte) error) error
 // all rows in key order. The first byte of a key is the kind of row, so all rows of one kind come before those of
 // the next kind.
 //
-// Some kinds must be compared with each other, and have the same order after the first byte. For example, current
-// and noncurrent object versions are both ordered by bucket and object key. While the check reads the later kind,
-// it advances a cursor over the earlier kind to the matching row, as in a merge join.
+// Some kinds must be compared with each other, and their keys sort in the same way apart from the first byte. For
+// example, current and noncurrent object versions are both ordered by bucket and object key. While the check reads
+// the later kind, it advances a cursor over the earlier kind to the matching row, as in a merge join.
 //
 // A backup that arrives as a stream cannot be reread. For a stream, Remember saves what the cursors will need in
-// one list for each kind, called a tape, and the cursors read the tapes instead.
+// one list for each kind. Such a list is called a tape, and the cursors read the tapes instead of the rows.
 type Cursors struct {
 	source rowSource      // nil if the rows come from a stream, which cannot be reread
 	Tapes  map[byte]*tape // used only for a stream; keyed by the kind of row
@@ -91,7 +91,7 @@ func (c *Cursors) Open(kind byte) *cursor {
 			}))
 		}
 		at.Summary = func() uint64 {
-			summary, _ := summarize(kind, at.value) // the check has already reported a malformed row, when it first read it
+			summary, _ := summarize(kind, at.value) // the error is ignored, because the check already reported a malformed row when it first read that row
 			return summary
 		}
 	}
@@ -113,9 +113,9 @@ func (c *Cursors) Close() error {
 	return c.err
 }
 
-// namingHint returns the end of a message that gives a number of bad rows without saying which rows they are.
-// Identifying the rows takes a second pass, which is impossible for a stream and covers only a limited number of
-// rows.
+// namingHint returns a suffix for a problem message that says how many rows are bad, but not which. Such messages
+// are needed because only a second pass can identify bad rows. A stream allows no second pass, and a second pass
+// identifies only a limited number of rows.
 func (c *Cursors) namingHint() string {
 	if c.source == nil {
 		return "; save the backup to a file and run partctl registry verify to name them"

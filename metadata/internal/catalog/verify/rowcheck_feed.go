@@ -23,7 +23,7 @@ import (
 // The rows arrive in this order: feeds, consumers, rules, entries, and retries.
 type feedCheck struct {
 	objects.FeedRow
-	next      objects.FeedOffset // the number and total size of the entries that precede the next entry
+	next      objects.FeedOffset // the Offset that the next entry must have if no entry is missing
 	consumers map[string]*consumerCheck
 }
 
@@ -34,7 +34,7 @@ type consumerCheck struct {
 }
 
 // feed checks the row of a feed. One row of this kind, with an empty key, is not a feed. It holds the highest
-// change number that any removed feed had reached.
+// change number of any feed that was removed or whose bucket was deleted.
 func (k *rowCheck) feed(key, value []byte) error {
 	if len(key) == 0 {
 		return codec.Decode(value, objects.CodeSeq(new(uint64)))
@@ -100,8 +100,8 @@ func (k *rowCheck) retry(key, value []byte) error {
 	return err
 }
 
-// entry checks a feed entry. Each entry stores the number and total size of the entries before it, so a mismatch
-// shows that an entry is missing.
+// entry checks a feed entry. An entry's Offset is the number and total size of all entries that were appended to
+// the feed before it. If the Offset does not match the end of the previous entry, an entry is missing.
 func (k *rowCheck) entry(key, value []byte) error {
 	var e objects.EntryRow
 	ref, rest, err := objects.SplitFeedKey(key)

@@ -25,9 +25,10 @@ import (
 //   - Y: counts parts or garbage entries
 //   - X: records how far the index has been built
 //
-// The comparison uses a Ledger, which sums amounts by key and finds the keys whose sum is not zero. For each
-// primary row, the check adds amounts for the index rows that should exist. For each index row that does exist, it
-// subtracts an amount. A key with a nonzero sum is therefore a wrong index row.
+// The check compares the index with the primary rows by using a Ledger, which sums amounts by key and finds the
+// keys whose sum is not zero. For each primary row, the check adds an amount under the key of each index row that
+// should exist. For each index row that does exist, it subtracts an amount under that row's key. A nonzero sum
+// therefore means that the index row with that key is missing, superfluous or wrong.
 type indexCheck struct {
 	state objects.IndexState // the value of row X, which is read before all primary rows
 	sums  *Ledger            // the Ledger that is described above
@@ -40,8 +41,9 @@ func (k *rowCheck) indexProblem(format string, args ...any) {
 	}
 }
 
-// amountOf returns the amount that represents a row j or y in the Ledger: a count of one, and a hash of the row's
-// value. Both are multiplied by sign, which is 1 for a row that should exist and -1 for a row that does exist.
+// amountOf returns the amount that represents an index row of kind j or y in the Ledger: a count of one, and a
+// hash of the row's value. Both are multiplied by sign, which is 1 for a row that should exist and -1 for a row
+// that does exist.
 func amountOf(value []byte, sign int64) objects.Tally {
 	if len(value) == 0 {
 		return objects.Tally{Count: sign}
@@ -49,8 +51,8 @@ func amountOf(value []byte, sign int64) objects.Tally {
 	return objects.Tally{Count: sign, Bytes: sign * int64(maphash.Bytes(ledgerSeed, value))}
 }
 
-// expectDerived adds to the Ledger the index rows that should exist for the given row. It adds nothing unless the
-// row is a primary row that the building of the index has already reached.
+// expectDerived adds to the Ledger the index rows that should exist for the given row. It adds nothing if the row
+// is not a primary row, or if the index is still being built and does not cover the row yet.
 func (k *rowCheck) expectDerived(key, value []byte) error {
 	if !k.index.state.Covers(key) {
 		return nil
@@ -86,14 +88,14 @@ func (k *rowCheck) indexRow(key, value []byte) error {
 	return nil
 }
 
-// derivedRow subtracts a stored row j or y from the Ledger. finishIndex reports any mismatch.
+// derivedRow subtracts a stored index row of kind j or y from the Ledger. finishIndex reports any mismatch.
 func (k *rowCheck) derivedRow(kind byte, key, value []byte) error {
 	k.index.key = append(append(k.index.key[:0], kind), key...)
 	k.index.sums.Add(k.index.key, amountOf(value, -1))
 	return nil
 }
 
-// tallyRow decodes a stored row Y, and subtracts its counters from the Ledger.
+// tallyRow decodes a stored index row of kind Y, and subtracts its counters from the Ledger.
 func (k *rowCheck) tallyRow(key, value []byte) error {
 	var stored, amount objects.Tally
 	whole := txn.RowKey(txn.RowTally, key)
@@ -125,7 +127,7 @@ func (k *rowCheck) finishIndex() {
 	}
 }
 
-// describeIndexRow formats the key of a row j, y or Y for a message.
+// describeIndexRow formats the key of an index row of kind j, y or Y for a message.
 func describeIndexRow(key []byte) string {
 	switch key[0] {
 	case txn.RowReference:

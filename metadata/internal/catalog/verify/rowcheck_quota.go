@@ -47,7 +47,9 @@ func (k *rowCheck) finishUsage() {
 		const behind = "bucket %q has change number %d, but its counter is at %d"
 		switch {
 		case want.Seq == stored.Seq:
-		case stored.Seq == 0: // not correctable: the timestamps that are stored with the counter are lost too
+		// not correctable: the bucket's timestamps (Stamp, Horizon) were lost with the counter, and cannot be
+		// recomputed
+		case stored.Seq == 0:
 			k.problem(behind, name, want.Seq, stored.Seq)
 		default:
 			k.derivedProblem(fix, behind, name, want.Seq, stored.Seq)

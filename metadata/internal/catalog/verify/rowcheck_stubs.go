@@ -25,7 +25,8 @@ type stubCheck struct {
 	jobs   map[string]objects.Migration
 	left   map[string]objects.Amount
 	failed map[string]int64
-	rows   *Ledger // sums +1 for each stub and -1 for each list entry, by key; a nonzero sum is a mismatch
+	// adds 1 for each stub and subtracts 1 for each list entry, under the entry's key; a nonzero sum is a mismatch
+	rows *Ledger
 }
 
 func newStubCheck() stubCheck {
@@ -55,8 +56,9 @@ func (k *rowCheck) stubRow(key, value []byte) error {
 }
 
 // trace checks a trace row, which records what happened to one object version during a migration, such as its
-// deletion by a client. The row's migration must exist, and all migrations have been read by now. A finished
-// migration may keep only the trace rows that say that a version was copied without verifying its checksum.
+// deletion by a client. The row's migration must exist. That can be checked here, because the rows of migrations
+// come before trace rows. After a migration has finished, its only trace rows may be those that record that a
+// version was copied without verifying its checksum.
 func (k *rowCheck) trace(key, value []byte) error {
 	bucket, rest, _ := bytes.Cut(key, []byte{0})
 	j, found := k.stubs.jobs[string(bucket)]

@@ -33,7 +33,7 @@ const TapePageSize = 256 << 10
 
 func (t *tape) add(key []byte, n uint64) {
 	if len(t.Pages) == 0 || len(t.Pages[len(t.Pages)-1])+len(key)+3*binary.MaxVarintLen64 > TapePageSize {
-		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // after a failed write, Pages always has several pages, so the file is not tried again
+		if len(t.Pages) == 1 && t.store(t.Pages[0]) { // once store has failed, Pages holds more than one page for good, so store is never called again
 			t.Pages[0] = t.Pages[0][:0]
 		} else {
 			t.Pages = append(t.Pages, make([]byte, 0, TapePageSize))

@@ -30,16 +30,17 @@ import (
 //   - RowListing: an open upload, listed by bucket and key
 //   - RowObject, RowPart, RowUpload and RowVersion: current objects, parts, open uploads and noncurrent versions
 //
-// Most uploads belong to objects, and are too numerous to keep in memory. They are checked through the field sums,
-// a Ledger, which adds up amounts by upload ID and detects totals that are not zero. Each version adds a hash of
-// its part count and size. The upload's part rows subtract the hash of their actual count and size, multiplied by
-// the reference count. If a total is not zero, the check makes a second pass over the rows to identify the upload.
+// Most uploads belong to objects, and are too numerous to keep in memory. They are checked with the Ledger in the
+// field `sums`, which adds up amounts by upload ID and detects totals that are not zero. For each version, the
+// check adds a hash of the part count and size that the version states. For each upload, it computes the same hash
+// from the part rows, and subtracts it as many times as the reference count says. If a total is not zero, the
+// check makes a second pass over the rows to identify the upload.
 //
 // The registry's secondary index also lists the references to each upload. It is not used here, so damage to the
 // index cannot hide a problem.
 type uploadsCheck struct {
 	sums      *Ledger
-	discarded uploadSet // uploads that are entirely in the garbage queue
+	discarded uploadSet // uploads whose parts are all in the garbage queue
 
 	// tracked holds the uploads that are checked individually instead of through the Ledger. These are open
 	// uploads, uploads with unused parts, and uploads without parts. In a second pass, they also include the
@@ -97,7 +98,8 @@ func (c *uploadsCheck) isDiscarded(id layout.UploadID) bool {
 	return c.discarded.has(c.sums.bucketOf(id[:]), id)
 }
 
-// sum records in the Ledger n references to an upload that has the given part count and size. n may be negative.
+// sum records in the Ledger n references to an upload that has the given part count and size. A negative n
+// subtracts references.
 func (c *uploadsCheck) sum(id layout.UploadID, parts objects.Reference, n int64) {
 	c.sums.Add(id[:], objects.Tally{Count: n, Bytes: n * int64(maphash.Comparable(ledgerSeed, parts))})
 }
@@ -218,8 +220,9 @@ func (k *rowCheck) refCount(key, value []byte) error {
 	}
 	refs, err := summarize(txn.RowRefCount, value)
 	if err == nil && refs < 2 {
-		// A count below 2 is never stored, so the correction deletes the row. If several versions do share the
-		// upload, finishUploadCounters adds a later correction with the right count.
+		// A valid reference count row never holds a count below 2, so the correction deletes the row. If several
+		// versions do share the upload, finishUploadCounters adds a second correction, which is applied after this
+		// one and writes the correct count.
 		k.unsafeDerivedProblem(correction{key: objects.RefCountKey(layout.UploadID(key))}, "upload %s has an invalid reference count of %d", layout.UploadID(key), refs)
 	}
 	k.cursors.Remember(txn.RowRefCount, key, refs)
@@ -261,9 +264,10 @@ func (k *rowCheck) endParts() {
 	}
 }
 
-// refCountUpTo reads the RowRefCount rows up to the upload with the given ID, and returns the reference count of
-// that upload, or 0 if it has no such row. Any earlier rows on the way belong to uploads that have no parts, and
-// refCountUpTo passes them to k.account. If id is nil, it reads all remaining rows.
+// refCountUpTo advances the cursor over the RowRefCount rows to the upload with the given ID, and returns the
+// reference count of that upload, or 0 if it has no such row. It is called in ID order for every upload that has
+// parts, so any row that it skips belongs to an upload without parts. It passes those uploads to k.account. If id
+// is nil, it does so for all remaining rows.
 func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	if k.uploads.refs == nil {
 		k.uploads.refs = k.cursors.Open(txn.RowRefCount)
@@ -280,15 +284,18 @@ func (k *rowCheck) refCountUpTo(id []byte) uint64 {
 	return 0
 }
 
-// account records the actual parts and the stored reference count of an upload, either in the upload's individual
-// state or in the sums. refs is 0 if no count is stored.
+// account records the actual part count and size of an upload, and its stored reference count. It records them in
+// the upload's uploadCheck if the upload is tracked individually, and otherwise in the Ledger. refs is 0 if no
+// reference count is stored.
 func (k *rowCheck) account(id layout.UploadID, parts objects.Reference, refs uint64) {
 	if u := k.tracked(id, parts.Parts); u != nil {
 		u.parts, u.bytes, u.refs = parts.Parts, parts.Size, refs
 	} else if !k.uploads.isDiscarded(id) {
 		k.uploads.sum(id, parts, -int64(max(refs, 1)))
 	} else if refs != 0 {
-		k.uploads.sum(id, objects.Reference{Parts: -1}, 1) // an upload in the garbage queue must have no reference count, so make its total nonzero
+		// a discarded upload must have no reference count; add a nonzero amount so that the Ledger reports the
+		// upload
+		k.uploads.sum(id, objects.Reference{Parts: -1}, 1)
 	}
 }
 
@@ -319,9 +326,9 @@ func (k *rowCheck) finishUploads() {
 // finishUploadCounters adds the open uploads to the computed usage of their buckets, and checks the counters of
 // all tracked uploads.
 //
-// If only one counter disagrees with the rows, the counter is assumed to be wrong, and gets a correction. If the
-// counters of both an upload and a bucket are too high, they confirm each other. A part or an object is then
-// assumed to be lost, which cannot be corrected.
+// A counter that disagrees with the rows is normally assumed to be wrong, and gets a correction. But if the
+// counters of both an upload and a bucket are higher than the rows justify, the two counters confirm each other.
+// The row of a part or an object is then assumed to be lost, which cannot be corrected.
 func (k *rowCheck) finishUploadCounters() {
 	for _, u := range k.uploads.tracked {
 		if u.listed != nil {

@@ -28,8 +28,11 @@ type versionCheck struct {
 	found   map[string]*bucketVersions // a summary of the versions in each bucket
 	byID    *Ledger                    // compares the lookup rows that are needed with those that exist
 
-	markersOfObjects *cursor // reads the current delete markers again, to find a key that also has a current object
-	// read the current delete markers and objects again, to find the current version of a noncurrent version's key
+	// rereads the current delete markers, to detect a key that has both a current delete marker and a current
+	// object
+	markersOfObjects *cursor
+	// These cursors reread the current delete markers and the current objects. currentOf uses them to find the
+	// current version that has the same object key as a noncurrent version.
 	markers, objects *cursor
 	lastKey          []byte // the bucket and object key of the most recently read noncurrent version
 	last             *keyVersions
@@ -101,8 +104,8 @@ func (k *rowCheck) current(key, value []byte, marker bool) error {
 	return nil
 }
 
-// summaryOf encodes the keyVersions for the current version o as one number. The lowest bit is hasNull, and the
-// other bits are currentSeq.
+// summaryOf encodes as one number the keyVersions of an object key whose current version is o. The lowest bit is
+// hasNull, and the other bits are currentSeq.
 func summaryOf(o *objects.Object) uint64 {
 	if o.VersionID == "" {
 		return o.Seq<<1 | 1

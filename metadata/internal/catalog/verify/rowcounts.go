@@ -14,8 +14,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/catalog/txn"
 )
 
-// countedRows is how many rows (key-value pairs) of one kind addKind counts before it estimates the rest. The
-// limit applies only to the kinds of bookkeeping rows whose number grows with the number of objects or requests.
+// countedRows is how many rows (key-value pairs) of one kind addKind counts before it estimates the number of
+// remaining rows. The limit applies only to kinds of bookkeeping rows that can be very numerous, such as index
+// entries and stored command results.
 const countedRows = 4096
 
 // RowCounts counts the rows in this node's copy of the registry. Its cost normally does not depend on the number
