@@ -1,6 +1,6 @@
-// Package codec encodes the values and Raft server IDs of the registry, the cluster's metadata store, for log
-// entries, database rows, files and messages. The encoding is canonical: equal values have equal bytes, and the
-// decoder rejects bytes that the encoder would not produce.
+// Package codec provides the binary encoding that the registry, the cluster's metadata store, uses in log entries,
+// database rows, files and messages. It also defines the format of Raft server IDs. The encoding is canonical:
+// equal values have equal bytes, and the decoder rejects bytes that the encoder would not produce.
 package codec
 
 import (
