@@ -14,9 +14,9 @@ import (
 	"github.com/partstore/partstore/metadata/internal/codec"
 )
 
-// A sector is a small file that is overwritten in place. It has 512 bytes, which a drive writes atomically. The
-// last four bytes are the CRC-32C of the payload before them. The file never grows, so it can be written when the
-// disk is full.
+// A sector is a small file that is overwritten in place. It has 512 bytes, because a disk writes that many bytes
+// atomically. The last four bytes are the CRC-32C of the payload before them. The file never grows, so it can be
+// written when the disk is full.
 const (
 	SectorSize    = 512
 	SectorPayload = SectorSize - 4
