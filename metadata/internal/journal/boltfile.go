@@ -39,8 +39,9 @@ import (
 //	bucket    the value of a leaf element with flag 1: root page (8), sequence (8).
 //	          If the root page is 0, the bucket's only page follows inline.
 type boltFile struct {
-	f       io.ReaderAt
-	scratch []byte // preallocated memory for pages; when it is used up, allocPage allocates
+	f io.ReaderAt
+	// preallocated memory from which allocPage takes page buffers; once it is used up, they come from the heap
+	scratch []byte
 }
 
 const (
@@ -320,8 +321,8 @@ type boltCheck struct {
 }
 
 // checkTree validates every reachable page. Each page must be referenced only once, must contain its own page
-// number, and must hold only keys within the bounds that its parent sets. Buckets may occur only in the root
-// bucket.
+// number, and must hold only keys within the bounds that its parent sets. Only the root bucket may contain other
+// buckets.
 func (f *boltFile) checkTree(m boltMeta) error {
 	c := &boltCheck{boltFile: f, meta: m}
 	return c.tree(m.root, bounds{}, true, 0)

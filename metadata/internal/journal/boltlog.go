@@ -216,7 +216,7 @@ func (l *boltLog) GetLog(index uint64, entry *raft.Log) error {
 // get is like GetLog, but does not validate any pages. The caller must have just validated the pages that lead to
 // the entry.
 func (l *boltLog) get(index uint64, entry *raft.Log) error {
-	var fresh raft.Log // decode into a zero value, because the decoder does not reset absent fields
+	var fresh raft.Log // do not decode into entry: fields that the encoding omits would keep their old values
 	err := disk.Guarded("log", func() error { return l.store.GetLog(index, &fresh) })
 	switch {
 	case err == nil:

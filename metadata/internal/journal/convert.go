@@ -16,8 +16,8 @@ import (
 // journal on another drive, uses segments. This file opens a log of either format, and converts a mirror's log from
 // bbolt to segments.
 
-// SegmentsName is the name of the directory that holds the segments. It takes the place of the bbolt file,
-// LogName.
+// SegmentsName is the name of the directory that holds the segments. A journal that uses segments has this
+// directory instead of the bbolt file named LogName.
 const SegmentsName = "mirror-log"
 
 // openFile opens the log in whichever format exists on disk. An interrupted conversion can leave both formats. In
@@ -46,8 +46,8 @@ func (cfg Config) openFile(create bool) (File, error) {
 }
 
 // ConvertToSegments converts the log of a mirror from bbolt to segments. It does nothing if the log already uses
-// segments. Appends block during the conversion, so the mirror never misses an entry. No other goroutine may read
-// or close the journal during the call.
+// segments. Appends to j wait until the conversion has finished, so none of them is missing from the segments. No
+// other goroutine may read or close the journal during the call.
 func (j *Journal) ConvertToSegments(ctx context.Context) error {
 	if _, done := j.log.(*segmentLog); done {
 		return nil

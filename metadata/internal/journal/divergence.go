@@ -18,9 +18,9 @@ func Divergedf(format string, args ...any) error {
 }
 
 // NoteApplied records that the entry with this index and term has been applied, which means that clients may have
-// seen its effect. The record goes to the witness file, a small file beside the log (see witness.go). The state
-// machine has its own applied index, but keeps recent changes only in memory, so that index may go backwards when
-// the process crashes.
+// seen its effect. It writes the index and term to the witness file, a small file beside the log (see witness.go).
+// The state machine's own applied index cannot serve this purpose. The state machine keeps recent changes only in
+// memory, so its index may be lower after the process has crashed.
 func (c *Log) NoteApplied(index, term uint64) error {
 	if c.witness.current().applied >= index {
 		return nil

@@ -86,8 +86,8 @@ func Format(cfg Config) error {
 		return err
 	}
 	if _, err := cfg.FS.Stat(filepath.Join(cfg.Dir, LogName)); cfg.Existing && errors.Is(err, os.ErrNotExist) {
-		// Both the log and the vote are gone. A failing drive is unlikely to lose both files, so report the
-		// journal as lost and not as damaged.
+		// Both the log and the vote file are missing. Return disk.ErrLost and not disk.ErrDamaged, which would
+		// suggest a failing drive. Such a drive is unlikely to lose both files.
 		return fmt.Errorf("%w from %s", disk.ErrLost, cfg.Dir)
 	}
 	if err := cfg.FS.MkdirAll(cfg.Dir, 0o700); err != nil {

@@ -40,7 +40,7 @@ type Log struct {
 	mirror    *mirror // a second journal on another drive that receives every append, or nil; see mirror.go
 	truncated bool    // entries were removed from the end, and no append has succeeded since
 
-	down atomic.Bool // true once broken is set; can be read without writeMu
+	down atomic.Bool // true once the field `broken` is non-nil; can be read without writeMu
 }
 
 var _ raft.LogStore = (*Log)(nil)
@@ -131,7 +131,8 @@ func (c *Log) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// missing is the result of GetLog for an index that the log does not have.
+// missing handles a call of GetLog for an index that is not in the log. It returns raft.ErrLogNotFound, unless Log
+// has stopped accepting changes. In that case it stores a placeholder in l and returns nil.
 func (c *Log) missing(index uint64, l *raft.Log) error {
 	if !c.down.Load() {
 		return raft.ErrLogNotFound
@@ -195,7 +196,8 @@ func (c *Log) StoreLogs(logs []*raft.Log) error {
 	if c.broken != nil {
 		return c.broken
 	}
-	changes := ChangesServers(logs) // must be called before c.store adds the envelopes
+	// ChangesServers looks for entries without an envelope, so it must run before c.store adds the envelopes
+	changes := ChangesServers(logs)
 	err := c.store(logs)
 	if err != nil && c.broken == nil {
 		switch {
@@ -289,11 +291,12 @@ func (c *Log) DeleteRange(first, last uint64) error {
 	return c.remove(from, to, front)
 }
 
-// remove removes the entries in the range [from, to], which must include one end of the log. front is true if
-// they are removed because a snapshot covers them.
+// remove removes the entries in the range [from, to], which must include the first or the last entry of the log.
+// If front is true, the entries count as removed from the front of the log: a snapshot must cover them, and the
+// index that Removed returns is raised to `to`. If front is false, they count as truncated from the end.
 //
-// remove updates and syncs the witness first. In the opposite order, a crash between the two steps would leave the
-// witness ahead of the log, which would look like damage.
+// remove updates and syncs the witness before it removes the entries. In the opposite order, a crash between the
+// two steps would leave a witness that records an entry which the log lacks, and that would look like damage.
 func (c *Log) remove(from, to uint64, front bool) error {
 	first, last := c.first.Load(), c.last.Load()
 	if first == 0 || from > to {

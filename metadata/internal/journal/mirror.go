@@ -27,7 +27,8 @@ import (
 type mirror struct {
 	*Journal
 	// timeout returns how long to wait for the mirror's write once the primary's write has finished. idle is the
-	// time since the mirror's previous write, after which its drive may have to spin up.
+	// time since the mirror's previous write. It matters because a drive that has been idle for long may have to
+	// spin up first.
 	timeout func(idle time.Duration) time.Duration
 	lost    func(error)
 
@@ -219,7 +220,8 @@ func (c *Log) lastCommonIndex(other *Log) (uint64, error) {
 
 // truncateToMatch removes from the end of c, the mirror's log, the entries that primary does not have. One append
 // that succeeded on the mirror and failed on the primary can leave up to maxBatchEntries such entries. If there
-// are more, the primary must have lost entries. truncateToMatch then removes nothing and returns ErrOlder.
+// are more than that, a failed append cannot explain them, so the primary must have lost entries. truncateToMatch
+// then removes nothing and returns ErrOlder.
 func (c *Log) truncateToMatch(primary *Log) error {
 	if c.Last() < primary.First() {
 		return nil // the logs do not overlap, so they cannot be compared
@@ -238,9 +240,9 @@ func (c *Log) truncateToMatch(primary *Log) error {
 // entries that Raft appends at once.
 const maxBatchEntries = 64
 
-// copyFrom appends to c the entries of the source log, `from`, that follow the end of c, one batch at a time. The
-// source log may keep growing meanwhile. Before each batch, copyFrom reads the source's last index, and it returns
-// once a batch reaches that index.
+// copyFrom extends c with the entries of the log `from` that come after the last entry of c. It copies them in
+// batches, and `from` may keep growing meanwhile. Before each batch, copyFrom reads the last index of `from`
+// again. It returns after the first batch that includes the entry at that index.
 func (c *Log) copyFrom(ctx context.Context, from *Log) error {
 	for ctx.Err() == nil {
 		next, first, last := c.Last()+1, from.First(), from.Last()

@@ -16,15 +16,15 @@ import (
 // that never reached the disk, and later syncs may still report success. A server that trusted such data could
 // acknowledge it and then lose it in a power failure.
 //
-// Renew therefore rewrites the three files of the journal: the log, the vote, and the witness, which records how
-// far the other two have advanced. It copies them to new files, syncs the copies, and renames them over the
-// originals. Everything that can be read from the files is then really on disk. Data that the server acknowledged
-// earlier was synced before the error, so the copies should include it. If they do not, the next Open reports
-// damage.
+// Renew therefore rewrites the three files of the journal: the log, the vote file, and the witness, which records
+// the last log entry and the last write to the vote file. It copies them to new files, syncs the copies, and
+// renames them over the originals. Everything that can be read from the files is then really on disk. Data that
+// the server acknowledged earlier was synced before the error, so the copies should include it. If they do not,
+// the next Open reports damage.
 //
-// The other files, which hold the state machine's Pebble database and its snapshots, are not rewritten. No
-// acknowledgement depends on them, and Pebble itself rewrites its manifest whenever it opens the database. Renew
-// only checks that those files can be read.
+// The other files hold the state machine's Pebble database and its snapshots. Renew only checks that they can be
+// read. It need not rewrite them, because nothing that the server has acknowledged depends on them. In addition,
+// Pebble writes a new manifest, its list of the database's files, whenever it opens the database.
 func Renew(fs vfs.FS, dir string) error {
 	if err := tryWrite(fs, filepath.Join(dir, "probe"+disk.NewSuffix)); err != nil {
 		return err

@@ -27,9 +27,9 @@ import (
 type Remains struct {
 	// Last is the highest index that is known to have been stored, even if that entry is unreadable.
 	Last uint64
-	// End is the index of the last entry in the log file. It is valid only if EndKnown is true. EndKnown requires
-	// that the pages from the root of the bbolt tree to the last entry are intact, and that neither the witness
-	// nor an unreadable entry suggests that the log was longer.
+	// End is the index of the last entry in the log file. It is valid only if EndKnown is true. EndKnown is true
+	// only if the pages from the root of the bbolt tree to the last entry are intact, and neither the witness nor
+	// the key of an unreadable entry has an index higher than End.
 	End      uint64
 	EndKnown bool
 	// Term is the highest term found.
@@ -236,9 +236,9 @@ func (r *Remains) After(index, term uint64) (entries []raft.Log) {
 	}
 }
 
-// Replace creates a new journal that holds the given entries. It may be used only for a server that is the sole
-// voter. The damaged journal may have reached a later term than any that was found, so the new journal's term is
-// r.Term plus a large number, restoredTerms.
+// Replace creates a new journal in cfg.Dir that holds the given entries, as a replacement for the damaged journal.
+// It may be used only for a server that is the sole voter. The damaged journal may have reached a later term than
+// any that Salvage found, so the new journal's term is r.Term plus a large number, restoredTerms.
 func (r *Remains) Replace(cfg Config, entries []raft.Log) (err error) {
 	if err := Format(cfg); err != nil {
 		return err

@@ -26,7 +26,7 @@ type segment struct {
 }
 
 const (
-	segmentSize       = 1 << 20 // a segment is larger only if a single record does not fit
+	segmentSize       = 1 << 20 // in bytes; a record that is larger than this gets a segment of its own size
 	segmentNameFormat = "%016x-%08x"
 )
 
@@ -78,10 +78,10 @@ func (s segment) read(fs vfs.FS, dir string) ([]byte, error) {
 
 // scan calls visit for every intact record, including records that follow a damaged record.
 //
-// size is the file offset up to which new records may be written, which is normally the file size. If a torn
-// (partly written) record follows the last intact record, size is 0, so that nothing more is written to this
-// segment. A torn record must not be overwritten. If the new write had similar data and were torn too, the remains
-// of the two writes could combine into a valid record.
+// The result `size` is the file offset up to which the segment may be filled with records, which is normally the
+// file size. If a torn (partly written) record follows the last intact record, scan returns a size of 0, so that
+// nothing more is written to this segment. A torn record must not be overwritten. If the new write had similar
+// data and were torn too, the remains of the two writes could combine into a valid record.
 func (s segment) scan(fs vfs.FS, dir string, visit func(r record, offset int)) (size int, err error) {
 	b, err := s.read(fs, dir)
 	end := 0

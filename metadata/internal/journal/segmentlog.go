@@ -17,7 +17,7 @@ import (
 // segmentLog is a Raft log store for a mirror, which is a second copy of the server's Raft state on another drive.
 // It keeps the entries in a directory of preallocated files, called segments. Each append or removal is written as
 // one checksummed record (see record.go), and costs one write and one sync. Every record states the log's first
-// and last index, and the newest intact record is the one that counts.
+// and last index after that change, so the newest intact record determines which entries are in the log.
 //
 // When the log is opened, segmentLog skips unreadable records. Such a record is harmless if a crash interrupted
 // its write, but is damage if the write had completed. The type Log, which wraps segmentLog, tells the two cases
@@ -175,7 +175,8 @@ func (t tail) close() error {
 // StoreLog implements raft.LogStore.
 func (l *segmentLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore. The entries must continue the log.
+// StoreLogs implements raft.LogStore. Unless the log is empty, the first new entry must directly follow the log's
+// last entry.
 func (l *segmentLog) StoreLogs(entries []*raft.Log) error {
 	l.mu.lock()
 	defer l.mu.unlock()
@@ -200,8 +201,8 @@ func (l *segmentLog) DeleteRange(from, to uint64) error {
 		return err
 	}
 	if err := l.removeUnused(); err != nil {
-		// the removal is already recorded, but callers take any error except errInDoubt to mean that the log is
-		// unchanged
+		// The record of the removal is already on disk, so the log has changed. Return errInDoubt, because callers
+		// would take a plain error to mean that the log is unchanged.
 		return fmt.Errorf("%w: %w", errInDoubt, err)
 	}
 	return nil

@@ -14,8 +14,9 @@ import (
 )
 
 // vote is the content of the file "vote": the server's current Raft term and its last vote. The file is a
-// disk.Sector, a single checksummed sector that is overwritten in place, so a server can vote even if its disk is
-// full. The generation is part of the server's identity, and increases whenever the node discards its Raft state.
+// disk.Sector, a single checksummed sector that is overwritten in place. A write needs no new disk space, so a
+// server can vote even if its disk is full. The file also identifies its server by node ID and generation. The
+// generation is a number that increases whenever the node discards its Raft state.
 //
 //	offset  size  field
 //	0       4     magic "PSRV"
@@ -136,8 +137,8 @@ func (s *Votes) SetUint64(key []byte, value uint64) (err error) {
 	switch string(key) {
 	case keyTerm:
 		if value == s.current().term {
-			// return without locking termMu: Raft may store the unchanged term from within a callback of InTerm,
-			// which holds termMu
+			// Raft may store the unchanged term while it handles a heartbeat inside InTerm. InTerm holds termMu,
+			// so locking termMu here would deadlock.
 			return nil
 		}
 		s.termMu.lock()
@@ -186,7 +187,7 @@ func (s *Votes) change(change func(*vote)) error {
 	}
 	if err != nil {
 		// The file may now hold either the old or the new vote. Refuse all further changes, so that this server
-		// cannot promise another server something that contradicts the file.
+		// cannot grant a vote or accept a term that conflicts with what the file holds.
 		s.broken = err
 		s.fail(err)
 	}
