@@ -13,8 +13,8 @@ import (
 //
 // The extra request may overtake Raft's own requests. This is safe because its PrevLogEntry is the last entry that
 // the member has acknowledged. The member accepts the request only if it has that entry. By Raft's log matching
-// property, the member's log is then identical to the leader's up to that entry, and the commit index that is sent
-// is never higher.
+// property, the member's log is then identical to the leader's up to that entry. The commit index in the request
+// is never higher than the index of that entry.
 type commitNotifier struct {
 	cfg  Config
 	send func(raft.ServerID, *raft.AppendEntriesRequest) error
@@ -53,10 +53,10 @@ func (c *commitNotifier) acknowledged(id raft.ServerID, args *raft.AppendEntries
 	})
 }
 
-// update applies `change` to a member's progress. If the member has stored the entry at the wanted commit index,
-// but does not know that the entry is committed, update then sends that index. It sends nothing while this
-// server's disk is stuck, or if this server is no longer the leader of the term in which the member acknowledged
-// the entry.
+// update applies `change` to a member's progress. It then sends the commit index memberProgress.wanted to the
+// member, if the member has stored the entry at that index but does not know that the entry is committed. It sends
+// nothing while this server's disk is stuck, or if this server is no longer the leader of the term in which the
+// member acknowledged the entry.
 func (c *commitNotifier) update(id raft.ServerID, change func(*memberProgress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,7 +17,8 @@ import "github.com/hashicorp/raft"
 // Pre-votes still keep a removed server from disrupting the cluster, because a server that is in contact with a
 // leader rejects every pre-vote request.
 
-// hideCandidate changes the ID in a vote or pre-vote request as described above. It ignores other commands.
+// hideCandidate clears the candidate's ID in a vote request, and replaces it with a voter's ID in a pre-vote
+// request. The comment at the top of this file explains why. hideCandidate ignores other commands.
 func (t *Transport) hideCandidate(command any) {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:
@@ -31,8 +32,8 @@ func (t *Transport) hideCandidate(command any) {
 	}
 }
 
-// checkCandidate passes the end of the candidate's log to Config.Electable if command is a vote or pre-vote
-// request. It returns an error if that callback decides that the candidate must not get votes.
+// checkCandidate calls Config.Electable with the index and term of the candidate's last log entry, if command is a
+// vote or pre-vote request. It returns an error if that callback decides that the candidate must not get votes.
 func (t *Transport) checkCandidate(command any) error {
 	if t.cfg.Electable == nil {
 		return nil

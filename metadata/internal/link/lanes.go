@@ -17,9 +17,9 @@ const spareLanes = 4
 // the leader's lease, the time after which a leader without responses from a majority steps down.
 //
 // A lane is a transport that carries at most one heartbeat to each member at a time. The first lane is the
-// transport that Raft uses for all other requests. The others, called spare lanes, are idle most of the time, so
-// their connections may be broken without having been noticed. They have their own connection pools, so that a
-// vote or append request never gets such a connection.
+// transport that also carries all other Raft requests. The remaining lanes, called spare lanes, are idle most of
+// the time, so one of their connections can break without being noticed. Each spare lane has its own connection
+// pool, so that a vote or append request is never sent on such a broken connection.
 type lanes struct {
 	cfg        Config
 	transports []networkTransport
@@ -91,7 +91,8 @@ func (l *lanes) send(id raft.ServerID, target raft.ServerAddress, args *raft.App
 	}
 }
 
-// sendCopy sends the heartbeat on the first idle lane that has not carried it yet, if there is one.
+// sendCopy sends the heartbeat on the first idle lane that has not carried it yet, if there is such a lane. It is
+// used for the original heartbeat as well as for its copies.
 func (l *lanes) sendCopy(f *flight) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,10 +104,10 @@ func (l *lanes) sendCopy(f *flight) {
 	}
 }
 
-// finish runs when a heartbeat has a result. If the member responded and is a voter, finish connects one more lane
-// to the member by sending a copy on that lane. Lanes are connected in advance because setting up a connection on
-// a saturated link would take too long. If the heartbeat failed, the member may have restarted, so finish marks
-// all lanes as not connected.
+// finish runs when a heartbeat has a result. If the member responded and is a voter, finish sends a copy of the
+// heartbeat on one idle lane that is not connected to the member yet, which opens that lane's connection. Lanes
+// are connected before they are needed, because setting up a connection on a saturated link would take too long.
+// If the heartbeat failed, the member may have restarted, so finish marks all lanes to it as not connected.
 func (l *lanes) finish(f *flight, err error) {
 	votes := slices.ContainsFunc(l.cfg.Servers(), func(s raft.Server) bool { return s.ID == f.id && s.Suffrage == raft.Voter })
 	l.mu.Lock()
@@ -123,7 +124,7 @@ func (l *lanes) finish(f *flight, err error) {
 	}
 }
 
-// start sends a copy on an idle lane. The caller must hold l.mu.
+// start sends the heartbeat on the given lane, which must be idle. The caller must hold l.mu.
 func (l *lanes) start(f *flight, lane int) {
 	if l.closed {
 		f.report(laneResult{err: raft.ErrTransportShutdown})

@@ -50,7 +50,8 @@ type Config struct {
 	// configuration.
 	ReplicatesTo func(term uint64, member raft.ServerID) bool
 
-	// Stuck reports whether this server's disk is stuck, so that it cannot append to its log.
+	// Stuck reports whether this server's disk is stuck, which means that an append to its log has been in
+	// progress for too long.
 	Stuck func() bool
 
 	// Tolerates reports whether this server, as the leader in the given term, should still count a member as
@@ -72,8 +73,8 @@ type Config struct {
 	// Heard is called for each AppendEntries request from another server, and for each response to a heartbeat.
 	Heard func(from raft.ServerID, term uint64)
 
-	// Sending is called before a snapshot is sent. The function that it returns is called after the transfer, with
-	// true if the member accepted the snapshot. Sending is optional.
+	// Sending is called before a snapshot is sent to a member. The function that it returns, `end`, is called
+	// after the transfer, and `sent` says whether the member accepted the snapshot. Sending is optional.
 	Sending func() (end func(sent bool))
 
 	// Stored is called on the leader when a member confirms that it has stored the log up to index. term is the

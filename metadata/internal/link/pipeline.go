@@ -6,11 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AppendEntriesPipeline implements raft.Transport, and works around a deadlock in hashicorp/raft. Once a follower
-// rejects an append or the connection breaks, Raft stops reading the pipeline's responses. Raft's replication
-// goroutine may send another append before it notices the failure. That send blocks forever, because the pipeline
-// is full of responses that are no longer read. The leader then keeps sending heartbeats but never sends that
-// follower another entry, and shutdown hangs on the blocked goroutine.
+// AppendEntriesPipeline implements raft.Transport. It wraps the pipeline of hashicorp/raft to avoid the following
+// deadlock in that library. Once a follower rejects an append or the connection breaks, Raft stops reading the
+// pipeline's responses. Raft's replication goroutine may send another append before it notices the failure. That
+// send blocks forever, because the pipeline is full of responses that are no longer read. The leader then keeps
+// sending heartbeats but never sends that follower another entry, and shutdown hangs on the blocked goroutine.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	p, err := t.networkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {

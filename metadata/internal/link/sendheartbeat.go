@@ -9,8 +9,9 @@ import (
 	"github.com/partstore/partstore/internal/tick"
 )
 
-// firstRetry is the delay before the first retry of a failed heartbeat. The delay is short because the heartbeat
-// may have failed only on a broken connection from the pool, and a new connection would work.
+// firstRetry is the delay before the first retry of a failed heartbeat. The delay is short because the only
+// problem may be that the pooled connection was broken. In that case, a retry on a new connection succeeds
+// immediately.
 const firstRetry = 10 * time.Millisecond
 
 // heartbeat sends a heartbeat to a member. It retries until the heartbeat succeeds, or until this server is no
@@ -47,9 +48,10 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 // heartbeatSender tracks the heartbeats in flight, at most one for each member.
 //
 // A leader in hashicorp/raft steps down if a majority does not respond within a fixed time, its lease. The library
-// offers no way to extend the lease when machines are merely slow, so heartbeatSender does that instead. The
-// callback Config.Tolerates says whether a member has responded recently enough to count as responsive. As long as
-// it has, send reports success to Raft immediately, and lets the real heartbeat finish in the background.
+// offers no way to extend the lease when machines are merely slow, so heartbeatSender hides late responses from
+// the library. The callback Config.Tolerates says whether a member has responded recently enough to count as
+// responsive. As long as it has, send reports success to Raft immediately, and lets the real heartbeat finish in
+// the background.
 type heartbeatSender struct {
 	cfg Config
 
@@ -108,7 +110,9 @@ func (b *heartbeatSender) send(id raft.ServerID, args *raft.AppendEntriesRequest
 	}
 	b.mu.Unlock()
 	if tolerated {
-		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true} // resp must share no slices with args, because Raft decodes the next response into resp
+		// do not copy slices from args: Raft reuses resp, and decoding the next response into it would overwrite
+		// them
+		*resp = raft.AppendEntriesResponse{Term: args.Term, Success: true}
 		return nil
 	}
 	<-beat.done

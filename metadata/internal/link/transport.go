@@ -21,22 +21,24 @@ type networkTransport interface {
 	raft.WithClose
 }
 
-// Transport wraps the network transport of hashicorp/raft and works around several of the library's behaviours:
+// Transport wraps the network transport of hashicorp/raft, and works around problems of that library in these
+// ways:
 //
-//   - After each failed attempt to replicate to a member, the library backs off exponentially, up to ten seconds,
-//     and nothing interrupts that wait. A member that comes back after an outage could therefore go without
-//     entries for ten more seconds. So when an append fails, Transport does not return the error yet. It waits
-//     until a heartbeat reaches the member, and then retries the append. Heartbeats continue meanwhile, because
-//     Raft sends them from a separate goroutine. Transport also retries failed heartbeats itself, to avoid their
-//     backoff.
+//   - When an append fails, Transport does not return the error yet. It waits until a heartbeat reaches the
+//     member, and then retries the append. Heartbeats continue meanwhile, because Raft sends them from a separate
+//     goroutine. This avoids the library's exponential backoff after a failed append, which lasts up to ten
+//     seconds and cannot be interrupted. A member that comes back after an outage could otherwise go without
+//     entries for that long. Transport also retries failed heartbeats itself, because the library backs off after
+//     those too.
 //   - Transport sends no heartbeats or entries while this node's disk is stuck. Without this rule, a leader that
 //     cannot append would stay leader forever: its heartbeats need no disk, and its main loop, which could
 //     transfer leadership, is blocked in the append.
-//   - A voter does not receive the entry that makes it a non-voter (its demotion) until that entry is committed;
-//     see delayDemotion.
-//   - Heartbeats change the term only in Raft's main loop, and entries from a later term than their sender's are
-//     rejected; see receive.go.
-//   - A server can vote for a candidate that is missing from the server's own configuration; see election.go.
+//   - Transport does not send a voter the entry that makes it a non-voter (its demotion) until that entry is
+//     committed; see delayDemotion.
+//   - Transport passes heartbeats that could change the term to Raft's main loop, and rejects entries from a later
+//     term than their sender's; see receive.go.
+//   - Transport lets a server vote for a candidate that is not a voter in the server's own configuration; see
+//     election.go.
 type Transport struct {
 	networkTransport
 	cfg     Config
@@ -53,7 +55,7 @@ type Transport struct {
 	forwarding sync.WaitGroup
 
 	mu      sync.Mutex
-	reached map[raft.ServerID]chan struct{} // guarded by mu; closed by the next successful heartbeat to the member
+	reached map[raft.ServerID]chan struct{} // guarded by mu; each channel is closed by the next successful heartbeat to its member
 }
 
 // New returns the transport for one server. Canceling ctx ends all waits and retries.
@@ -61,8 +63,8 @@ func New(ctx context.Context, cfg Config) *Transport {
 	s := newStreams(cfg)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s,
-		// one connection for heartbeats and one for appends; each further connection would cost a 256 KiB buffer
-		// at each end
+		// Keep up to two idle connections to each member, one for heartbeats and one for appends. Each further
+		// connection would cost a 256 KiB buffer at each end.
 		MaxPool: 2,
 		Timeout: CallTimeout,
 		Logger:  cfg.Logger,
@@ -106,7 +108,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.delayDemotion(id, args); err != nil {
 		return err
 	}
-	// obtained before the append, so that a heartbeat that succeeds during the append also triggers the retry
+	// If the append fails, it is retried once a successful heartbeat has closed the channel `reached`. Get the
+	// channel before the append, so that a heartbeat that succeeds during the append counts too.
 	reached := t.nextHeartbeat(id)
 	err := t.networkTransport.AppendEntries(id, target, args, resp)
 	if err != nil && t.awaitHeartbeat(reached, args.Term, id) {
@@ -259,14 +262,14 @@ var errDemotionPending = errors.New("the demotion is not committed yet")
 // refuse to vote for those servers, because their logs are shorter. As a non-voter, it would not become a
 // candidate either.
 //
-// delayDemotion does not block if the entry is from an earlier term and the member is a voter again in the latest
-// configuration. Raft creates a configuration only after the previous one is committed, so the entry is committed,
-// even if this leader does not know that yet. The leader may need this member's acknowledgement to advance its
-// commit index, so waiting could deadlock.
+// As an exception, delayDemotion does not block if the entry is from an earlier term and a later configuration has
+// made the member a voter again. Raft creates a configuration only after the previous one is committed, so the
+// entry is committed, even if this leader does not know that yet. The leader may need this member's
+// acknowledgement to advance its commit index, so waiting could deadlock.
 //
 // That exception must not apply to an entry of the current term. Raft may send a new configuration just before
-// Config.Servers reports it, so the member could wrongly appear to be a voter still. The exception is also not
-// needed there, because the leader knows whether its own entries are committed.
+// Config.Servers reports it, so the member could wrongly appear to be a voter still. An entry of the current term
+// also needs no exception, because the leader knows whether its own entries are committed.
 func (t *Transport) delayDemotion(id raft.ServerID, args *raft.AppendEntriesRequest) error {
 	entry := lastDemotion(id, args.Entries)
 	if entry == nil || entry.Term < args.Term && slices.ContainsFunc(t.cfg.Servers(), func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {

@@ -8,8 +8,8 @@ import "github.com/hashicorp/raft"
 const trimSize = 1 << 20
 
 // trim drops entries from the end of a request until the rest fit in trimSize, but always keeps the first entry.
-// Raft reads the request again after the call to see how far it has replicated, so it sends the dropped entries
-// next.
+// It modifies args in place. After a successful append, Raft looks at args.Entries to see which entries the
+// follower has received, so its next request starts with the dropped entries.
 func trim(args *raft.AppendEntriesRequest) {
 	size := 0
 	for i, e := range args.Entries {
