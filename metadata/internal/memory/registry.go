@@ -33,7 +33,7 @@ type Registry struct {
 	readers sync.WaitGroup
 
 	generations txn.Generations
-	reader      txn.Database // the database that queries read; db unless ReadThrough replaced it
+	reader      txn.Database // the database that queries read; it is the field db, unless ReadThrough has set another
 }
 
 // Open returns a registry at cluster version v, which selects the data formats that it may use. The caller must
