@@ -9,8 +9,8 @@ const (
 	// scanCacheBytes is how much the block cache may grow while HoldCache is in effect. Pebble counts the memory
 	// of its memtables as part of the cache, so new memtables use up some of this amount.
 	scanCacheBytes = 16 << 20
-	// maxCacheHold limits how long HoldCache stays in effect. If a scan takes longer, the database must be large,
-	// and the other reads of a large database need the whole cache.
+	// maxCacheHold limits how long HoldCache stays in effect. A scan that takes longer indicates a large database.
+	// With a large database, the reads that run alongside the scan need the cache's full capacity.
 	maxCacheHold = time.Minute
 )
 
@@ -23,7 +23,7 @@ func (s *State) HoldCache() (release func()) {
 	if !ok {
 		return func() {}
 	}
-	if !d.cacheHold.TryLock() { // a second reservation of the same capacity would evict all cached blocks
+	if !d.cacheHold.TryLock() { // if two calls each reserved the unused capacity, Pebble would evict the cached blocks to make room
 		s.Release(d)
 		return func() {}
 	}

@@ -8,16 +8,17 @@ import (
 )
 
 // compactionGate is a pebble.CompactionScheduler that starts no compaction until its open method is called. After
-// that, it runs as many concurrent compactions as the database allows. Pebble's default scheduler starts
-// compactions during pebble.Open, and they panic if Open then fails, as it does on a full disk.
+// that, it runs as many concurrent compactions as the database allows. It replaces Pebble's default scheduler,
+// which starts compactions during pebble.Open. Those compactions panic if Open then fails, as it does on a full
+// disk.
 type compactionGate struct {
 	db      pebble.DBForCompaction
 	isOpen  atomic.Bool
 	running atomic.Int64
 
-	// granting serializes grant and Unregister. grant holds granting while it calls methods that take the
-	// database's mutex. Pebble already holds the database's mutex when it calls TrySchedule. TrySchedule must
-	// therefore not lock granting, because the opposite lock order could deadlock.
+	// granting serializes grant and Unregister. grant locks granting first, and then calls methods that lock the
+	// database's mutex. TrySchedule must not lock granting. Pebble calls TrySchedule with the database's mutex
+	// held, so the two mutexes would be locked in the opposite order, which could deadlock.
 	granting sync.Mutex
 }
 
@@ -31,9 +32,9 @@ func (g *compactionGate) allowsMore() bool {
 	return g.isOpen.Load() && g.running.Load() < int64(g.db.GetAllowedWithoutPermission())
 }
 
-// grant starts as many waiting compactions as are allowed. It needs no timer to retry the others. After open has
-// been called, a compaction has to wait only if other compactions are running, and Done calls grant whenever one
-// of those finishes.
+// grant starts as many waiting compactions as are allowed. No timer is needed to start the compactions that are
+// left waiting. After open has been called, a compaction has to wait only if other compactions are running, and
+// Done calls grant whenever one of those finishes.
 func (g *compactionGate) grant() {
 	g.granting.Lock()
 	defer g.granting.Unlock()

@@ -50,7 +50,8 @@ func (l pebbleLog) Fatalf(format string, args ...any) {
 		}
 	}
 	l.fatal(err)
-	// runs deferred calls, so if this is one of Raft's goroutines, Raft's shutdown does not wait for it forever
+	// Goexit runs the goroutine's deferred calls. If this is one of Raft's goroutines, those calls mark it as
+	// finished, so that Raft's shutdown does not wait for it forever.
 	runtime.Goexit()
 }
 

@@ -32,12 +32,13 @@ import (
 //
 // The size of the stream is therefore known in advance, and the receiver can verify the data after each frame.
 type manifest struct {
-	index              uint64 // the snapshot includes the log up to this index, and possibly later entries
+	index              uint64 // the snapshot reflects all log entries up to this index, and possibly later ones too
 	term               uint64
 	configurationIndex uint64
 	configuration      []byte
-	// the number of the local database that the snapshot was taken from (see State), or 0 if it was copied from
-	// elsewhere
+	// rows is the number of the local Pebble database that the snapshot was taken from. A State numbers its
+	// databases, and each restore creates a new one. rows is 0 if the snapshot was copied from another snapshot
+	// store.
 	rows  uint64
 	files []fileSum
 }
@@ -123,7 +124,9 @@ func parseManifest(b []byte) (m manifest, err error) {
 	if len(body) != size || manifestSum(header, body) != binary.LittleEndian.Uint32(header[9:]) {
 		return m, fmt.Errorf("%w: manifest checksum", disk.ErrDamaged)
 	}
-	if header[4] != manifestVersion { // all versions compute the checksum alike, so a valid checksum rules out a corrupt version byte
+	// Every format version computes the checksum in the same way, and the checksum covers the version byte. The
+	// checksum is valid here, so a different version byte means another format and not damage.
+	if header[4] != manifestVersion {
 		return m, fmt.Errorf("snapshot version %d; this binary reads %d", header[4], manifestVersion)
 	}
 	if err := codec.Decode(body, m.code); err != nil {

@@ -25,7 +25,8 @@ func (s *Store) Mirror(ctx context.Context, source *Store) error {
 	}
 	r := opened.(*Reader)
 	m := r.snapshot.manifest
-	m.rows = 0 // this field names the database whose files the snapshot shares, and a copy shares none
+	// rows identifies the database that shares files with the snapshot; the copy shares no files with any database
+	m.rows = 0
 	sink, err := s.create(m)
 	if err == nil {
 		if err = s.fetch(ctx, r, sink.rows()); err != nil {

@@ -42,7 +42,9 @@ func FindSnapshots(fs vfs.FS, dir string) (paths []string, highest uint64) {
 func ReadRows(fs vfs.FS, path string, read func(pebble.Reader) error) error {
 	opts := Options(unlocked{fs})
 	opts.ReadOnly = true
-	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}} // by default, corruption is fatal; here it is enough that the failed read returns an error
+	// Pebble's default handler treats corruption as fatal. This one does nothing, so the read just returns an
+	// error.
+	opts.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}
 	return disk.Guarded("rows", func() error {
 		db, err := pebble.Open(path, opts)
 		if err != nil {

@@ -25,8 +25,9 @@ import (
 type Sink struct {
 	store    *Store
 	snapshot *storedSnapshot
-	in       *receiver // set by the first Write
-	// aborts a transfer if the sender stalls (see StoreConfig.Stalled); nil unless Store.Create made the sink
+	in       *receiver // decodes the stream from the leader; nil until the first Write
+	// stallTimer calls StoreConfig.Stalled if the sender stops sending data. It is nil unless Store.Create made
+	// the Sink.
 	stallTimer *time.Timer
 	complete   bool
 	ended      bool
@@ -67,8 +68,8 @@ func (s *Sink) stopStallTimer() {
 }
 
 // accept marks a fully received snapshot as complete. It first checks that `got`, the manifest from the stream,
-// matches the metadata from Raft's InstallSnapshot request, with which the Sink was created. That request has no
-// checksum, so only this comparison detects corruption in the request.
+// matches the metadata that the Sink was created with. That metadata comes from Raft's InstallSnapshot request,
+// which has no checksum, so only this comparison can detect a corrupted request.
 func (s *Sink) accept(got manifest) error {
 	want := &s.snapshot.manifest
 	if got.index != want.index || got.term != want.term ||

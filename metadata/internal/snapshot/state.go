@@ -44,7 +44,7 @@ type State struct {
 	current *Database // nil once the State is closed
 
 	dead        atomic.Bool     // the database has had a fatal error; see fatal.go
-	alive       context.Context //nolint:containedctx // canceled when dead is set, with the error as its cause
+	alive       context.Context //nolint:containedctx // canceled when the database fails; its cause is the database's error
 	cancelAlive context.CancelCauseFunc
 	locks       locks
 }
@@ -61,11 +61,12 @@ type StateConfig struct {
 	// Fail is called with the reason when the database becomes unusable. It may be called from any goroutine.
 	Fail func(error)
 
-	// Follows validates `next`, a database that was restored from a snapshot, before it replaces `now`, the
-	// current database. `index` is the snapshot's log index. Follows returns an error if the restored database
-	// does not include the log up to that index. It also returns an error if the restored database lacks the
-	// result of a recent command that was applied to the current database, because the two databases then come
-	// from different histories.
+	// Follows checks that `next`, a database that was restored from a snapshot, may replace `now`, the current
+	// database. `index` is the snapshot's log index. Follows returns an error in two cases:
+	//
+	//   - The log entries up to that index have not all been applied to the restored database.
+	//   - The restored database lacks the result of a recent command that was applied to the current database. The
+	//     two databases were then built from logs that have diverged.
 	Follows func(now, next pebble.Reader, index uint64) error
 }
 
@@ -75,20 +76,20 @@ type Database struct {
 	*pebble.DB
 	state *State
 	cache *pebble.Cache
-	// the directory lock; State takes it in place of Pebble, to be able to release it without closing a failed
-	// database
+	// lock is the lock on the database's directory. Pebble would normally take this lock, and release it only when
+	// the database is closed. A failed database is never closed, so the State takes and releases the lock itself.
 	lock   *pebble.Lock
 	fs     vfs.FS
 	path   string
 	number uint64
-	// checksums of the SSTables in the last snapshot, for reuse in the next; used only by the goroutine that takes
-	// snapshots
+	// sums holds the checksums of the SSTables in the last snapshot, so that the next snapshot need not compute
+	// them again. Only the goroutine that takes snapshots uses it.
 	sums  map[string]fileSum
-	users int  // guarded by state.mu
+	users int  // the number of Acquire calls without a matching Release; guarded by state.mu
 	old   bool // a restore has replaced the database, so it is deleted when no user is left; guarded by state.mu
 	idle  *sync.Cond
 
-	cacheHold sync.Mutex // locked by HoldCache
+	cacheHold sync.Mutex // held while a call of State.HoldCache is in effect, so that only one is in effect at a time
 }
 
 const (
@@ -160,7 +161,8 @@ func (s *State) open(number uint64) (*Database, error) {
 	// twice the cache size, but allow at least four memtables.
 	opts.MemTableStopWritesThreshold = min(opts.MemTableStopWritesThreshold, max(4, int(2*opts.Cache.MaxSize()/int64(opts.MemTableSize))))
 	defer func() {
-		// after a fatal error, openPebble may have returned while pebble.Open is still running and using the cache
+		// After a fatal error, keep the reference to the cache. openPebble may have returned early, while
+		// pebble.Open is still running in another goroutine and using the cache.
 		if !s.HasFailed() {
 			opts.Cache.Unref() // the database holds its own reference
 		}
@@ -169,9 +171,9 @@ func (s *State) open(number uint64) (*Database, error) {
 	opts.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 		s.cfg.Fail(disk.Damagef("rows", "%s: %w", info.Path, info.Details))
 	}, BackgroundError: func(err error) {
-		// Pebble retries background work, and unflushed rows are still in the Raft log. A full disk or a lack of
-		// file descriptors is therefore not a failure. Corruption is reported by DataCorruption above. Any other
-		// error is a disk fault.
+		// A full disk or a lack of file descriptors does not fail the database, because Pebble retries background
+		// work, and the unflushed rows can still be rebuilt from the Raft log. Corruption is ignored here, because
+		// DataCorruption above reports it. Any other error is a disk fault.
 		if !disk.IsFull(err) && !disk.IsOutOfFiles(err) && !errors.Is(err, pebble.ErrCorruption) {
 			s.cfg.Fail(fmt.Errorf("%w: rows: %w", disk.ErrFault, err))
 		}
@@ -184,9 +186,9 @@ func (s *State) open(number uint64) (*Database, error) {
 }
 
 // openError classifies an error from pebble.Open. Pebble does not report a missing or unparsable file as
-// corruption, so openError must recognize these cases itself. It reports damage (disk.ErrDamaged) for a missing
-// file. It also reports damage for any error that comes neither from the operating system nor from an earlier
-// fatal error, because such an error is assumed to mean an unparsable file.
+// corruption, so openError recognizes these two cases itself, and reports them as damage (disk.ErrDamaged). It
+// assumes that a file is unparsable whenever err is neither an operating system error nor the result of an earlier
+// fatal error.
 func openError(err error) error {
 	var errno syscall.Errno
 	if errors.Is(err, os.ErrNotExist) || !errors.As(err, &errno) && !errors.Is(err, errDatabaseFailed) && !disk.IsRefusal(err) {
@@ -200,7 +202,7 @@ func openError(err error) error {
 func (s *State) DB() *pebble.DB { return s.current.DB }
 
 // MarkFailed marks the database as failed, for example after a call into Pebble has panicked. A failed database is
-// never closed, because its internal locks may still be held, and closing it would then hang.
+// never closed, because Pebble's internal mutexes may still be locked, and closing the database would then hang.
 func (s *State) MarkFailed() { s.failWith(errDatabaseFailed) }
 
 // HasFailed reports whether the database has failed.
@@ -273,8 +275,8 @@ func (s *State) Restore(from *Reader) error {
 	return nil
 }
 
-// replace makes a new database the current one. fill must create and sync that database in dir, which does not
-// exist yet. The database must include the log up to index.
+// replace builds a new database and makes it the current one. fill must create and sync that database in dir,
+// which does not exist yet. All log entries up to index must have been applied to that database.
 func (s *State) replace(index uint64, fill func(dir string) error) error {
 	building := filepath.Join(s.cfg.Dir, buildingName)
 	if err := s.fs.RemoveAll(building); err != nil {
@@ -364,10 +366,10 @@ func (s *State) closeCurrent() error {
 	return d.close()
 }
 
-// pebbleFormat is the on-disk format that all releases so far use. It is fixed instead of following Pebble's
-// newest format, so that a release with a newer Pebble library writes files that older releases can read. If a
-// future cluster version needs a newer format, the format must be changed when the database is opened, and not
-// while the log entry that raises the version is applied.
+// pebbleFormat is the on-disk format that all releases so far use. It names one specific format instead of
+// Pebble's newest, so that a release with a newer Pebble library still writes files that older releases can read.
+// If a future cluster version needs a newer format, upgrade the database to that format when it is opened. Do not
+// upgrade it while applying the log entry that raises the cluster version.
 const pebbleFormat = pebble.FormatValueSeparation
 
 // Options returns the Pebble options for a database of rows on fs.
@@ -390,9 +392,9 @@ func Options(fs vfs.FS) *pebble.Options {
 }
 
 // RowsError wraps err in disk.ErrDamaged if it is a Pebble corruption error, and returns other errors unchanged.
-// In particular, a row that passes Pebble's checksum but cannot be decoded is not damage. Such a row was written
-// by a different release. The other nodes have the same row, so replacing this node's copy with theirs would not
-// help.
+// In particular, a row that passes Pebble's checksum but cannot be decoded does not count as damage, because such
+// a row is intact and was written by a different release. The remedy for damage is to replace this node's database
+// with a copy from another node, and that copy would contain the same row.
 func RowsError(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
 		return disk.Damaged("rows", err)

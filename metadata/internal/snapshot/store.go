@@ -32,9 +32,10 @@ import (
 // that a crash has left.
 //
 // The Store keeps the two newest undamaged snapshots, so that the server can start from the older one if the newer
-// one is damaged. For that, the Raft log must still reach back to the older snapshot. It normally does, because by
-// default the log keeps more entries behind a snapshot (metadata.Config.TrailingEntries) than lie between two
-// snapshots (metadata.Config.SnapshotEntries).
+// one is damaged. That works only if the Raft log still has all entries after the older snapshot. It normally
+// does: by default, the number of entries that the log retains when a snapshot is taken
+// (metadata.Config.TrailingEntries) is larger than the number of entries between two snapshots
+// (metadata.Config.SnapshotEntries).
 type Store struct {
 	cfg StoreConfig
 
@@ -185,9 +186,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, c raft.
 	return sink, nil
 }
 
-// Make takes a snapshot of the current database of the given State. It is for snapshots that Raft has not
-// requested; Raft calls Create instead. index and term identify the last entry that was applied to the database.
-// `servers` is the Raft configuration at that entry.
+// Make takes a snapshot of the current database of the given State. Use it to take a snapshot outside of Raft,
+// which calls Create for its own snapshots. index and term identify the last entry that was applied to the
+// database. `servers` is the Raft configuration at that entry.
 func (s *Store) Make(ctx context.Context, rows *State, index, term uint64, servers raft.Configuration) error {
 	sink, err := s.create(newManifest(index, term, servers, index))
 	if err != nil {
@@ -332,7 +333,8 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, &Reader{store: s, snapshot: o, pending: head}, nil
 }
 
-// release records that a reader of o has closed. It deletes a dropped snapshot after its last reader.
+// release records that a reader of o has closed. If that was the last reader and o has been dropped from s.stored,
+// release deletes the directory of o.
 func (s *Store) release(o *storedSnapshot) {
 	s.mu.Lock()
 	o.readers--
@@ -357,7 +359,8 @@ func (s *Store) markDamaged(o *storedSnapshot, err error) {
 	tick.Wake(s.replace)
 }
 
-// forget drops o, so that the server cannot start from it. Its directory is deleted once it has no readers.
+// forget removes o from s.stored, so that the server cannot start from it. Its directory is deleted once it has no
+// readers.
 func (s *Store) forget(o *storedSnapshot) {
 	s.mu.Lock()
 	s.stored = slices.DeleteFunc(s.stored, func(other *storedSnapshot) bool { return other == o })
