@@ -104,9 +104,9 @@ func (n *Node) observe(a *dialect.Access) {
 	}
 }
 
-// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. The handler also
-// works while the node is starting, when n.core is still nil. It therefore uses n.core only after ServesClients
-// has returned true, which implies that n.core is set.
+// minioPaths returns the handler for MinIO-compatible health checks, such as /minio/health/live. The handler is
+// also called while the node is starting, when n.core is still nil. Its LacksBucket callback therefore checks
+// ServesClients before it uses n.core: once ServesClients is true, n.core is set.
 func (n *Node) minioPaths() *s3.MinIOPaths {
 	return &s3.MinIOPaths{
 		Domains: front.NewDomains(slices.Concat(n.cfg.BaseDomains, n.cfg.CustomDomains, []string{"localhost"})),

@@ -12,17 +12,21 @@ import (
 	"github.com/partstore/partstore/node/replica"
 )
 
-// clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. It delays the
-// acknowledgement of two kinds of change. For written data, the embedded redundancy.Registry checks that the data
-// is redundant enough. For enabling a bucket's default encryption, ChangeSetting sleeps until any older copy of
-// the setting on other nodes has expired.
+// clientRegistry wraps the registry (the metadata store) for the object service and the client APIs. It adds a
+// step before two kinds of change are acknowledged to the client:
+//
+//   - When object data is written, the embedded redundancy.Registry checks that the data is stored with enough
+//     redundancy.
+//   - When a bucket's default encryption is enabled, ChangeSetting sleeps until no other node can still be using
+//     the previous setting.
 type clientRegistry struct {
 	*redundancy.Registry
 	member *membership.Member
 }
 
-// Other packages test for these interfaces at run time, by type assertion. This declaration makes a missing method
-// a compile error, instead of a type assertion that silently fails.
+// Other packages use type assertions to find out whether the registry implements these interfaces. If a method
+// were missing, such an assertion would fail silently at run time. This declaration makes it a compile error
+// instead.
 var _ interface {
 	object.Editor
 	object.ContentCommitter

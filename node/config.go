@@ -40,14 +40,14 @@ type Config struct {
 	// (cluster.MaxStores).
 	StoreDirs []string
 
-	// NoChunksInDataDir omits the drive in DataDir, so that only StoreDirs hold chunks. If it is set on a node
-	// that already has a drive in DataDir, the node refuses to start. That drive must first be moved to a
-	// directory in StoreDirs, or be drained and marked dead.
+	// If NoChunksInDataDir is set, the node has no drive in DataDir, and stores chunks only in StoreDirs. A node
+	// that already has a drive in DataDir then refuses to start. That drive must first be moved to a directory in
+	// StoreDirs, or be drained and marked dead.
 	NoChunksInDataDir bool
 
 	// Temporary indicates that DataDir will be deleted when the process exits. Normally, a node writes marker
-	// files outside DataDir. If a later start finds DataDir empty, those files show that its disk is not mounted,
-	// rather than that the node is new. A temporary node writes no such files.
+	// files outside DataDir. If DataDir is empty at a later start, those files tell the node that it is not new,
+	// and that the disk with DataDir may not be mounted. A temporary node writes no such files.
 	Temporary bool
 
 	// Name is the node's name as operators see it. It must be unique in the cluster. It is saved in DataDir and
@@ -79,8 +79,8 @@ type Config struct {
 	// WebsiteDomains are the domains for websites. The host name BUCKET.DOMAIN selects the website of that bucket.
 	WebsiteDomains []string
 
-	// InContainer makes "auto" in ConsoleListen mean ":9001", because a port on a container's loopback address
-	// cannot be published to the host.
+	// InContainer indicates that the node runs in a container. "auto" in ConsoleListen then means ":9001" instead
+	// of "127.0.0.1:9001", because a port on a container's loopback address cannot be published to the host.
 	InContainer bool
 
 	// ConsoleURL and S3URL are the URLs at which browsers reach the console and the S3 API, such as
@@ -112,10 +112,10 @@ type Config struct {
 	Seeds []string
 
 	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. It is ignored once the node
-	// belongs to a cluster. If more new nodes than this may start at the same time with this setting,
-	// BootstrapExpect must be more than half of their number. With a lower value, they could bootstrap two
-	// separate clusters. Default: a node with Seeds waits until it can join the cluster of those nodes, and a node
-	// without Seeds bootstraps a cluster alone.
+	// belongs to a cluster. It must be more than half the number of new nodes that may start at the same time with
+	// this setting. Otherwise those nodes could bootstrap two separate clusters, as six nodes could with a value
+	// of 3. Default: a node with Seeds waits until it can join the cluster of those nodes, and a node without
+	// Seeds bootstraps a cluster alone.
 	BootstrapExpect int
 
 	// Scheme is the erasure coding scheme with which a new cluster starts. Default: the cluster chooses a scheme
@@ -184,8 +184,9 @@ type Config struct {
 	// subdomain of one of them, the subdomain names the bucket, the QingStor zone (see QingStorZone), or both.
 	BaseDomains []string
 
-	// WebsiteURL is the URL at which browsers reach one of WebsiteDomains, such as "https://sites.example.com". It
-	// is used to show the addresses of websites.
+	// WebsiteURL is the URL at which browsers reach the website listener, such as "https://sites.example.com". Its
+	// host must be one of WebsiteDomains, or localhost. The node derives from it the URL that it shows to users
+	// for a bucket's website, such as "https://BUCKET.sites.example.com/".
 	WebsiteURL string
 
 	// QingStorZone is the zone ID that QingStor clients see. It is unrelated to Zone. Default: "pek3a".
@@ -198,12 +199,13 @@ type Config struct {
 	// most this long. Default: the probe never fails.
 	MinIOLiveDelay time.Duration
 
-	// CustomDomains are the domains below which users may bind host names to their buckets. Default: none.
+	// CustomDomains are the domains whose subdomains users may bind to their buckets, through the QingStor CNAME
+	// API. A request for a bound host name goes to that bucket. Default: none.
 	CustomDomains []string
 
-	// CORSOrigins are the web origins, such as "https://app.example.com", from which browsers may make the S3
-	// requests that no bucket's CORS rules govern. These are requests for temporary credentials (STS),
-	// ListBuckets, and requests to buckets without CORS rules. Default: none.
+	// CORSOrigins are the web origins, such as "https://app.example.com", from which browsers may make S3 requests
+	// when no CORS rules of a bucket apply. That is the case for requests for temporary credentials (STS), for
+	// ListBuckets, and for requests to buckets without CORS rules. Default: none.
 	CORSOrigins []string
 
 	// S3SignatureV2 selects whether the S3 API accepts Signature Version 2: "on" or "off". Default: "on".
@@ -280,8 +282,8 @@ type Config struct {
 	GossipProbeTimeout time.Duration
 
 	// SnapshotEntries is the number of Raft log entries between snapshots of the registry. After a snapshot, the
-	// log retains 1.25 times this many entries. A node that falls further behind resyncs from a snapshot. Default:
-	// 8192.
+	// log retains 1.25 times this many entries. A node that needs older entries to catch up receives a snapshot
+	// instead. Default: 8192.
 	SnapshotEntries int
 
 	// RegistryCache limits the memory for caching the registry's database, in bytes. It must be at least 16 MiB.
@@ -317,8 +319,9 @@ type Config struct {
 	// progress before its requests fail with status 503. Default: 50s.
 	QueueTimeout time.Duration
 
-	// DriveType selects the I/O pattern for the drives: "ssd" for concurrent I/O, "hdd" for long reads and writes,
-	// one at a time, or "auto" to decide for each drive from its sync latency. Default: "auto".
+	// DriveType selects how the node accesses its drives. With "ssd", I/O operations run concurrently. With "hdd",
+	// the node makes large sequential reads and writes, one at a time. With "auto", it chooses for each drive,
+	// based on how long the drive's syncs take. Default: "auto".
 	DriveType string
 
 	// IgnoreSharedHardware stops the node from reporting which host and disks it uses. The cluster then treats the
@@ -326,8 +329,8 @@ type Config struct {
 	// if several drives are on the same disk.
 	IgnoreSharedHardware bool
 
-	// HealInterval is the time between two healing passes. A pass checks the registry for chunks that are missing
-	// from this node's drives, and rebuilds them. Default: 10m.
+	// HealInterval is the time between two healing passes. A pass finds the chunks that, according to the
+	// registry, should be on this node's drives but are missing, and rebuilds them. Default: 10m.
 	HealInterval time.Duration
 
 	// HealBandwidth limits how many bytes per second the node reads and writes to rebuild, move and re-encode

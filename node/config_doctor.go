@@ -43,7 +43,7 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	} else if c.S3Listen != "off" {
 		listens = append(listens, c.S3Listen)
 	}
-	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // skip "auto": if the console's default port is in use, the node starts without a console
+	if c.ConsoleListen != "auto" && c.ConsoleListen != "off" { // "auto" is not checked, because the node then starts without a console if the default port is in use
 		listens = append(listens, c.ConsoleListen)
 	}
 	if c.WebsiteListen != "off" {
@@ -53,7 +53,8 @@ func (c Config) Examine(ctx context.Context) []admin.Check {
 	if cert, _ := c.loadCertificate(); cert != nil { // the error is ignored here, because Validate reports it
 		described = new(admin.DescribeCertificate(cert.Leaf(), c.Now()))
 	}
-	id, _ := datadir.Load(c.DataDir, "") // if the node's identity file cannot be read, id is zero, as for a node that has no cluster yet
+	// if the node's identity file cannot be read, id is zero, so the node is treated as having no cluster yet
+	id, _ := datadir.Load(c.DataDir, "")
 	checks = append(checks, c.examineAdminAccess(id.Cluster))
 	return slices.Concat(checks, doctor.Limits(int64(c.PayloadMemory)<<20), []admin.Check{operator.ExamineNames(ctx, c.Seeds, c.Advertise), doctor.Free(listens), doctor.Certificate(described)})
 }

@@ -24,13 +24,14 @@ func defaultPayloadMemory(memory int64) int {
 // These constants determine the size of the cache for the registry (the metadata database). Sizes are in bytes.
 // The cache allocates memory only as data is read, so a large limit costs nothing for a small registry.
 const (
-	// the database, Pebble, counts its write buffers as part of the cache, so a smaller cache would hold no data
+	// minRegistryCache is the smallest cache allowed. Pebble, the database, counts its write buffers as part of
+	// the cache, so a smaller cache would have no room left for cached data.
 	minRegistryCache        = 16 << 20
 	minDefaultRegistryCache = 64 << 20
 	maxDefaultRegistryCache = 4 << 30
 	registryCacheShare      = 32 // the default is 1/32 of the memory
-	// if 1/32 of the memory is below minDefaultRegistryCache, the default is 1/16, but at most
-	// minDefaultRegistryCache
+	// On a machine where 1/32 of the memory is less than minDefaultRegistryCache, the default is instead 1/16 of
+	// the memory, but between minRegistryCache and minDefaultRegistryCache.
 	smallRegistryCacheShare = 16
 )
 

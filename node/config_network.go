@@ -18,8 +18,8 @@ import (
 	"github.com/partstore/partstore/node/s3"
 )
 
-// peerTLS reports whether the node uses TLS with other nodes. If PeerTLS is "auto", it does unless it listens for
-// them on a loopback address.
+// peerTLS reports whether the node uses TLS with other nodes. If PeerTLS is "auto", the node uses TLS unless
+// PeerListen is a loopback address.
 func (c Config) peerTLS() bool {
 	return c.PeerTLS == "on" || c.PeerTLS == "auto" && !servers.IsLoopback(c.PeerListen)
 }

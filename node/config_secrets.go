@@ -42,7 +42,9 @@ func (c Config) withSecrets() (_ Config, unsaved *datadir.Secrets, err error) {
 		}
 	}
 	if c.Invitation != nil || len(set.Seeds) == 0 && len(saved.Seeds) > 0 {
-		c.BootstrapExpect = 0 // the node has or had a join token, so it must join that cluster instead of bootstrapping one
+		// the node has or had a join token, so it must join the cluster that issued the token instead of
+		// bootstrapping a new one
+		c.BootstrapExpect = 0
 	}
 	if len(saved.Seeds) > 0 && (c.PeerTLS == "" || c.PeerTLS == "auto") {
 		c.PeerTLS = "on" // saved seeds come from a join token, and only clusters that use peer TLS issue such tokens
@@ -86,9 +88,9 @@ func (c Config) checkEncryption() error {
 	return err
 }
 
-// configuredKeys returns the key-encryption keys that the node gets only from its settings, as a comma-separated
-// list. `saved` is the content of secrets.json. If usesSavedKeys is true, withSecrets has added the saved keys to
-// c.SealingKeys, so configuredKeys leaves them out. c must be a result of withSecrets.
+// configuredKeys returns the key-encryption keys that come from the node's settings, as a comma-separated list. c
+// must be a result of withSecrets, and `saved` is the content of secrets.json. If usesSavedKeys is true,
+// withSecrets has added the saved keys to c.SealingKeys, so configuredKeys omits every key that is in `saved`.
 func (c Config) configuredKeys(saved datadir.Secrets) string {
 	keys := sealing.SplitKeys(c.SealingKeys)
 	if c.usesSavedKeys() {
@@ -107,8 +109,8 @@ func (c Config) SamePeerSecurity(next Config) bool {
 	return was.WithDefaults().peerTLS() == now.WithDefaults().peerTLS() && was.ClusterSecret == now.ClusterSecret
 }
 
-// missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. The
-// error message also says that the settings lack a required secret, so call missingSecrets only in that case.
+// missingSecrets returns an error if the data directory dir belongs to a cluster but has no secrets.json. Call it
+// only if the settings lack a required secret, because the error message claims that they do.
 func missingSecrets(dir string) error {
 	path := filepath.Join(dir, datadir.SecretsFile)
 	if _, err := os.Stat(path); dir == "" || !errors.Is(err, os.ErrNotExist) || !datadir.HasCluster(dir) {

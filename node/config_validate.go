@@ -29,7 +29,9 @@ import (
 // defaults and from the secrets that are saved in DataDir. It also checks that the node can start in its
 // directories.
 func (c Config) Validate() error {
-	errDirs := c.checkDirectories() // called before withSecrets, because it must distinguish configured secrets and seeds from saved ones
+	// must run before withSecrets, which mixes saved secrets and seeds into c; this check needs only the
+	// configured ones
+	errDirs := c.checkDirectories()
 	c, _, err := c.WithDefaults().withSecrets()
 	errs := []error{err, c.checkSmallPartLimit(), c.checkRegistryCache(), c.checkBackups(), c.checkLocalAccess(), c.checkBuckets(), c.checkProbeTimeout(), errDirs}
 	need := func(name, v string) {
@@ -48,7 +50,9 @@ func (c Config) Validate() error {
 		err = missingSecrets(c.DataDir)
 		errs = append(errs, err)
 	}
-	if err == nil { // if err is set, the saved secrets are unreadable or lost, and that is the problem to report
+	// if the saved secrets are unreadable or lost, report only that error, and not each secret that is missing as
+	// a result
+	if err == nil {
 		need("access key ID", c.AccessKeyID)
 		need("secret access key", c.SecretAccessKey)
 	}
@@ -185,7 +189,7 @@ func (c Config) checkBuckets() error {
 // saved in DataDir.
 func (c Config) checkProvision() error {
 	ring, err := sealing.ParseRing(c.SealingKeys)
-	if c.Provision == nil || err != nil { // checkEncryption reports invalid keys
+	if c.Provision == nil || err != nil { // err is not returned, because checkEncryption already reports invalid keys
 		return nil
 	}
 	if _, err := provision.Compile(c.Provision, &iam.Service{Ring: ring, RootKeyID: c.AccessKeyID, AllowShortSecrets: c.AllowShortSecrets}); err != nil {

@@ -72,11 +72,12 @@ type core struct {
 }
 
 // newCore creates the components, but does not start them. `suspects` holds the queues of chunks that may be
-// missing or damaged. It and clusterClock are created by the caller, because the registry already needed them
-// while it was opening. A component calls `fail` to stop the node with an error.
+// missing or damaged. The caller creates `suspects` and clusterClock, because it needs both earlier, to open the
+// registry. A component calls `fail` to stop the node with an error.
 //
-// Some components depend on another that is created later. They receive a closure or a method of the core, which
-// reads the later component's field only when it is called.
+// Some components depend on a component that is created after them. Instead of that component, they receive a
+// closure or a method value of the core. This function reads the component from its field in the core only when it
+// is called, by which time the field is set.
 func (n *Node) newCore(registry *metadata.Raft, clusterClock *clock.Clock, suspects *background.Suspects, fail func(error)) *core {
 	c := &core{Node: n, registry: registry, clock: clusterClock, attempts: &object.Attempts{Now: registry.AttemptTime}}
 	c.member = n.agent.NewMember(registry, c.attempts, c.drivesToRegister)
@@ -126,8 +127,8 @@ func (c *core) createStorage(suspects *background.Suspects, fail func(error)) {
 
 // drivesToRegister returns the drives that the node records in the registry at this start. A node can use more
 // than cluster.MaxStores drives only from cluster version 7 on. A new cluster begins at version 1, and raises its
-// version soon after bootstrap. If the node has more drives than that limit and the cluster is new,
-// drivesToRegister first waits for the raise.
+// version soon after bootstrap. If the node has more than cluster.MaxStores drives and the cluster is new,
+// drivesToRegister therefore first waits for the cluster to reach version 7.
 func (c *core) drivesToRegister(ctx context.Context) ([]metadata.Store, error) {
 	if len(c.drives.List()) > cluster.MaxStores {
 		c.upgrade.AwaitFirstRaise(ctx)

@@ -41,9 +41,9 @@ func (c *core) replicationProgress() *replicate.Progress {
 	return &replicate.Progress{Registry: c.registry}
 }
 
-// removeStoredURLs converts the notification rules that earlier releases wrote. Those rules contain webhook URLs,
-// which it replaces with the names of targets. It acts only on the leader, and only from cluster version 8 on. It
-// retries until the conversion has succeeded, and then does nothing until the node restarts.
+// removeStoredURLs converts the notification rules that earlier releases wrote, by replacing the webhook URLs in
+// them with the names of targets. It acts only on the leader, and only from cluster version 8 on. It retries until
+// the conversion has succeeded, and then does nothing until the node restarts.
 func (c *core) removeStoredURLs(ctx context.Context) error {
 	done := false
 	return tick.EveryWhileLeading(ctx, c.registry.Leads, 10*c.cfg.FeedInterval, nil, func(ctx context.Context) {

@@ -20,8 +20,8 @@ type Greeting struct {
 	DataDir string
 
 	// SecretsFile is the path of the file in which the node saved its secrets. AccessKeyID and SecretAccessKey are
-	// the root credentials from that file. Each of the two is empty if its value comes from the node's settings,
-	// because such a value is not saved in the file.
+	// the root credentials from that file. A credential that comes from the node's settings is not saved in the
+	// file, so its field is empty.
 	SecretsFile                  string
 	AccessKeyID, SecretAccessKey string
 

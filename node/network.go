@@ -26,8 +26,8 @@ func (n *Node) Addrs() Addrs {
 }
 
 // openNetwork binds all ports, and creates the gossip component and the client for requests to other nodes. It
-// binds the console's port last. If another listener is configured with the console's default port, that listener
-// thus gets the port.
+// binds the console's port last, so that the console cannot take its default port away from another listener that
+// is configured to use that port.
 func (n *Node) openNetwork() error {
 	cfg, id := n.cfg, n.dir.Identity()
 	certificate, err := cfg.loadCertificate()

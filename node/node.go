@@ -43,7 +43,8 @@ type Node struct {
 	started time.Time // when Open was called, according to cfg.Now
 
 	ring sealing.Ring // the key-encryption keys, which encrypt stored secrets
-	// keys derived from the cluster secret, which encrypt web console sessions if there are no key-encryption keys
+	// consoleRing holds keys that are derived from the cluster secret. They encrypt web console sessions if the
+	// node has no key-encryption keys.
 	consoleRing sealing.Ring
 	proxies     front.Proxies
 	memory      *shares.Pool // the memory budget for the bodies of client requests and responses, in bytes

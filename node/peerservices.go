@@ -12,11 +12,11 @@ import (
 
 // startingServices returns the handlers for requests from other nodes, by service name. These handlers are used
 // until this node has opened its registry (the metadata store). Most services that need the registry return an
-// error. Suspect, which reports an unreadable chunk, and Prefetch, which asks for read-ahead, are only hints, so
-// their requests are accepted and ignored.
+// error. Requests for Suspect (a report of an unreadable chunk) and Prefetch (a request to read chunks ahead) are
+// only hints, so they are accepted and ignored.
 //
-// The map must contain every service, including those that work only later, because the peer server registers its
-// service names once, from this map.
+// The map must contain every service, including those that work only once the registry is open. The peer server
+// takes the service names from this map when it is created, and no name can be added later.
 func (n *Node) startingServices() map[string]peer.Handler {
 	refuse := func(err error) peer.Handler {
 		return func(context.Context, layout.NodeID, []byte) ([]byte, error) { return nil, err }
@@ -35,7 +35,9 @@ func (n *Node) startingServices() map[string]peer.Handler {
 		calls.Doctor:   calls.Handler(n.local.HandleDoctor),
 		calls.Support:  calls.Handler(n.local.HandleSupport),
 
-		calls.Receiving: respond(func() bool { return false }), // asks whether this node is receiving a part of an upload; the caller would treat an error as true
+		// no part of an upload can be arriving yet; respond with false, because anyReceiving would treat an error
+		// as true
+		calls.Receiving: respond(func() bool { return false }),
 		calls.Suspect:   respond(func() struct{} { return struct{}{} }),
 		calls.Prefetch:  respond(func() struct{} { return struct{}{} }),
 

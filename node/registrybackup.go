@@ -29,7 +29,7 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	}
 	if cfg.Dir == "" {
 		cfg.Dir, cfg.Shared = filepath.Join(c.cfg.DataDir, datadir.BackupsDir), true
-		cfg.Verify = metadata.CheckBackup // verifies only the checksums; the comment on verifyBackup says why
+		cfg.Verify = metadata.CheckBackup // verify only the checksums, so that inconsistent backups are kept; see verifyBackup for the reason
 	} else {
 		cfg.Check = func() (bool, error) {
 			to, err := nodebackup.CheckDestination(c.cfg.BackupDir, c.cfg.DataDir, c.cfg.driveDirs())
@@ -39,9 +39,9 @@ func (c *core) scheduleBackups(cluster layout.ClusterID) *backups.Schedule {
 	return backups.New(cfg)
 }
 
-// writeBackup writes a backup of the registry to w. It fails while a new cluster has no placement groups yet, and
-// the schedule then retries. A backup from before that point might not list the cluster's drives, and would be
-// useless for a restore.
+// writeBackup writes a backup of the registry to w. It fails while a new cluster has no placement groups yet,
+// because such an early backup might not list the cluster's drives, and would be useless for a restore. The backup
+// schedule tries again later.
 func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	if admin.CountGroups(c.view.Current()).Total == 0 {
 		return calls.ErrStarting
@@ -49,13 +49,13 @@ func (c *core) writeBackup(ctx context.Context, w io.Writer) error {
 	return c.registry.Backup(ctx, w)
 }
 
-// verifyBackup verifies the checksums of a new backup, and also that the metadata in it is consistent. The
-// schedule keeps only the newest backups, and rejects a backup that fails verification. Without the consistency
+// verifyBackup verifies the checksums of a new backup, and also that the metadata in it is consistent. The backup
+// schedule rejects a backup that fails verification. It keeps only the newest backups, so without the consistency
 // check, backups of an inconsistent registry would eventually replace all good backups.
 //
-// verifyBackup is used only if Config.BackupDir is set. In the default directory, inconsistent backups are kept,
-// because there may be no other backups, and an inconsistent backup is better than none. With either directory,
-// the operator learns of inconsistent metadata from the registry's own periodic check.
+// verifyBackup is used only if Config.BackupDir is set. Otherwise the backups go to the default directory, where
+// even inconsistent backups are kept: the operator may have no other backups, and an inconsistent backup is better
+// than none. In both cases, the operator learns of inconsistent metadata from the registry's own periodic check.
 func verifyBackup(r io.Reader) error {
 	report, err := metadata.VerifyBackup(r, func(int) {})
 	if err == nil && len(report.Problems) > 0 {

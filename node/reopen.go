@@ -56,8 +56,8 @@ func serve(ctx context.Context, log *slog.Logger, run func(context.Context) erro
 //   - A disk failed or was full, or there were no free file descriptors.
 //   - A file system was mounted over the data directory. The next start uses the newly mounted directory.
 //   - The node's address or name has changed, and the new value takes effect at the next start.
-//   - The node had lost its data directory, and has found out from its drives which node it was. The next start
-//     uses that node ID.
+//   - The node had lost its data directory, and has determined its former node ID with the help of its drives. The
+//     next start uses that ID.
 func isTransient(err error) bool {
 	if membership.EndsGeneration(err) || errors.Is(err, metadata.ErrDiskFault) || errors.Is(err, datadir.ErrCovered) || errors.Is(err, membership.ErrMoved) || errors.Is(err, membership.ErrRenamed) || errors.Is(err, membership.ErrReclaimed) {
 		return true

@@ -42,8 +42,8 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() != nil {
-		// tell the other nodes that the stop is deliberate; drain does so too, but does not run if the node was
-		// still starting
+		// Tell the other nodes that the stop is deliberate. The method drain also tells them, but it is not called
+		// if ctx was canceled while the node was still starting.
 		n.gossip.AnnounceStop()
 		err = nil
 	}

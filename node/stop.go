@@ -14,10 +14,11 @@ import (
 func (c *core) drain() {
 	c.draining.Store(true)
 	c.log.Info("shutting down; finishing requests in progress")
-	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // Run's context may be canceled already
+	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.DrainTimeout) // not derived from Run's context, which may be canceled already
 	defer cancel()
-	// After 80% of the timeout, reject the requests that are still waiting in a queue for memory or for their
-	// turn. Their clients then get an error response instead of a closed connection.
+	// After 80% of the timeout, reject the requests that are still queued, waiting for memory or for their turn to
+	// write. Their clients then get an error response, instead of a connection that is closed when the timeout
+	// expires.
 	defer time.AfterFunc(c.cfg.DrainTimeout*4/5, c.engine.CloseQueues).Stop()
 	transfer, done := context.WithTimeout(ctx, handOverTimeout)
 	if err := c.registry.TransferLeadership(transfer); err != nil {

@@ -57,9 +57,9 @@ func (c *core) startWorkers(ctx context.Context, w *workers) error {
 	w.spawn("greeting", c.greet)
 
 	// If the registry was just recovered from its mirror (a copy on another drive), it may lack the most recent
-	// object locks, so versions that should be locked could be deleted. HoldVersions then blocks the deletion of
-	// all versions in buckets with object lock, until an operator releases the hold. It must run before any worker
-	// that deletes versions.
+	// object locks, and would allow the deletion of object versions that should be locked. After such a recovery,
+	// HoldVersions blocks the deletion of all versions in buckets with object lock, until an operator allows it
+	// again. HoldVersions must run before any worker that deletes versions.
 	if err := c.holds.HoldVersions(ctx, c.registry); err != nil {
 		return fmt.Errorf("hold the versions in buckets with object lock: %w", err)
 	}
