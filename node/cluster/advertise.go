@@ -9,8 +9,8 @@ import (
 )
 
 // addressFinder determines the address at which other nodes can reach this node. It cannot simply resolve the
-// machine's own host name. Debian maps that name to the loopback address 127.0.1.1, which is useless to other
-// machines.
+// machine's own host name, because Debian maps that name to the loopback address 127.0.1.1, which is useless to
+// other machines.
 type addressFinder struct {
 	host   string   // the configured host to advertise, or "" to detect it
 	bound  net.IP   // the address on which gossip listens; 0.0.0.0 or :: if it listens on all addresses
@@ -26,7 +26,8 @@ type addressFinder struct {
 // lookupTimeout limits the DNS lookup of one name.
 const lookupTimeout = 5 * time.Second
 
-// shortLookupTimeout limits the total time of all DNS lookups, if the node can fall back on stored addresses.
+// shortLookupTimeout limits the total time of all DNS lookups in find. It applies only if the node can fall back
+// on addresses that an earlier run stored.
 const shortLookupTimeout = time.Second
 
 // find returns the host that the node announces to other nodes, and the IP address that it uses for gossip. If DNS
@@ -51,8 +52,8 @@ func (w addressFinder) find(ctx context.Context) (host string, gossip net.IP, er
 // byStoredAddresses is like find, but uses only the addresses from earlier runs, and no DNS. ok is false if those
 // addresses are not sufficient.
 func (w addressFinder) byStoredAddresses(ctx context.Context) (host string, gossip net.IP, ok bool) {
-	// use the previous address only if the machine still has it, because the node does not look for its address
-	// again until it restarts
+	// The previous address is usable only if this machine still has it. A wrong address would stay in use until
+	// the next restart, because the node determines its address only at startup.
 	stays := w.last != nil && w.has(w.last)
 	switch {
 	case w.host != "":
@@ -80,7 +81,8 @@ func (w addressFinder) byNames(ctx context.Context) (host string, gossip net.IP,
 	}
 	gossip, err = w.lookup(ctx, w.host)
 	if err == nil && gossip.IsLoopback() && net.ParseIP(w.host) == nil {
-		// the name maps to a loopback address here, which other machines cannot reach, so find the real address
+		// on this machine, w.host resolves to a loopback address, which other machines cannot reach, so look for
+		// an address that they can reach
 		gossip, err = w.localAddress(ctx)
 	}
 	if err != nil {
@@ -128,7 +130,8 @@ func (w addressFinder) localAddress(ctx context.Context) (net.IP, error) {
 	case !named:
 		return loopback, nil
 	}
-	for _, outside := range []string{"192.0.2.1", "2001:db8::1"} { // addresses reserved for documentation, which select the default route; no packet is sent
+	// these addresses are reserved for documentation, so the route to them is the default route; no packet is sent
+	for _, outside := range []string{"192.0.2.1", "2001:db8::1"} {
 		if own, err := w.route(net.ParseIP(outside)); err == nil {
 			return own, nil
 		}

@@ -40,10 +40,11 @@ type Config struct {
 	// start later or return at another address.
 	Seeds []string
 
-	// Known returns the gossip addresses (ip:port) at which the other members were last seen. The node joins these
-	// addresses as it does Seeds, but without needing DNS. LastAddr is this node's own gossip address in its
-	// previous run. The node falls back on LastAddr if DNS fails while the node determines its own address. Both
-	// fields are optional.
+	// Known returns the gossip addresses (ip:port) at which the other members were last seen. The node contacts
+	// these addresses in addition to Seeds, so that it can join even if DNS is down.
+	//
+	// LastAddr is this node's own gossip address in its previous run. The node falls back on LastAddr if DNS fails
+	// while the node determines its own address. Both fields are optional.
 	Known    func() []string
 	LastAddr string
 
@@ -97,7 +98,8 @@ type Cluster struct {
 	members map[layout.NodeID]Member // the members that appear to be alive, including this node
 	gone    map[layout.NodeID]goneMember
 	addrs   map[layout.NodeID]string // the gossip address of each entry of members
-	hostIPs map[string]string        // the gossip IP address for each Member.Host, including offline members
+	// maps each announced Member.Host to that member's gossip IP address; entries are kept when members go offline
+	hostIPs map[string]string
 
 	absent      map[layout.NodeID]absence
 	stopNotices map[layout.NodeID]time.Time // when each member announced its shutdown
@@ -108,12 +110,13 @@ type Cluster struct {
 	announced []byte // the encoded announcement of this node that memberlist currently gossips
 }
 
-// A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. For the first
-// rounds, as many as eagerRounds, the node contacts every seed, even a seed that is already a live member. Later
-// rounds contact only the seeds that are not live members.
+// A node tries to join its seeds again every rejoinInterval, and each attempt is called a round. eagerRounds is
+// the number of initial rounds in which the node contacts every seed, even a seed that is already a live member.
+// Later rounds contact only the seeds that are not live members.
 //
-// The early rounds are for a node that has crashed and returned at another address. The other members ignore its
-// new address until they have declared the old address dead, so the node must join again after that.
+// The initial rounds help a node that has crashed and returned at another address. The other members ignore its
+// new address until they have declared the old address dead. Its first join may therefore appear to succeed but
+// have no effect, and must be repeated.
 const (
 	rejoinInterval = 2 * time.Second
 	eagerRounds    = 8
@@ -193,13 +196,14 @@ func (c *Cluster) memberlistConfig(advertise net.IP) *memberlist.Config {
 	// With the default timeout, a crash is detected in about 1.5 s, at a cost of 0.3% of a CPU core. Much shorter
 	// timeouts cause false suspicions on a busy machine.
 	mc.ProbeInterval, mc.ProbeTimeout = c.timeout*5/2, c.timeout
-	// with the default timeout, probes and gossip have the same interval, so the process wakes up once for both
+	// With the default timeout, GossipInterval equals ProbeInterval, so that one wakeup of the process serves both
+	// timers.
 	mc.SuspicionMult, mc.GossipInterval = 3, min(mc.ProbeInterval, DefaultProbeTimeout*5/2)
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
 	mc.EnableCompression = false // the packets are small, and compression would dominate their cost
-	// Without this setting, a node that crashes and returns at another address is never accepted again, although
-	// its Join reports success.
+	// This setting lets a node that was declared dead return at another address. Without it, the other members
+	// would never accept the new address, even though the node's call of Join reports success.
 	mc.DeadNodeReclaimTime = 500 * time.Millisecond
 	return mc
 }
@@ -219,7 +223,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 	}
 	var joining sync.WaitGroup // two separate loops, so that a hanging DNS server does not delay joining the known addresses
 	joining.Go(func() { c.keepJoined(ctx, c.missingSeeds, c.rejoin) })
-	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) }) // this loop can run more often, because it sends nothing while all known members are alive
+	// this loop can run twice as often as the first, because it needs no DNS lookups and contacts only addresses
+	// without a live member
+	joining.Go(func() { c.keepJoined(ctx, c.missingKnown, c.rejoin/2) })
 	c.watchAbsences(ctx)
 	joining.Wait()
 	c.Leave()
@@ -362,9 +368,10 @@ func (c *Cluster) LastSeen(id layout.NodeID) (Member, bool) {
 // succession may be coalesced into one value.
 func (c *Cluster) Changed() <-chan struct{} { return c.changed }
 
-// Twins returns a channel that receives announcements with this node's ID from another address, repeatedly while
-// the conflict lasts. Such an announcement comes either from a duplicate of this node, for example a copy of its
-// data directory, or from this node's own earlier run at a previous address.
+// Twins returns a channel that receives an announcement whenever a node at another address claims this node's ID.
+// That happens repeatedly while the conflict lasts. Such an announcement comes either from a duplicate of this
+// node, for example one that runs on a copy of its data directory, or from this node's own earlier run at a
+// previous address.
 func (c *Cluster) Twins() <-chan Member { return c.duplicates }
 
 // Update applies change to this node's announcement and gossips the result. It fails only if the announcement
@@ -390,10 +397,10 @@ func (c *Cluster) Update(change func(self *Member)) error {
 	}
 	c.updating.Lock()
 	defer c.updating.Unlock()
-	// Repeat until memberlist has the new announcement. When memberlist receives an outdated message about this
-	// node, it refutes the message by gossiping its present announcement again. If that happens during UpdateNode,
-	// memberlist silently keeps the old announcement. A node that has just restarted receives several such
-	// messages.
+	// Repeat UpdateNode until memberlist has the new announcement, because an update can be lost. When memberlist
+	// receives an outdated message about this node, it refutes the message by gossiping the announcement that it
+	// already has. If that happens during UpdateNode, memberlist silently drops the update. This is likely just
+	// after a restart, when the node receives several such messages.
 	for again := true; again; again = c.announcementIsStale() {
 		if err := list.UpdateNode(time.Second); err != nil {
 			// The update has taken effect locally, and spreads the next time that memberlist exchanges its full
@@ -427,7 +434,9 @@ func (a announcer) NodeMeta(limit int) []byte {
 	defer a.c.mu.Unlock()
 	b, err := a.c.self.encode()
 	if err != nil || len(b) > limit {
-		return nil // unreachable: Open and Update validate the announcement, and its field limits keep it short enough
+		// unreachable: Open and Update validate the announcement, and the limits on its fields keep it within
+		// memberlist's size limit
+		return nil
 	}
 	return b
 }

@@ -11,14 +11,14 @@ import (
 
 // Each node gossips an announcement about itself (the type Member), which lists its drives and their states. The
 // announcement has space for at most MaxStores full drive IDs. A node with more drives uses the compact form,
-// which has three bytes for each drive: a 22-bit tag, which is a hash of the drive's ID, and two bits of state.
-// The receiver gets the full IDs from the registry (the replicated metadata store), and hashes them to find their
-// entries.
+// which has a three-byte entry for each drive: a 22-bit tag, which is a hash of the drive's ID, and two bits of
+// state. The receiver gets the full IDs from the registry (the replicated metadata store), and hashes each ID to
+// find the drive's entry.
 //
 // A drive in the state StoreMissing gets no entry. The sender picks the seed of the hash so that no two of its
-// drives share a tag. That includes its missing drives, because the receiver looks those up too and must find no
-// entry for them. The encoding does not depend on the registry's contents, so it also works while the sender's or
-// the receiver's copy of the registry is out of date.
+// drives share a tag. Missing drives need distinct tags too: the receiver also looks them up, and must not find
+// the entry of another drive. The encoding does not depend on the registry's contents, so it also works while the
+// sender's or the receiver's copy of the registry is out of date.
 
 // MaxCompactStores is the maximum number of drives that a member can announce. Before cluster version 7, a member
 // must announce at most MaxStores drives, because earlier releases ignore a node that uses the compact form.
@@ -32,7 +32,7 @@ const (
 
 type compactEntry [compactEntrySize]byte
 
-// tagOf returns the entry of a drive with the state bits clear.
+// tagOf returns the drive's tag, in the form of an entry whose state bits are zero.
 func tagOf(seed byte, id layout.StoreID) compactEntry {
 	sum := sha256.Sum256(append([]byte{seed}, id[:]...))
 	return compactEntry{sum[0], sum[1], sum[2] &^ stateMask}

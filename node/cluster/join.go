@@ -57,9 +57,10 @@ func (c *Cluster) missingKnown(_ context.Context, skip map[string]bool) ([]strin
 	return missing[:min(len(missing), knownPerRound)], nil
 }
 
-// keepJoined repeatedly joins the addresses that `missing` returns, until ctx ends. Each repetition is a round.
-// The constant eagerRounds is the number of initial rounds, which join all those addresses and are c.rejoin apart.
-// Later rounds skip the addresses of live members, and `interval` is the time between them.
+// keepJoined repeatedly joins the addresses that `missing` returns, until ctx ends. Each repetition is a round. It
+// begins with a fixed number of rounds (eagerRounds) that join even the addresses of live members, with c.rejoin
+// as the time between rounds. After that, it skips the addresses of live members, and the time between rounds is
+// `interval`.
 func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval time.Duration) {
 	tick := time.NewTicker(c.rejoin)
 	defer tick.Stop()
@@ -80,7 +81,8 @@ func (c *Cluster) keepJoined(ctx context.Context, missing missingFunc, interval 
 }
 
 // join joins the addresses that `missing` returns. Unless `all` is true, it skips the addresses of live members.
-// It returns an error only if no join succeeds and a join or a DNS lookup has failed.
+// It returns nil if at least one join succeeds. Otherwise it returns the errors of the failed joins and DNS
+// lookups, if there are any.
 func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error {
 	if c.ended.Load() {
 		return nil
@@ -94,7 +96,7 @@ func (c *Cluster) join(ctx context.Context, missing missingFunc, all bool) error
 		c.mu.Unlock()
 	}
 	addrs, unknown := missing(ctx, skip)
-	errs := fanout.Map(addrs, func(addr string) error { // join concurrently, because a join takes seconds to fail if the machine is powered off
+	errs := fanout.Map(addrs, func(addr string) error { // join concurrently, because joining a machine that is powered off takes seconds to fail
 		_, err := c.list.Load().Join([]string{addr})
 		return err
 	})

@@ -17,7 +17,9 @@ const (
 	MaxNameLength = 63
 	MaxZoneLength = 63
 	MaxHostLength = 127
-	MaxStores     = 12 // the most drives that are announced with full IDs; more need the compact form (see compactdrives.go)
+	// the maximum number of drives that can be announced with full IDs; a node with more uses the compact form
+	// (see compactdrives.go)
+	MaxStores = 12
 )
 
 // StoreState is the state that a node announces for one of its drives ("stores" in the code).
@@ -60,13 +62,13 @@ type Member struct {
 	Zone    string
 	Cluster layout.ClusterID // zero while the node belongs to no cluster
 	// Formed is true if the cluster has been bootstrapped, so that other nodes may join it through this node.
-	// Formed is false during bootstrap, while the field Cluster holds only the ID of a proposed cluster that the
-	// node has promised to join.
+	// Formed is false during bootstrap. The field Cluster is then the ID of a cluster that has only been proposed,
+	// and that this node has promised to join.
 	Formed bool
 	// TLS is true if the node requires TLS on its connections with other nodes.
 	TLS bool
-	// Predecessor is the ID of the old cluster if Cluster was restored from that cluster's metadata. Otherwise it
-	// is zero.
+	// Predecessor is zero unless the node's cluster was created by restoring the metadata of an older cluster. It
+	// is then the ID of that older cluster.
 	Predecessor layout.ClusterID
 	// Host is the name or IP address at which the node is reached, without a port.
 	Host                            string

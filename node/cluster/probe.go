@@ -73,7 +73,7 @@ func (r *repeater) repeat(ping []byte, addr string) {
 	var timer *time.Timer
 	left := maxRepeats
 	timer = time.AfterFunc(p.fastest+r.interval, func() {
-		_, err := r.Transport.WriteTo(ping, addr) // fails after Shutdown, which ends the repetition
+		_, err := r.Transport.WriteTo(ping, addr) // after Shutdown, this write fails, so no further copy is scheduled
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		left--

@@ -25,8 +25,8 @@ func resolveSeed(ctx context.Context, r resolver, seed string, known map[string]
 	if err != nil {
 		return nil, err
 	}
-	// A node that has an IPv4 address gossips under that address. So if the name has any IPv4 address, skip its
-	// IPv6 addresses.
+	// A node that has an IPv4 address advertises that address for gossip, rather than an IPv6 address. So if the
+	// name resolves to any IPv4 address, skip its IPv6 addresses.
 	hasIPv4 := slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() })
 	for _, i := range rand.Perm(len(ips)) {
 		ip := ips[i].Unmap()
