@@ -9,11 +9,11 @@ import (
 	"github.com/partstore/partstore/metadata"
 )
 
-// This file restores uploads when no placement group has enough writable drives to accept one. That can happen
-// although the cluster has enough writable drives in total, because a drive that is down keeps its slots (its
-// positions in placement groups) until the grace period, Config.Grace, has passed. The controller then does not
-// wait: it moves slots of one group from drives that are down or full to writable drives. Such a move is called a
-// rescue.
+// This file restores uploads when no placement group has enough writable drives to accept an upload. That can
+// happen although the cluster has enough writable drives in total, because a drive that is down keeps its slots
+// (its positions in placement groups) until the grace period, Config.Grace, has passed. In that situation, the
+// controller does not wait for the grace period. It moves slots of one group from drives that are down or full to
+// writable drives. Such a move is called a rescue.
 //
 // A rescue does not mark the drive out. If the drive was down and returns before the slot has finished moving, the
 // drive gets the slot back (see undo.go).

@@ -77,10 +77,10 @@ type Config struct {
 	Grace time.Duration
 	// Pace is the minimum time between two decisions.
 	Pace time.Duration
-	// Moves limits how many slots may be moving at the same time, not counting slots that leave a drive which is
-	// out or dead. A large cluster gets a higher limit; see layout.MaxMoves.
+	// Moves limits how many slots may be moving at the same time. Slots that move off an out or dead drive do not
+	// count towards the limit. In a large cluster, the limit is raised above Moves; see layout.MaxMoves.
 	Moves int
-	// Rebalance enables moving slots to drives that have too few for their capacity.
+	// Rebalance enables moving slots to drives that have too few slots for their capacity.
 	Rebalance bool
 	Logger    *slog.Logger
 	// Now replaces time.Now, for simulations that call Step.
@@ -103,15 +103,16 @@ type Controller struct {
 type leaderState struct {
 	seen   map[layout.NodeID]*observation
 	asked  time.Time // when the nodes were last polled with Config.Ask
-	stores int       // the number of drives at that time
+	stores int       // the number of drives in the topology at the last poll
 
 	unwritable map[layout.StoreID]refusal
 	arrivals   map[slotID]arrival
 	// rescued holds the slots that were moved off an offline drive to unblock uploads (see blockedgroups.go). The
-	// value identifies the move: it is the group's epoch, or change counter, after the move.
+	// value is the group's epoch just after that move. Every move raises the epoch, so the value distinguishes
+	// that move from a later move of the same slot.
 	rescued map[slotID]uint32
 
-	filled        fillState // the state in which Controller.fill last found no empty slot that it could assign
+	filled        fillState // the inputs of the last search in which Controller.fill could not assign any empty slot
 	fillCheckedAt time.Time // when the field `filled` was set
 	planned       *schedule // the moves that have yet to start; nil if they must be planned again
 
@@ -140,12 +141,12 @@ type fillState struct {
 // observation is what this leader has learned about a node by polling it. A new leader starts without
 // observations, so a leader change restarts the grace period and never shortens it.
 type observation struct {
-	asked   time.Time // since when the node has been responding or, if the field `answers` is false, not responding
+	asked   time.Time // the time of the first poll in the current run of polls with the same value of `answers`
 	answers bool
 	report  Report
 	at      time.Time                    // when the last poll ended
-	missing map[layout.StoreID]time.Time // since when each missing drive has been missing
-	full    map[layout.StoreID]time.Time // since when each full drive has had no space, even for healing
+	missing map[layout.StoreID]time.Time // for each missing drive, the time since which it has been missing
+	full    map[layout.StoreID]time.Time // for each drive with no free space at all, not even for healing, the time since which it has had none
 }
 
 // New returns a Controller. Call Run to start it.
@@ -156,9 +157,10 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, leaderState: newLeaderState()}
 }
 
-// After finding nothing to do, the controller waits for a topology change, and then pauses for idlePaces times
-// Config.Pace. If the topology does not change, the controller checks again after at most checkInterval, because
-// nodes can go offline or return at any time.
+// After finding nothing to do, the controller waits for the topology to change. When it changes, the controller
+// pauses for Config.Pace multiplied by idlePaces before it looks for work again. If the topology does not change,
+// the controller still looks again after at most checkInterval, because nodes can go offline or return without a
+// topology change.
 const (
 	idlePaces     = 10
 	checkInterval = time.Second
@@ -222,8 +224,8 @@ func (c *Controller) step(ctx context.Context, t metadata.Topology, version uint
 
 func (c *Controller) since(t time.Time) time.Duration { return c.cfg.Now().Sub(t) }
 
-// decide makes at most one decision. In order of priority, it changes a drive's state, records in the registry
-// that groups now tolerate larger failures than before, or moves a slot.
+// decide makes at most one decision. In order of priority, it changes a drive's state, raises the fault tolerance
+// that the registry records for groups, or moves a slot.
 func (c *Controller) decide(ctx context.Context, t metadata.Topology, version uint64) (decided bool, err error) {
 	if d, ok := c.nextDriveState(t, c.cfg.Now()); ok {
 		if d.State == metadata.DutyOut {
@@ -257,7 +259,9 @@ func (c *Controller) ask(ctx context.Context, t metadata.Topology) {
 	type answer struct {
 		report Report
 		ok     bool
-		at     time.Time // taken per node, so that a slow node does not delay the others' grace periods
+		// when this node's poll ended; recorded per node, so that a slow node does not delay the start of the
+		// other nodes' grace periods
+		at time.Time
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -286,9 +290,9 @@ func (s *observation) note(r Report, now time.Time) {
 	s.report, s.at, s.missing, s.full = r, now, firstSeen(r.Missing, s.missing, now), firstSeen(full, s.full, now)
 }
 
-// firstSeen takes the drives that one poll reported in some condition, such as missing. It returns, for each of
-// those drives, the time since which all polls have reported that condition. `before` is the result for the
-// previous poll. A drive that is not in that map gets the current time, `now`.
+// firstSeen tracks how long drives have been in some condition, such as missing. `stores` lists the drives that
+// the latest poll reported in that condition, and `before` is the result of firstSeen for the previous poll. The
+// returned map has an entry for each drive in `stores`: its time from `before`, or `now` if the condition is new.
 func firstSeen(stores []layout.StoreID, before map[layout.StoreID]time.Time, now time.Time) map[layout.StoreID]time.Time {
 	since := make(map[layout.StoreID]time.Time, len(stores))
 	for _, id := range stores {

@@ -60,9 +60,9 @@ func (c *Controller) desiredState(t metadata.Topology, s metadata.Store, d metad
 	return d.State, ""
 }
 
-// inMaintenance reports whether an operator has announced that a node may be offline now. The grace period keeps
-// running during maintenance, so the drives of a node that stays offline are marked out as soon as the maintenance
-// ends.
+// inMaintenance reports whether the node is in a maintenance period that an operator has announced. Maintenance
+// does not pause the grace period. So if the grace period has passed and the node is still offline when the
+// maintenance ends, its drives are marked out immediately.
 func inMaintenance(t metadata.Topology, node layout.NodeID, now time.Time) bool {
 	return slices.ContainsFunc(t.Members, func(m metadata.Member) bool { return m.ID == node && m.InMaintenance(now) })
 }

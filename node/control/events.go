@@ -28,8 +28,8 @@ const (
 )
 
 // announcement is an event that has yet to be recorded. It describes either a series of moves with the same
-// reason, such as all moves off a draining drive, or the slots of one drive that cannot move. The event shows the
-// plan at the time of the first move.
+// reason, such as all moves off a draining drive, or the slots of one drive that cannot move. The event for a
+// series describes the moves as they were planned when the first one started.
 //
 // Controller.announced maps each subject to the trigger of its last event, so that the same event is not recorded
 // twice. A new leader starts with an empty map, and so records another event for the moves that are left.
@@ -47,9 +47,10 @@ type subject struct {
 }
 
 // trigger is a fingerprint of the cluster state that caused an announcement. A subject is announced again only
-// when its trigger changes. Triggers are only compared for equality, so each kind of announcement fills the fields
-// with values that change when a new event is due. For example, announceSeries sets `stores` to the number of
-// drives, and `decisions` to a sum that grows whenever the state of any drive is changed.
+// when its trigger changes. Triggers are only compared for equality, so the fields have no fixed meaning: each
+// kind of announcement stores values in them that change when a new event is due. For example, announceSeries sets
+// `stores` to the number of drives, and `decisions` to a sum that grows whenever the state of any drive is
+// changed.
 type trigger struct {
 	stores    int
 	decisions uint64
@@ -95,7 +96,7 @@ func (c *Controller) announceWaiting(t metadata.Topology, s *schedule) *announce
 
 // setEvent builds the event with the given text.
 func (b *announcement) setEvent(t metadata.Topology, reason string) {
-	s, _ := t.Store(b.subject.store) // if the subject has no drive, the event has no node
+	s, _ := t.Store(b.subject.store) // if the subject has no drive, s is the zero value, so the event names no node
 	b.event = metadata.Event{Kind: b.subject.kind, Node: s.Node, Store: b.subject.store, Reason: reason}
 }
 

@@ -25,8 +25,8 @@ type arrival struct {
 	settled time.Time // when the controller first saw the slot settled; zero until then
 }
 
-// noteArrivals updates c.arrivals. It adds every unsettled slot. It removes a slot that has settled once the
-// drive's node has been polled again.
+// noteArrivals updates c.arrivals. It adds every unsettled slot. After a slot has settled, its entry stays until
+// the drive's node has been polled again.
 func (c *Controller) noteArrivals(t metadata.Topology) {
 	for id, a := range c.arrivals {
 		store, _ := t.Store(a.store)
@@ -49,10 +49,10 @@ func (c *Controller) noteArrivals(t metadata.Topology) {
 	}
 }
 
-// awaitsReport reports whether a slot has settled on the drive since its node was last polled. The free space in
-// the latest report may already reflect some of that slot's data, in which case Controller.measure subtracts the
-// data a second time. So if a planned move no longer seems to fit on the drive, the caller should wait for the
-// next report before it plans again.
+// awaitsReport reports whether a slot has settled on the drive since its node was last polled. The drive's free
+// space may then be underestimated: Controller.measure subtracts the slot's whole size, although the latest report
+// may already account for some of the slot's data. So if a planned move no longer seems to fit on the drive, the
+// caller should wait for the next report before it plans again.
 func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	for _, a := range c.arrivals {
 		if a.store == store && !a.settled.IsZero() {
@@ -62,8 +62,8 @@ func (c *Controller) awaitsReport(store layout.StoreID) bool {
 	return false
 }
 
-// Slot sizes are cached for cacheFactor times as long as it took to count them, but for at least minCountAge and
-// at most maxCountAge.
+// The sizes of the slots are cached after they have been counted. The lifetime of the cache is the duration of the
+// count multiplied by cacheFactor, but at least minCountAge and at most maxCountAge.
 const (
 	minCountAge, maxCountAge = time.Second, 10 * time.Minute
 	cacheFactor              = 50

@@ -12,9 +12,12 @@ import (
 // all its chunks, and is then "settled". A drive is "lost" if it is marked out or dead.
 
 // arrivingShare limits how much data a drive receives at a time. While the data on its way to a drive exceeds 1/32
-// of the drive's capacity, no further slot normally starts to move there; mayBegin has the exceptions, such as the
-// slots of lost drives. A drive settles all its arriving slots together, and the drives that they came from free
-// their space only after that. Without the limit, those drives could wait a long time for free space.
+// of the drive's capacity, no further slot starts to move there. mayBegin makes some exceptions, such as for the
+// slots of lost drives.
+//
+// The limit is needed because a drive settles its arriving slots together, only after it has received the data of
+// all of them. The drives that the slots came from cannot free that data until then, so without the limit they
+// could wait a long time for free space.
 const arrivingShare = 32
 
 // transit summarizes the moves in progress, and decides which other moves may start.
@@ -25,7 +28,7 @@ type transit struct {
 
 	count, limit int                      // current and maximum number of slots moving off drives that are not lost
 	arriving     map[layout.StoreID]int64 // bytes on the way to each drive
-	undoable     bool                     // true if a slot is moving off a drive that is marked out; the move is undone if that drive returns
+	undoable     bool                     // true if a slot is moving off a drive that is marked out, a move that is undone if the drive returns
 }
 
 func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
@@ -42,7 +45,9 @@ func (c *Controller) inTransit(t metadata.Topology, f *layout.Fleet) *transit {
 			if f.Bytes != nil {
 				m.arriving[holder] += f.Bytes[g.ID][slot]
 			}
-			if f.Offline[holder] || c.isStuck(f.Places[holder]) { // do not count a move to an offline or full drive, so that it cannot block other moves
+			// a move to an offline or full drive cannot progress, so do not count it, or it could block other
+			// moves
+			if f.Offline[holder] || c.isStuck(f.Places[holder]) {
 				continue
 			}
 			if m.undoable = m.undoable || origin.MayReturn; !origin.Lost {
@@ -70,7 +75,9 @@ func (m *transit) mayBegin(s layout.Step) bool {
 	switch {
 	case s.Cause == layout.CauseLost:
 		return true
-	case s.Cause >= layout.CauseSpread && m.undoable: // the step only spreads or balances data, and may be unnecessary if the out drive returns
+	// a step that only spreads or balances data waits while slots move off an out drive, because the step may be
+	// unnecessary if that drive returns
+	case s.Cause >= layout.CauseSpread && m.undoable:
 		return false
 	case s.Cause >= layout.CauseSpread && m.fleet.Redirects(g, s.Slot, s.To):
 		return true

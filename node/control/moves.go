@@ -25,7 +25,7 @@ func (c *Controller) fleet(t metadata.Topology) *layout.Fleet {
 		f.Offline[s.ID] = node != nil && (!node.answers || slices.Contains(node.report.Missing, s.ID))
 		if _, departs := f.Departures[s.ID]; !departs && node != nil && node.answers && !node.lacks(s.ID) {
 			candidate.FreeBytes, candidate.Space = node.report.Free[s.ID], node.report.Spaces[s.ID]
-			_, candidate.Refuses = c.unwritable[s.ID] // more current than the node's report, which may be seconds old
+			_, candidate.Refuses = c.unwritable[s.ID] // c.unwritable is more current than the node's report, which may be seconds old
 			f.Takers = append(f.Takers, candidate)
 		}
 	}
@@ -76,8 +76,9 @@ func moveOf(c layout.Change, reason string) *metadata.MoveSlot {
 }
 
 // toleranceChanges returns a change for each group whose actual fault tolerance is higher than the one recorded in
-// Group.Survives. Fault tolerance here means the largest failure domain, such as a drive, node or zone, that the
-// group can lose. toleranceChanges returns nil while any slot is moving. version is the version of the topology t.
+// Group.Survives. Fault tolerance here means the largest kind of failure domain, such as a drive, node or zone,
+// that can fail without the group losing data. toleranceChanges returns nil while any slot is moving. version is
+// the version of the topology t.
 func (c *Controller) toleranceChanges(t metadata.Topology, version uint64) (changes []metadata.GroupChange) {
 	if c.measured == version || !c.cfg.Registry.Knows(metadata.Version3) {
 		return nil

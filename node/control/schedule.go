@@ -25,7 +25,8 @@ type schedule struct {
 	topology uint64
 	arrivals int // the number of slots that were moving or had just moved at the time of planning; see freespace.go
 	// bytes is the size of each slot. It is nil if Controller.plan found that no slot needs to move, and so did
-	// not fetch the sizes. The field `available` is the free space that remains for further moves after all steps.
+	// not fetch the sizes. The field `available` is the total free space that would be left for further moves once
+	// all planned steps have finished.
 	bytes     layout.SlotBytes
 	available int64
 	keepUntil time.Time // before this time, a change in free space does not cause replanning
@@ -76,9 +77,9 @@ func (c *Controller) plan(ctx context.Context, t metadata.Topology, f layout.Fle
 // scheduled returns the first move of the schedule that may start now, or nil. It may also return an event for
 // operators, which the caller must record first. Two other actions can take priority over the schedule:
 //
-//   - If no group accepts uploads, a move that unblocks them (see rescue) comes first. Only the steps that rebuild
-//     an out or dead drive come earlier still, because the unblocking move could use up the space that the rebuild
-//     needs.
+//   - If no group accepts uploads, a rescue (see blockedgroups.go) comes before any step, except a step that
+//     rebuilds a slot of an out or dead drive. The reason for the exception is that the rescue could use up the
+//     space that the rebuild needs.
 //   - If there are too few groups to load the drives evenly, the groups are split. The split comes before any step
 //     that only spreads a group over more failure domains or balances drive usage.
 func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layout.Fleet, version uint64) (*metadata.MoveSlot, *announcement, error) {
@@ -106,7 +107,7 @@ func (c *Controller) scheduled(ctx context.Context, t metadata.Topology, f layou
 		if b := c.announceWaiting(t, s); b != nil {
 			return nil, b, nil
 		}
-		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // split first, so that balancing moves no more data than necessary
+		if moving.count < moving.limit && c.maySplit() && f.NeedsSplit(t.Groups) { // split before balancing, because smaller slots let the drives be balanced by moving less data
 			return nil, nil, c.split(ctx, t, len(f.Takers))
 		}
 	}

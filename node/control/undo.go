@@ -13,8 +13,8 @@ import (
 // has all its chunks.
 //
 // The origin keeps its chunks until the slot is settled. To take the slot back, the origin therefore has to copy
-// only the chunks that were written to the slot in the meantime. Moving back is an ordinary move, so the drive
-// that gives the slot back keeps those chunks until the origin has copied them.
+// only the chunks that were written to the holder since the move began. Moving back is an ordinary move, so the
+// drive that gives the slot back keeps those newer chunks until the origin has copied them.
 
 // stuckAfter is how long a drive must have had no free space at all before the slots that are moving to it are
 // sent elsewhere.
@@ -70,8 +70,8 @@ func (c *Controller) isStuck(s layout.Candidate) bool {
 // isBack reports whether the reason for a slot's move is gone. That is so in two cases:
 //
 //   - The origin was draining, out or dead, and has been marked in since the move.
-//   - The origin was only offline, and is writable again. Controller.rescue had moved the slot because no group
-//     accepted uploads.
+//   - Controller.rescue moved the slot because the origin was offline and no group accepted uploads, and the
+//     origin is now writable again.
 func (c *Controller) isBack(t metadata.Topology, f *layout.Fleet, g layout.Group, slot uint8) bool {
 	origin, move := g.Origin(slot), g.Move(slot)
 	if _, departs := f.Departures[origin]; departs || origin == g.Slots[slot] || move.Epoch == 0 {
