@@ -52,7 +52,8 @@ func (o *opener) openOne(s Store, makeIt bool) Store {
 		}
 		id.edit(s.ID, func(k KnownStore) KnownStore { now.Store, now.Dead = k.Store, k.Dead; return now })
 	})
-	if err != nil { // without the record in node.json, the next start might not find the drive
+	// treat the drive as not opened, because the next start might not find it without the record in node.json
+	if err != nil {
 		s.Disk, s.Err = nil, errors.Join(err, s.Disk.Close())
 	}
 	return s
@@ -122,7 +123,7 @@ func (cfg StoresConfig) checkNoOverlap(d NewDrive, resolved string) error {
 var mountAreas = []string{"/mnt", "/srv", "/media"}
 
 // checkMounted rejects a directory that may be a mount point on which nothing is mounted. Chunks written there
-// would fill the file system below the mount point.
+// would fill the parent file system, usually the root file system, instead of the intended drive.
 func (cfg StoresConfig) checkMounted(d NewDrive, resolved string) error {
 	if at := Unmounted(d.Dir); at != "" {
 		return fmt.Errorf("%s is listed in /etc/fstab but is not mounted; mount the drive first", at)

@@ -44,7 +44,7 @@ func (id Identity) AddedStores() []KnownStore {
 	return slices.DeleteFunc(slices.Clone(id.Stores), func(k KnownStore) bool { return !k.Added })
 }
 
-// IsDead reports whether the node has learned that store, a drive in id.Stores, was marked dead.
+// IsDead reports whether id.Stores records the given drive as marked dead.
 func (id Identity) IsDead(store layout.StoreID) bool { return id.Known(store).Dead }
 
 // Known returns the entry of id.Stores for store, or the zero value if there is no such entry.
@@ -142,11 +142,12 @@ func (k KnownStore) unmountedFrom(dir string) bool {
 	return k.Mount != "" && vfs.Within(vfs.Resolve(absolute(dir)), k.Mount) && !vfs.Within(mountOf(dir), k.Mount)
 }
 
-// vacatedBy reports whether the empty directory dir must stay empty because it belonged to a drive that is now
-// marked dead. It returns that drive. The directory must stay empty in two cases:
+// vacatedBy reports whether no new drive may be created in the empty directory dir, because dir belonged to a
+// drive that is now marked dead. `former` is that drive. A new drive is refused in two cases:
 //
 //   - The dead drive's file system has been unmounted.
-//   - Another drive has replaced the dead drive, and dir is not on a file system of its own.
+//   - Another drive has replaced the dead drive, and dir is on the root file system or on that of the data
+//     directory.
 //
 // In both cases, a new drive in dir could fill the root file system.
 func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
@@ -155,7 +156,7 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 		case dir == o.own || !SameDir(k.Dir, dir) || k.Creating:
 		case !k.Dead:
 			return former, false
-		default: // if several dead drives were in dir, the last entry decides
+		default: // if several dead drives have used dir, the result is based on the last of them in the list
 			replaced := slices.ContainsFunc(o.Identity.Stores, func(other KnownStore) bool { return other.Replaces == k.Store && !other.Creating })
 			former, found = k.Store, k.unmountedFrom(dir) || replaced && o.separateMount(dir) == ""
 		}
@@ -164,9 +165,10 @@ func (o *opener) vacatedBy(dir string) (former layout.StoreID, found bool) {
 	return former, found && !elsewhere
 }
 
-// explainAdded adjusts the results of searching the directories of added drives. If an entry has no drive ID, no
-// drive of this node is in that directory or is expected there, so the entry is removed. If a drive is expected
-// but the directory has none, the entry's error becomes chunkstore.ErrMissing.
+// explainAdded adjusts the entries of `stores` that are for the directories of added drives, and returns the new
+// list. It removes an entry that has no drive ID, because no drive of this node is in that directory or is
+// expected there. If a drive is expected but the directory has none, it sets the entry's error to
+// chunkstore.ErrMissing.
 func (o *opener) explainAdded(stores []Store) []Store {
 	stores = slices.DeleteFunc(stores, func(s Store) bool { return s.ID.IsZero() && o.isAdded(s.Dir) })
 	for i, s := range stores {

@@ -16,22 +16,22 @@ import (
 
 // The contents of node.json (the node's identity) and secrets.json cannot be derived from anything else in the
 // data directory. Both files therefore carry a checksum, and the node keeps a copy next to each. Only Repair,
-// which an operator runs, restores a file from its copy. A starting node does not, because the file may have been
-// removed on purpose.
+// which an operator runs, restores a file from its copy. A starting node never restores one automatically, because
+// the file may have been removed on purpose.
 
 // copied lists the files that have a copy.
 var copied = []string{SecretsFile, IdentityFile}
 
 const copySuffix = ".copy"
 
-// copyMu prevents a file from changing while keepCopies copies it. keepCopies takes the exclusive lock.
-// writeChecked takes only the shared lock, because its callers already serialize the writes to each data
-// directory.
+// copyMu prevents a file from changing while keepCopies copies it. keepCopies takes the exclusive lock. The shared
+// lock is enough for writeChecked, although it writes, because its callers already serialize the writes to each
+// data directory.
 var copyMu sync.RWMutex
 
 // checksumLine matches the line with the "checksum" field, which is the first JSON field of a file. The field
-// holds two numbers: the CRC-32C and the length of the rest of the file, without that line. Older releases ignore
-// the field, and drop it when they write the file.
+// holds two numbers, the CRC-32C and the length, both computed over the file with that line removed. Older
+// releases ignore the field, and drop it when they write the file.
 var checksumLine = regexp.MustCompile(`^\{\n(  "checksum": "([0-9a-f]{8})/([0-9]+)",\n)`)
 
 func checksum(b []byte) string {
@@ -73,8 +73,8 @@ func decodeChecked(b []byte, v any) error {
 	return nil
 }
 
-// writeChecked durably writes v, with a checksum, to the named file in dir. If the file has a copy, writeChecked
-// then updates the copy too.
+// writeChecked durably writes v, with a checksum, to the named file in dir. If a backup copy of the file exists,
+// writeChecked then updates that copy too.
 func writeChecked(dir, name string, v any) error {
 	copyMu.RLock()
 	defer copyMu.RUnlock()

@@ -31,7 +31,7 @@ type Identity struct {
 	Node    layout.NodeID    `json:"node"`
 	Name    string           `json:"name"`
 
-	// Held is true while an operator has blocked raising Version, which keeps a downgrade possible.
+	// Held is true while an operator forbids raising Version, in order to keep a downgrade possible.
 	Held bool `json:"held,omitempty"`
 
 	// Cluster is the cluster that the node belongs to or, while Formed is false, has promised to join. It is zero
@@ -48,19 +48,20 @@ type Identity struct {
 	Promised []layout.NodeID `json:"promised,omitempty"`
 	// Bootstrapped is set only on the proposer. It is true once the proposer has given Raft the initial voters.
 	Bootstrapped bool `json:"bootstrapped,omitempty"`
-	// Store is the drive inside the data directory. It is set during the node's first start. If it is zero after
-	// that start, the data directory stores no chunks.
+	// Store is the drive inside the data directory. It is set during the node's first start. If it is zero in a
+	// node that has completed its first start, the data directory has no drive and stores no chunks.
 	Store layout.StoreID `json:"store"`
-	// Retired equals Store while that drive is marked dead and no placement group uses it. Otherwise it is zero.
+	// Retired is set to the value of Store while that drive is marked dead and no placement group uses it.
+	// Otherwise it is zero.
 	Retired layout.StoreID `json:"retired_store,omitzero"`
 	// Stores lists the node's drives other than Store; see OpenStores.
 	Stores []KnownStore `json:"stores,omitempty"`
 	// NewStore is the ID of a drive that is being created and is not yet recorded in Store or Stores.
 	NewStore layout.StoreID `json:"new_store,omitzero"`
-	// Generation numbers the copies of the registry that the node has had. A node discards a damaged copy, and
-	// resyncs a new copy from the other nodes. Generation identifies the current copy, or the copy that the node
-	// is about to create. Both 0 and 1 mean the first copy. The incremented number is made durable before an empty
-	// registry is opened in place of a discarded one.
+	// Generation numbers the successive copies of the registry that the node has had. When a copy is damaged, the
+	// node discards it, increments Generation, and resyncs a new copy from the other nodes. Generation thus
+	// identifies the current copy, or the copy that the node is about to create. Both 0 and 1 mean the first copy.
+	// The incremented number is made durable before an empty registry is opened in place of a discarded one.
 	Generation metadata.Generation `json:"generation,omitempty"`
 	// Registry is the latest generation for which the node has created a registry in the directory. If this field
 	// is lower than Generation, the node has yet to create the current copy. Once the two fields are equal, a
@@ -70,20 +71,24 @@ type Identity struct {
 	// has caught up with the other nodes.
 	Damage string `json:"damage,omitempty"`
 	// Unusable, if set, is the reason why the current copy of the registry must not be opened. The node sets it
-	// instead of Damage when it keeps a damaged copy in order to rebuild it, for example because the node is the
-	// only voter. The copy stays in place until it is rebuilt, recovered or discarded.
+	// instead of Damage when it does not discard a damaged copy but keeps it to rebuild the registry from it, for
+	// example because the node is the only voter. The copy stays in place until it is rebuilt, recovered or
+	// discarded.
 	Unusable string `json:"registry_unusable,omitempty"`
 	// RestoreHold is set when the registry is restored or recovered, or when the node joins a restored cluster.
-	// The registry may then be too old to reference all chunks that are still needed, so the node deletes no
-	// chunks until an operator clears RestoreHold. The node also deletes none before GCPausedUntil, the end of a
-	// pause that an operator has requested.
+	// The registry may then lack the records of recent chunks that are still needed, so the node deletes no chunks
+	// until an operator clears RestoreHold.
+	//
+	// GCPausedUntil is the end of a pause in garbage collection that an operator has requested. The node deletes
+	// no chunks before that time either.
 	RestoreHold   bool      `json:"restore_hold,omitempty"`
 	GCPausedUntil time.Time `json:"gc_paused_until,omitzero"`
-	// PauseFeeds is set when the node is recovered from its mirror (see Mirror.Recover). It is cleared once the
-	// node has paused the change feeds, which drive notifications and replication.
+	// PauseFeeds is set when the node is recovered from its mirror (see Mirror.Recover). It tells the node to
+	// pause the change feeds, from which notifications and replication read. It is cleared once the node has
+	// paused them.
 	PauseFeeds bool `json:"pause_feeds,omitempty"`
-	// Gossip is the address at which other nodes last reached this node. The address may have been reassigned to
-	// another node since.
+	// Gossip is this node's most recent gossip address, which the next start uses if DNS is down. By then, the
+	// address may have been reassigned to another node.
 	Gossip string `json:"gossip,omitempty"`
 	// Released lists the cluster IDs that this node proposed and then withdrew. Those clusters were never formed.
 	Released []layout.ClusterID `json:"released,omitempty"`
@@ -108,7 +113,7 @@ func (id Identity) CurrentGeneration() metadata.Generation { return max(1, id.Ge
 // Made reports whether the registry of the current generation has been created.
 func (id Identity) Made() bool {
 	if id.Registry == 0 && id.CurrentGeneration() == 1 {
-		return !id.Store.IsZero() // older releases did not set Registry, and set Store once the registry existed
+		return !id.Store.IsZero() // older releases did not set id.Registry, but set id.Store only after creating the registry
 	}
 	return id.Registry == id.CurrentGeneration()
 }

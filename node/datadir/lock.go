@@ -56,9 +56,9 @@ func Covered(dir string, lock *os.File, fresh bool) error {
 	if there, err := os.Stat(path); err != nil || os.SameFile(mine, there) {
 		return nil
 	}
-	// The file at path has a different inode number than the locked file. That is no proof, because some file
-	// systems renumber their files. So try to lock the file at path: the attempt fails if it is the file that this
-	// process has already locked.
+	// The file at path has a different inode number than the locked file. That does not prove that it is a
+	// different file, because inode numbers are not stable on some file systems. So try to lock the file at path:
+	// the attempt fails if it is the file that this process has already locked.
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return nil

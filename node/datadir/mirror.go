@@ -15,7 +15,8 @@ import (
 // data directory is lost. Package metadata mirrors the registry, and MirrorFiles mirrors the small files.
 const MirrorDir = "mirror"
 
-// mirrored lists the files, other than the registry, that a node needs or uses when it starts.
+// mirrored lists the files that MirrorFiles copies: those that a node reads when it starts, apart from the
+// registry.
 var mirrored = []string{SecretsFile, TokenName, peersFile, IdentityFile}
 
 // BackupMountsFile is the name of a file in the data directory. Each of its lines is a mount point to which

@@ -126,7 +126,9 @@ func clearRecovery(dir string) error {
 	if !begun {
 		return nil
 	}
-	for _, name := range append(slices.Clone(recoveredEntries), recoveringDir) { // remove recoveringDir last: it marks the other entries as leftovers
+	// remove recoveringDir last, because after a crash its presence shows that the other entries are left over
+	// from a recovery
+	for _, name := range append(slices.Clone(recoveredEntries), recoveringDir) {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}
@@ -178,7 +180,8 @@ func (m Mirror) recoveredIdentity(id Identity) Identity {
 }
 
 // replaceRegistry replaces the registry in dir with the registry from the mirror. It updates node.json last, so
-// after a crash the same command repeats the replacement.
+// that after a crash node.json still marks the registry as damaged, and running "partd recover" again repeats the
+// replacement.
 func (m Mirror) replaceRegistry(ctx context.Context, dir, staging string, id Identity) (r Recovered, err error) {
 	if err := os.RemoveAll(staging); err != nil {
 		return r, err

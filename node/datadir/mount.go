@@ -21,7 +21,7 @@ func AbsentMounts(dir string) (absent []string) {
 	dir, fstab, mountinfo := mountTables(dir)
 	for l := range strings.Lines(fstab) {
 		if fields := strings.Fields(l); len(fields) >= 3 {
-			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // omit the options, so that noauto has no effect
+			if at := unmounted(dir, strings.Join(fields[:3], " "), mountinfo); at != "" { // pass the fstab line without its options, so that noauto has no effect
 				absent = append(absent, at)
 			}
 		}
@@ -75,7 +75,7 @@ func unmounted(dir, fstab, mountinfo string) string {
 // mountPointAtBoot returns the cleaned mount point of a line of fstab. It returns "" if the line mounts nothing at
 // boot, or mounts the root file system.
 func mountPointAtBoot(line string) string {
-	fields := strings.Fields(line) // device, mount point, type, and optionally options
+	fields := strings.Fields(line) // the fields are the device, the mount point, the file system type and, if present, the mount options
 	if len(fields) < 3 || strings.HasPrefix(fields[0], "#") || fields[2] == "swap" || fields[2] == "ignore" ||
 		len(fields) > 3 && slices.Contains(strings.Split(fields[3], ","), "noauto") {
 		return ""

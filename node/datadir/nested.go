@@ -9,9 +9,9 @@ import (
 )
 
 // CheckNesting returns an error if dir would become the data directory of a new node although it is inside another
-// node's data directory, or directly contains one. Both cases usually mean that the setting data_dir is off by one
-// level, and the new node would start a second, empty cluster. A directory that already has a node is always
-// accepted.
+// node's data directory, or directly contains one. Both cases usually mean that the setting data_dir names a child
+// or the parent of the intended directory, and the new node would start a second, empty cluster. A directory that
+// already has a node is always accepted.
 func CheckNesting(dir string) error {
 	if dir == "" || !LacksIdentity(dir) {
 		return nil

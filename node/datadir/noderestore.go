@@ -11,7 +11,7 @@ import (
 // existing files. It also uses RestoringDir and ReplacedPrefix on each drive.
 const (
 	RestoringDir        = "restoring"         // holds the restored files until they are complete
-	ReplacedPrefix      = "before-restore-"   // followed by a timestamp; holds the files that the restore replaced
+	ReplacedPrefix      = "before-restore-"   // the prefix, followed by a timestamp, of the directory that holds the files that the restore replaced
 	RestoredSettingsDir = "restored-settings" // holds settings files from the backup that were not installed
 
 	// SwapMarker is a file in RestoringDir. It exists during the swap, while old and restored files are mixed.

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 )
 
-// Notes are small files in the data directory. The command "partd server", which accepts the command line and
-// environment variables of the object store MinIO, uses them to remember some of those settings for later starts.
-// A backup of a node includes the notes. These constants are their file names.
+// Notes are small files in the data directory. The command "partd server" accepts the command line and environment
+// variables of the object store MinIO, and saves some of those settings in notes for later starts. A backup of a
+// node includes the notes. These constants are their file names.
 const (
 	KMSKeyNote   = ".kms-key"
 	ExpiryNote   = ".upload-expiry"

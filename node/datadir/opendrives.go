@@ -25,13 +25,13 @@ import (
 // further drive. An operator can also add a drive to a running node without changing that setting; such a drive is
 // called "added".
 //
-// Each drive has an identity file with its ID, so drives may change directories. The node's own identity file,
-// node.json, lists the drives that the node has created. A listed drive that is not found is missing. A drive that
-// is not listed is left untouched.
+// Each drive has an identity file with its ID, so the node recognizes a drive that appears in a different
+// directory. The node's own identity file, node.json, lists the drives that the node has created. A listed drive
+// that is not found is missing. A drive that is not listed is left untouched.
 //
-// An empty directory may be the mount point of a missing drive, so it becomes a new drive only while no drive is
-// missing. A drive that an operator has marked dead does not count as missing. It stays listed and is opened if it
-// is present, because its chunks may still be needed, or the operator may put it back into service.
+// An empty directory may be the mount point of a missing drive, so the node creates a new drive in it only if no
+// drive is missing. A drive that an operator has marked dead does not count as missing. It stays listed and is
+// opened if it is present, because its chunks may still be needed, or the operator may put it back into service.
 
 // KnownStore is the entry in node.json for a drive that the node has created.
 type KnownStore struct {
@@ -39,7 +39,8 @@ type KnownStore struct {
 	Dir   string         `json:"dir"`            // the directory in which the drive was last found
 	Dead  bool           `json:"dead,omitempty"` // the drive is marked dead, so another drive may take its place
 
-	// Added is true if the node uses Dir even if the setting store_dirs does not list it; see drivedirs.go.
+	// Added is true if an operator added the drive to the running node. The node then searches Dir whether or not
+	// the setting store_dirs lists it; see drivedirs.go.
 	Added bool `json:"added,omitempty"`
 	// Creating is true while an added drive is being created. The drive does not count as missing during that
 	// time.
@@ -54,9 +55,8 @@ type KnownStore struct {
 // Remember records in id.Stores that the given drive belongs to the node, and whether the drive is marked dead. It
 // reports whether id changed.
 //
-// Remember does nothing for the drive in the data directory, which is recorded in id.Store instead. That drive is
-// thus an exception to the rule at the top of this file: if it is absent, it counts as missing even if it is
-// marked dead.
+// Remember does nothing for the drive in the data directory, which is recorded in id.Store instead and has no Dead
+// flag. So unlike other drives, that drive counts as missing when it is absent even if it is marked dead.
 func (id *Identity) Remember(store layout.StoreID, dead bool) bool {
 	i := slices.IndexFunc(id.Stores, func(k KnownStore) bool { return k.Store == store })
 	if store == id.Store || i >= 0 && id.Stores[i].Dead == dead {
@@ -235,7 +235,7 @@ func (o *opener) explainIdentity(dir string, err error) error {
 	if store, _ := chunkstore.LostIdentity(vfs.OS{}, dir); !o.Identity.owns(store) {
 		return err
 	}
-	if errors.Is(err, fs.ErrNotExist) { // the caller must not mistake the directory for an empty one
+	if errors.Is(err, fs.ErrNotExist) { // replace fs.ErrNotExist, which the caller would take to mean that the directory is empty
 		err = fmt.Errorf("%w: the identity file is missing", chunkstore.ErrBadStore)
 	}
 	return o.advise(dir, err)
@@ -310,7 +310,7 @@ func (o *opener) openEmpty(s *Store, missing []KnownStore) error {
 		return nil
 	}
 	if o.identify(s); !errors.Is(s.Err, fs.ErrNotExist) {
-		return nil // the directory is listed twice, and its drive was created for the first entry
+		return nil // the directory is listed twice, and an earlier call has just created a drive in it
 	}
 	id := layout.NewStoreID()
 	if err := o.change(func(i *Identity) { i.NewStore = id }); err != nil {
@@ -345,8 +345,8 @@ func (o *opener) change(change func(*Identity)) error {
 	return o.Change(change)
 }
 
-// Limits on the number of open segment files, which hold the chunks. A node with more than 12 drives uses no more
-// file descriptors than a node with 12.
+// Limits on the number of open segment files, which hold the chunks. If a node has more than 12 drives, they share
+// openSegmentsPerNode equally, so that further drives need no more file descriptors.
 const (
 	openSegmentsPerDrive = 1024
 	openSegmentsPerNode  = 12 * openSegmentsPerDrive
@@ -374,17 +374,16 @@ func (o *opener) disk(dir string, id layout.StoreID, makeIt bool) (*chunkstore.D
 	return d, nil
 }
 
-// reserve returns the number of bytes on the file system of dir that chunks never use. The registry (the metadata
-// store) may share that file system. The reserve is larger than the free space at which the registry, by default,
-// considers itself low on space (metadata.Config.LowSpace). Chunks alone therefore cannot put the registry into
-// that state.
+// reserve returns how many bytes chunks must leave free on the file system of dir, which the registry (the
+// metadata store) may share. By default, the registry's threshold for low free space (metadata.Config.LowSpace) is
+// smaller than this reserve. Chunks alone therefore cannot make the registry run low on space.
 func reserve(dir string) int64 {
 	space, err := vfs.OS{}.Space(dir)
 	for up := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && up != dir; up = filepath.Dir(dir) {
 		dir = up
 		space, err = vfs.OS{}.Space(dir)
 	}
-	return layout.FixedReserve(space.Capacity) // zero if the capacity is unknown; opening the drive then reports the error
+	return layout.FixedReserve(space.Capacity) // the reserve is zero if Space failed; opening the drive then reports the error
 }
 
 // addMissing adds the missing drive k to stores. If stores has an entry for the drive's last directory, and no

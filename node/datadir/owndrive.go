@@ -47,7 +47,7 @@ func CheckNoOwnStore(dir string, storeDirs []string) error {
 	}
 	id, err := read(dir)
 	if err != nil {
-		return nil // the node is new, or Load reports the error
+		return nil // either the node is new, or node.json is unreadable, which Load reports later
 	}
 	return id.checkNoOwnStore(filepath.Join(dir, StoreDir), storeDirs)
 }
@@ -87,8 +87,9 @@ func (o *opener) dropOwn() error {
 	o.Logger.Info("the data directory no longer stores chunks", "store", former.Store, "dir", o.own)
 	return o.change(func(i *Identity) {
 		i.Stores, i.Store, i.Retired = append(slices.Clone(i.Stores), former), layout.StoreID{}, layout.StoreID{}
-		// Early releases left Registry zero, and a nonzero Store showed that the registry had been created. Store
-		// is now zero, so record that fact in Registry.
+		// A nonzero Identity.Registry records that the node has created its registry. Early releases did not set
+		// that field, and used a nonzero Identity.Store for the same purpose. Store has just been cleared, so make
+		// sure that Registry is nonzero.
 		i.Registry = max(i.Registry, 1)
 	})
 }

@@ -40,8 +40,8 @@ func explainPermission(dir string, err error) error {
 // mayBeShared reports whether dir contains files but is not a node's data directory. Other programs may use such a
 // directory, so the operator must not be advised to change its owner.
 func mayBeShared(dir string) (shared bool) {
-	// If dir is unreadable, assume that it is a node's directory. Those have mode 0700, so other users cannot read
-	// them.
+	// If dir is unreadable, assume that it is a data directory. A data directory has mode 0700, so only its owner
+	// can read it.
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if slices.Contains([]string{IdentityFile, SecretsFile, lockFile}, e.Name()) {

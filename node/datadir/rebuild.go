@@ -16,7 +16,7 @@ import (
 //
 //  1. The caller marks the registry as unusable in node.json, the node's identity file.
 //  2. The new registry is built in registry-rebuilding/, which is then renamed to registry-rebuilt/.
-//  3. registry/ is renamed to registry-damaged/. Any such directory from an earlier rebuild has been deleted.
+//  3. registry/ is renamed to registry-damaged/. A registry-damaged/ from an earlier rebuild is deleted first.
 //  4. registry-rebuilt/ is renamed to registry/.
 //  5. The caller removes the mark from node.json.
 //

@@ -178,7 +178,7 @@ func repairFile(dir, name string) (restored bool, err error) {
 	}
 	b, err := readIntact(path+copySuffix, name)
 	if missing && errors.Is(err, fs.ErrNotExist) {
-		return false, nil // a node whose secrets are all in its settings has no secrets.json
+		return false, nil // not an error, because a node whose secrets are all in its settings has no secrets.json
 	}
 	if err != nil {
 		return false, fmt.Errorf("cannot repair %s: %w; restore it from a backup of the data directory", name, err)

@@ -81,7 +81,7 @@ func ForgetEmptied(dir string) (bool, error) {
 			return false, nil
 		}
 	}
-	t, at, _ := nearestTrace(dir) // a starting node reports an unreadable trace file later
+	t, at, _ := nearestTrace(dir) // ignore the error, because the node reports an unreadable trace file when it starts
 	if at == "" || len(t.Added) > 0 || !t.Standalone && !isMountPoint(at) || !notRenamed(dir, t.Trace) {
 		return false, nil
 	}
@@ -104,11 +104,12 @@ func clearTraces(dir string) (bool, error) {
 // CheckLeftovers returns an error if the data directory dir is empty while the drives in storeDirs still hold
 // data, so that no new cluster is bootstrapped over that data.
 //
-// It returns nil if the node is going to wait instead of bootstrapping, which is so in these cases:
+// In the following cases the node does not bootstrap, but waits for its data directory or its cluster.
+// CheckLeftovers then returns nil:
 //
 //   - /etc/fstab shows that the drive of dir is not mounted.
-//   - There is a trace file, so the drive of dir may not be mounted.
-//   - mayJoin is true. The node then has a cluster secret, and may be able to rejoin its cluster.
+//   - A trace file shows that dir once held a node, so dir may be empty only because its drive is not mounted.
+//   - mayJoin is true, which means that the node has a cluster secret and may be able to rejoin its cluster.
 //
 // The last two cases do not apply if dir is known to have been deleted (see wasDeleted).
 func CheckLeftovers(dir string, storeDirs []string, mayJoin bool) error {

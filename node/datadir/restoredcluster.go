@@ -20,7 +20,7 @@ import (
 
 // This file moves the data directory of a stopped node into a restored cluster, which the code calls a successor.
 // A restored cluster has a new cluster ID, but reuses the nodes and drives ("stores") of an old cluster, its
-// predecessor. No directory changes its place: to "move" it means to change which cluster it belongs to.
+// predecessor. "Moving" a data directory changes which cluster it belongs to, not its path.
 //
 // One node builds the new registry (the metadata store), either from a backup (a restore) or from its own copy of
 // the old registry (a recovery). The other nodes are adopted: they start without a registry and resync it from
@@ -192,7 +192,8 @@ func (d *Directory) checkFormed() error {
 }
 
 // Survivor opens the node's copy of the registry, without starting Raft, so that a cluster can be recovered from
-// it. The result uses secret, the cluster secret, to query the other nodes at their last known addresses.
+// that copy. The returned metadata.Survivor queries the other nodes at their last known addresses, and
+// authenticates with secret, the cluster secret.
 func (d *Directory) Survivor(secret string) (*metadata.Survivor, error) {
 	if err := d.checkFormed(); err != nil {
 		return nil, err
@@ -241,8 +242,8 @@ func (d *Directory) AskOthers(ctx context.Context, s *metadata.Survivor) (silent
 	return silent, err
 }
 
-// findReader returns a peer that can read the registry, which proves that the cluster has a quorum. It returns nil
-// if there is no such peer.
+// findReader returns a peer that can read the registry, or nil if there is none. Such a read requires a quorum, so
+// its success proves that the cluster still has one.
 func (d *Directory) findReader(ctx context.Context) (*Peer, error) {
 	for i, err := range d.askAll(ctx, peer.ServiceMembers) {
 		switch p := d.peers[i]; {
@@ -412,7 +413,7 @@ func (d *Directory) checkStore(to Successor) error {
 // so that later starts notice if the drive is missing.
 func (d *Directory) relabelStore() error {
 	if d.id.lacksOwnStore() {
-		return nil // OpenStores relabels the drives outside the data directory
+		return nil // the node's drives are all outside the data directory, and OpenStores relabels them at the next start
 	}
 	to := d.id.Successor.Cluster
 	if err := d.checkStore(*d.id.Successor); err != nil {

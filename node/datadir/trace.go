@@ -15,8 +15,8 @@ import (
 )
 
 // Trace records that a data directory belonged to a node of a cluster. An empty data directory may be new, or may
-// be the mount point of a drive that is not mounted. To tell these cases apart, a node writes its Trace to trace
-// files outside the directory and outside the directory's drive.
+// be empty because its drive is not mounted. To tell these cases apart, a node writes its Trace to trace files
+// outside the directory, where they remain visible without that drive (see LeaveTrace).
 type Trace struct {
 	Node    layout.NodeID    `json:"node"`
 	Name    string           `json:"name"`
@@ -61,7 +61,7 @@ func LeaveTrace(dir string, trace Trace) error {
 	if mount == dir || mount == string(filepath.Separator) {
 		return err
 	}
-	t.Standalone = false // this file is on a different mount than dir
+	t.Standalone = false // Standalone requires the trace file to be on the same mount as dir, and the second file is not
 	return writeTrace(traceOf(mount, dir), t)
 }
 
@@ -85,7 +85,8 @@ func nearestTrace(dir string) (t traceFile, beside string, err error) {
 		case err != nil:
 			return t, "", err
 		}
-		// A file that a crash has truncated still counts as a trace, although it does not identify the node.
+		// Ignore a decoding error. A file that a crash has truncated no longer identifies the node, but still
+		// shows that dir held one.
 		_ = json.Unmarshal(b, &t)
 		return t, at, nil
 	}
