@@ -9,9 +9,8 @@ import (
 )
 
 // batch is one or more consecutive stripes of a write, which are read from the client, hashed and written to the
-// drives together. The payload is the client's data, and a block is a full-size shard. The buffer for parity is
-// allocated only after the payload has arrived. Each goroutine that works on a batch holds a reference to it, and
-// releasing the last reference frees the batch.
+// drives together. The buffer for parity is allocated only after the client's data, the payload, has arrived. Each
+// goroutine that works on a batch holds a reference to it, and releasing the last reference frees the batch.
 type batch struct {
 	shape
 	buf      []byte
@@ -23,7 +22,8 @@ type batch struct {
 	filled   time.Time
 }
 
-// shape is the capacity of a batch: the number of stripes, and the number of data and parity blocks in each.
+// shape is the capacity of a batch: the number of stripes, and the number of data and parity blocks in each. A
+// block is a full-size shard.
 type shape struct{ stripes, data, parity int }
 
 // shapeOf returns the shape of a batch with the given number of stripes. With one data shard, the parity shards
@@ -40,9 +40,9 @@ func (s shape) bytes() int64 { return int64(s.stripes*(s.data+s.parity)) * layou
 const (
 	// inFlight is how many batches of one write may be in progress at once.
 	inFlight = 8
-	// extraBatches is how many more batches are allowed for each abandoned chunk, which is a chunk that has failed
-	// or was too slow. Each chunk is written by its own goroutine. The goroutine of an abandoned chunk may still
-	// be blocked on its drive, and keep its batches for a while.
+	// extraBatches is how far the limit inFlight is raised for each abandoned chunk, which is a chunk that has
+	// failed or was too slow. Each chunk is written by its own goroutine. The goroutine of an abandoned chunk may
+	// still be blocked on its drive, and cannot release the batches that it is writing until the call returns.
 	extraBatches = 2
 	// batchBlocks is the largest number of payload blocks in a batch of several stripes. Such batches are used for
 	// fast clients while memory is ample, that is, while at least half of the engine's memory pool is free.
@@ -66,8 +66,9 @@ func (w *write) newBatch(wide bool) (*batch, error) {
 		case wide && w.engine.Ample() && w.memory.take(large.bytes()):
 			s = large
 		case w.memory.take(s.bytes()):
-		// All remaining chunks are waiting for data, so only abandoned chunks hold batches. Those batches may
-		// never be released, so exceed the memory limit instead of waiting for them.
+		// In the next case, no memory is available, although every chunk that has not been abandoned has written
+		// all its batches. The write's memory is then held by the goroutines of abandoned chunks. Those goroutines
+		// may stay blocked indefinitely, so exceed the memory limit instead of waiting for them.
 		case lost > 0 && idle == good:
 			w.memory.force(s.bytes())
 		default:

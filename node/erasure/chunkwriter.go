@@ -16,27 +16,27 @@ import (
 //   - Committing the chunk.
 //
 // A chunk that fails or is too slow is abandoned, and the write continues without it. Until then, the chunk is
-// "good". The type chunkWriters coordinates all chunks of a write, and its mutex guards the fields from err
-// onwards.
+// "good". The type chunkWriters coordinates all chunks of a write. Its mutex, chunkWriters.mu, guards the field
+// `err` and all later fields of this struct.
 type chunkWriter struct {
 	index  int
 	cancel context.CancelFunc
 	queue  chan *batch   // batches to write, or nil to request a confirmation; large enough that a send never blocks
-	commit chan struct{} // receives a value to commit; closing it without a value aborts the chunk
+	commit chan struct{} // sending a value commits the chunk; closing the channel without sending aborts it
 	shards [][]byte      // reusable slice for the shards that are being written
 	link   links.Tracker
 
 	err  error     // why the chunk was abandoned; nil while it is good
 	due  int       // number of steps that have been queued
 	done int       // number of steps that have finished
-	last time.Time // when the writer last finished a step, or received one while idle
+	last time.Time // when the writer last finished a step, or was given a new step while it had none to do
 
 	reported bool
 	drive    queuedWriter // nil unless the chunk is written to a drive of this node
 }
 
 // queuedWriter is implemented by a ShardWriter that shares a queue with the other writers of its drive. QueueMoved
-// returns when that queue last made progress.
+// returns the time at which that queue last made progress.
 type queuedWriter interface{ QueueMoved() time.Time }
 
 // maxQueued is the extra time that a step may take before its chunk counts as too slow, if other writers of the
@@ -99,9 +99,9 @@ func (c *chunkWriter) run(ctx context.Context, all *chunkWriters, create CreateF
 	}
 }
 
-// stepBlocks limits how many blocks (shards) are written to a drive in one call. Once that many have been
-// collected, no further batch is added. A local drive shows progress only when a call returns, so longer calls
-// would make a slow drive appear hung.
+// stepBlocks limits how many blocks (shards) are written to a drive in one call. chunkWriter.take stops combining
+// batches once they contain that many blocks of the chunk. For a local drive, the only sign of progress is that a
+// call returns, so writing more blocks per call would make a slow drive appear hung.
 const stepBlocks = 8
 
 // take waits for the next step, and appends it to the slice `steps` together with any further steps that are

@@ -50,8 +50,8 @@ type Confirmer interface {
 
 // ShardReader returns the verified shards of one chunk in order. chunkstore.Reader implements it.
 type ShardReader interface {
-	// Next reads the next shard into buf, which holds layout.BlockSize bytes,
-	// and returns its length, or io.EOF after the last one of the range.
+	// Next reads the next shard into buf, which holds layout.BlockSize bytes, and returns the shard's length. It
+	// returns io.EOF once it has returned all the shards that were requested from OpenFunc.
 	Next(buf []byte) (int, error)
 	// Close releases the reader.
 	Close() error
@@ -93,12 +93,13 @@ type Engine struct {
 	buffers  [maxRun + 1]sync.Pool                        // *buffer for reading, by number of blocks (shards)
 	starts   sync.Pool                                    // *[]byte for the start of a request body; see Confirmer
 
-	memory        *shares.Pool
-	turns         *shares.Pool // limits the writes that run at full speed; see turn.go
-	pipelined     atomic.Int64 // bytes that writes have taken from the memory pool to work on more than one stripe at a time
-	open          atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
-	writes, reads latency      // usual duration of a write's slowest drive operation, and usual time to read a stripe
-	rebuilds      latency      // usual time to read a stripe in Engine.Rebuild
+	memory    *shares.Pool
+	turns     *shares.Pool // limits the writes that run at full speed; see turn.go
+	pipelined atomic.Int64 // bytes that writes have taken from the memory pool to work on more than one stripe at a time
+	open      atomic.Int64 // number of writes that have called Encoder.Reserve and not ended
+	// for writes, the usual duration of the slowest drive operation; for reads, the usual time to read a stripe
+	writes, reads latency
+	rebuilds      latency // usual time to read a stripe in Engine.Rebuild
 
 	mu     sync.Mutex
 	coders map[layout.Scheme]Coder

@@ -14,13 +14,14 @@ import (
 // (see latency.go). The Reader then opens other chunks too, and uses whichever shards arrive first.
 
 // markLate examines each stream whose shard of the given stripe has not arrived. The argument `began` is when the
-// Reader started to wait for this stripe. markLate marks a stream as late if the stream has been silent for
-// hedgeDelay. It drops a stream that has shown no sign of continuing for a much longer time, Config.Stall.
+// Reader started to wait for this stripe. markLate marks a stream as late if the stream has made no progress for
+// hedgeDelay. It drops a stream that has shown no sign of life for a much longer time, Config.Stall.
 //
-// For a chunk on another node, links.Progress gives three times: the last progress of the stream itself (Own), the
-// last progress of any stream from the same drive (Drive), and the last sign that the stream will continue
-// (Alive). If the node is much slower than the others (Slow), its progress is ignored, so the whole shard must
-// arrive within hedgeDelay.
+// For a chunk on another node, links.Progress gives three timestamps. Own is the last progress of the stream
+// itself, and Drive is the last progress of any stream from the same drive. Alive is the last sign of life: Own
+// or, within limits, more recent activity of the same drive or node. If that node is much slower than the others
+// (Progress.Slow), receiving part of a shard does not count as progress, so the whole shard must arrive within
+// hedgeDelay.
 func (r *Reader) markLate(stripe int64, began, now time.Time, hedgeDelay time.Duration) {
 	for i, s := range r.streams {
 		if !r.pending(i, stripe) {

@@ -6,11 +6,12 @@ import (
 )
 
 // latency estimates how long it usually takes to read from or write to a chunk. Reads and writes use the estimate
-// to decide when a chunk is late, so that they continue without it. Like TCP's estimate of the round-trip time,
-// latency keeps moving averages of the duration and of its deviation.
+// to decide when to stop waiting for a slow chunk and continue without that chunk. Like TCP's estimate of the
+// round-trip time, latency keeps moving averages of the duration and of its deviation.
 type latency struct {
 	factor time.Duration // the timeout is this multiple of the usual duration, which is mean + 4*deviation
-	// the timeout's lower bound is its upper bound (the argument of latency.timeout) divided by this number
+	// least sets the shortest timeout: the method `timeout` never returns less than its argument divided by this
+	// number.
 	least time.Duration
 
 	mu              sync.Mutex

@@ -22,7 +22,7 @@ const idleChunk = 16 << 10
 // Origin describes where the body of a write comes from. The zero value means an upload from a client.
 type Origin struct {
 	Memory  int64 // bytes of memory needed to read the body
-	Cluster bool  // the whole body is read from this cluster
+	Cluster bool  // true if the whole body is read from parts that are stored in this cluster
 }
 
 // Copy returns the Origin for a write whose body is a copy of length bytes from parts that are stored with scheme
@@ -67,7 +67,8 @@ func (enc *Encoder) Reserve(ctx context.Context, s layout.Scheme, size int64, fr
 }
 
 // writeMemory returns the minimum memory of a write. It covers three things: the start of the body, which is kept
-// for retries; one stripe with its parity; and the writer of each chunk with its first block.
+// for retries; one stripe with its parity; and, for each chunk, an idle writer and a buffer for the chunk's first
+// block.
 func writeMemory(s layout.Scheme, size int64) int64 {
 	start, first := int64(s.StripeSize()+1), int64(layout.BlockSize)
 	if size >= 0 {
@@ -120,12 +121,13 @@ func (m *batchMemory) take(n int64) bool {
 const manyWrites = 24
 
 // mayPipeline reports whether the write may lease n more bytes to have several batches in progress at once. The
-// write must hold a turn. The total of such memory for all writes is limited too, because more than a few batches
-// per CPU gain nothing.
+// write must hold a turn. There is also a limit on the total that all writes lease for this purpose, because
+// having more than a few batches in progress per CPU does not increase throughput.
 //
 // mayPipeline also returns false if there are more than manyWrites writes and this write's batches are written
-// slowly, as on a saturated network link. With several batches, the writes would read from their clients in
-// bursts. The bursts would enlarge the clients' TCP windows, and the clients would then flood this node's link.
+// slowly, as on a saturated network link. If such writes had several batches each, they would read from their
+// clients in bursts. The bursts would enlarge the clients' TCP windows, and the clients would then flood this
+// node's link.
 func (m *batchMemory) mayPipeline(n int64) bool {
 	e := m.engine
 	return m.turn.held() && (m.flowing.Load() || e.open.Load() <= manyWrites) && e.pipelined.Load()+n <= max(e.turns.Total()/2, minTurns)
@@ -138,7 +140,8 @@ func (m *batchMemory) force(n int64) {
 	m.used += n
 }
 
-// give accounts for n bytes that are no longer in use, and returns any surplus to the pool.
+// give records that n bytes are no longer in use. If the lease was enlarged for additional batches, give returns
+// the part of that addition that is now unused to the pool.
 func (m *batchMemory) give(n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -178,8 +181,9 @@ func (e *Engine) TryWideRead(ctx context.Context, s layout.Scheme, length int64)
 // total, which is the most that are sent to the client with one system call.
 func WideRun(s layout.Scheme) int { return min(max(sendBlocks/max(1, int(s.Data)), readRun), maxRun) }
 
-// HeldByBatch returns the most memory that the slices from one call of Reader.Next and Reader.More keep in use
-// during a wide read with WideRun(s). The limit also holds for parts whose scheme has fewer data shards than s.
+// HeldByBatch returns the most buffer memory that a wide read keeps in use for the results of one call of
+// Reader.Next and the following call of Reader.More. It assumes that Source.Run is WideRun(s). The result is also
+// an upper bound for reading a part whose scheme has fewer data shards than s.
 func HeldByBatch(s layout.Scheme) int64 {
 	return int64(min(int(s.Data), sendBlocks)*WideRun(s)) * layout.BlockSize
 }

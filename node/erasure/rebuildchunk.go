@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// errBeingRebuilt is returned in place of opening the chunk that is being rebuilt.
+// errBeingRebuilt is the error that a rebuild gets if it tries to read the chunk that it is rebuilding.
 var errBeingRebuilt = errors.New("chunk is being rebuilt")
 
 // A read waits up to Config.Hedge for a slow chunk before it reads another chunk instead. A rebuild waits up to

@@ -106,7 +106,8 @@ func (r *Reader) readChunk(ctx context.Context, i int, first, end int64) func(yi
 	}
 }
 
-// nextRun reads as many blocks as the reader can return at once.
+// nextRun reads the next blocks of the chunk into the buffer `in`. It reads one block, or possibly several if
+// chunk is a RunReader.
 func nextRun(chunk ShardReader, in *buffer) ([][]byte, error) {
 	if chunk, ok := chunk.(RunReader); ok {
 		return chunk.NextRun(in.data, in.shards[:0])

@@ -20,12 +20,13 @@ import (
 // turn while it waits for its client. It also never waits for memory from the engine's pool while it holds a turn.
 // If it did, the writes that hold memory and the writes that hold turns could wait for each other forever.
 const (
-	// Turns are implemented with a shares.Pool, a semaphore that serves clients fairly. Its unit is one byte of
-	// the write buffers that the drives need for a write.
+	// Turns are implemented with a shares.Pool, a weighted semaphore that serves clients fairly. The weight of a
+	// turn, called its cost, is an estimate in bytes of the buffers that the drives need for the write. A write
+	// with more chunks therefore leaves room for fewer other writes.
 	//
 	// A turn costs turnPerChunk for each chunk of the write, but at least minTurn in total. newTurn reduces that
-	// cost for a write that is too short to fill the buffers. The pool has the same size as the memory pool,
-	// Config.Memory, but at least minTurns, and at most turnsPerCPU for each CPU.
+	// cost for a write that is too short to fill those buffers. The semaphore's capacity is the size of the memory
+	// pool, Config.Memory, but at least minTurns, and at most turnsPerCPU for each CPU.
 	turnPerChunk = 512 << 10
 	minTurn      = 2 << 20
 	turnsPerCPU  = 64 << 20
@@ -95,8 +96,8 @@ func (t *turn) take(ctx context.Context) error {
 
 // takeLast is like take, but gets the turn in which the write commits. A commit frees memory, so it should not
 // wait behind the same client's other writes. The pool keeps a separate queue for each combination of a client and
-// a purpose (a shares.Use). takeLast therefore switches to a new lease with the purpose shares.Writing, which the
-// leases of other turns do not have.
+// a purpose (a shares.Use). All other turns are requested with the purpose shares.General, so takeLast bypasses
+// them by switching to a new lease with the purpose shares.Writing.
 func (t *turn) takeLast(ctx context.Context) error {
 	if !t.held() {
 		t.lease = t.pool.LeaseFor(shares.WithoutLine(ctx), shares.Writing)

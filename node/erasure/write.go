@@ -56,9 +56,9 @@ type Sink struct {
 	Report ReportFunc // called for each chunk that fails or is abandoned; may be nil
 
 	// A write that cannot succeed without a chunk normally waits for that chunk for a long time, Config.Stall.
-	// GiveUp, if set, can end the wait sooner. While at least one chunk has finished its work, GiveUp is called
-	// periodically for each unfinished chunk, with the time of that chunk's last progress. If GiveUp returns true,
-	// the chunk is abandoned.
+	// GiveUp, if set, can end the wait sooner. It is called periodically for each chunk that still has queued
+	// work, with the time of that chunk's last progress, but only while some other chunk has finished all its
+	// queued work. If GiveUp returns true, the chunk is abandoned.
 	GiveUp func(index int, since time.Time) bool
 }
 
@@ -145,8 +145,8 @@ func (enc *Encoder) copyTo(w *write) (size int64, err error) {
 				b.release()
 				return size, err
 			}
-			// Setting `wide` asks for several stripes in the next batch. For a slow client, such a batch would
-			// hold more memory and gain nothing.
+			// If the data arrived quickly, set `wide` to ask for several stripes in the next batch. For a slow
+			// client, such a batch would hold more memory without making the write faster.
 			n, wide = n+read, fast
 		}
 		whole = enc.end != nil && len(rest) == 0
@@ -304,8 +304,9 @@ func (enc *Encoder) failure() error {
 	return fmt.Errorf("read body: %w", enc.end)
 }
 
-// readFull fills buf. Unlike io.ReadFull, it returns the reader's errors unchanged. The caller can therefore
-// distinguish a body that ends within buf (io.EOF) from a truncated body (io.ErrUnexpectedEOF).
+// readFull reads from r until buf is full or r returns an error. Unlike io.ReadFull, it never turns io.EOF into
+// io.ErrUnexpectedEOF. The caller can therefore tell a complete body that is too short to fill buf (io.EOF) from a
+// body that r itself reports as truncated (io.ErrUnexpectedEOF).
 func readFull(r io.Reader, buf []byte) (n int, err error) {
 	for n < len(buf) && err == nil {
 		var got int

@@ -25,7 +25,7 @@ type chunkWriters struct {
 	giveUp func(index int, since time.Time) bool
 	wake   chan struct{} // signaled when a chunk becomes idle or fails, or a batch is freed
 
-	mu      sync.Mutex // guards slowest and the progress fields of each chunkWriter
+	mu      sync.Mutex // guards slowest and, in each chunkWriter, the field `err` and all later fields
 	all     []*chunkWriter
 	slowest time.Duration // duration of the slowest step of a good chunk
 }
@@ -129,8 +129,8 @@ func (ws *chunkWriters) await(ctx context.Context, ready func() bool) error {
 	}
 }
 
-// check reports the chunks that have failed or been abandoned since the last call, and returns an error if fewer
-// than quorum good chunks remain.
+// check calls ws.report for each chunk that has failed or been abandoned since the last check. It returns an error
+// if fewer than ws.quorum good chunks remain.
 func (ws *chunkWriters) check() error {
 	ws.mu.Lock()
 	good := 0
@@ -250,9 +250,10 @@ func (ws *chunkWriters) hung() (out []*chunkWriter) {
 //   - If at least a quorum of chunks is idle, the write can do without the others. The limit is `hedge`, a short
 //     timeout. No chunk is abandoned until a quorum has been idle for that long.
 //
-// Chunks that share a network link can advance at very different speeds. A chunk on another node therefore counts
-// as making progress as long as that node does. There is one exception, in the second case: if a node is much
-// slower than the others, its chunks must finish each step within the short timeout.
+// Chunks that share a network link can advance at very different speeds. For a chunk on another node, other
+// activity of the same drive or node therefore also counts as progress, within limits (see links.Progress.Alive).
+// There is one exception, in the second case above: if a node is much slower than the others, its chunks must
+// finish each step within the short timeout.
 func stragglers(all []*chunkWriter, quorum int, hedge, stall time.Duration, now time.Time) []*chunkWriter {
 	var idleSince []time.Time
 	for _, c := range all {
