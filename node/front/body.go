@@ -21,22 +21,23 @@ var (
 	ErrBodyTooLarge = errors.New("body too large")
 	// ErrLongDocument reports a document that exceeds the limit given to All or Unwrapped.
 	ErrLongDocument = errors.New("document too long")
-	// ErrSlowDocument reports a document or the fields of a form that took too long to arrive.
+	// ErrSlowDocument reports that a document, or the fields of a form, took too long to arrive.
 	ErrSlowDocument = fmt.Errorf("%w: it was sent too slowly", ErrIncompleteBody)
 )
 
 // Body wraps the body of a request. It counts the bytes read, and enforces size and time limits. It also accounts
-// for the memory that the request uses. That memory comes from a shares.Pool, which all requests on the node
-// share, and which divides it fairly among clients.
+// for the memory that the request uses. That memory comes from a shares.Pool, the node's memory budget, which is
+// divided fairly among clients.
 type Body struct {
-	r          *http.Request
-	limit      int64 // maximum size in bytes
-	announced  int64 // the Content-Length, or -1 for a chunked body
-	read       int64
-	ended      bool      // reading has reached EOF or failed
-	last       time.Time // when reading ended
-	lease      *shares.Lease
-	limitStart time.Time // when LimitTime was called; zero if no time limit applies
+	r         *http.Request
+	limit     int64 // maximum size in bytes
+	announced int64 // the Content-Length, or -1 for a chunked body
+	read      int64
+	ended     bool      // reading has reached EOF or failed
+	last      time.Time // when reading ended
+	lease     *shares.Lease
+	// when LimitTime was called, plus the time since spent waiting for memory; zero if no time limit applies
+	limitStart time.Time
 
 	authenticated bool
 	reserved      int64 // bytes that Reserve has obtained and Hold has not used yet
@@ -47,8 +48,8 @@ func NewBody(r *http.Request, limit int64) *Body {
 	return &Body{r: r, limit: limit, announced: r.ContentLength, ended: r.ContentLength == 0}
 }
 
-// Read implements io.Reader. A read error is caused by the client or its connection, so Read wraps it in
-// ErrIncompleteBody. The exception is ErrCutOff, which means that this node disconnected a slow client.
+// Read implements io.Reader. It wraps read errors in ErrIncompleteBody, because they are the fault of the client
+// or its connection. It does not wrap ErrCutOff, which means that this node disconnected a slow client.
 func (b *Body) Read(p []byte) (int, error) {
 	n, err := b.r.Body.Read(p)
 	b.read += int64(n)
@@ -88,8 +89,8 @@ func (b *Body) Share(ctx context.Context, client shares.Client, memory *shares.P
 // Release returns all of the request's memory to the pool.
 func (b *Body) Release() { b.lease.Release() }
 
-// Hold takes n bytes from the memory pool for data that the request keeps in memory. It waits if the pool does not
-// have them.
+// Hold charges n bytes to the request, for data that the request keeps in memory. It first uses any bytes that
+// Reserve has obtained. It takes the rest from the memory pool, and waits if the pool does not have enough.
 func (b *Body) Hold(n int64) error {
 	covered := min(n, b.reserved)
 	if b.reserved, n = b.reserved-covered, n-covered; n == 0 {

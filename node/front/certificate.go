@@ -33,7 +33,7 @@ type pemPair struct{ cert, key string }
 // LoadCertificate reads a certificate chain and its key. One file may contain both. An expired certificate is
 // accepted, because the node must still start: the rest of the cluster depends on it.
 func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
-	if strings.Contains(certFile+keyFile, "-----BEGIN") { // the caller passed PEM text as a path; the error from opening that path would print the key
+	if strings.Contains(certFile+keyFile, "-----BEGIN") { // PEM text was passed as a path; trying to open it would put the private key into the error message
 		return nil, errors.New("expected file paths, not the contents of the files")
 	}
 	c := &Certificate{certFile: certFile, keyFile: keyFile}

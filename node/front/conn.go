@@ -11,9 +11,9 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// conn wraps the socket of a client connection, below TLS and HTTP. It fails a read or write if the client makes
-// no progress for the duration in the field `stall`. It also measures the client's speed, in the field `pace`, so
-// that the node can disconnect a slow client whose memory other requests need.
+// conn wraps the socket of a client connection, below TLS and HTTP. A read or write fails if the client makes no
+// progress for as long as the timeout `stall`. The field `pace` measures the client's speed, so that the node can
+// disconnect a slow client if other requests need the memory that the client holds.
 type conn struct {
 	net.Conn
 	stall      time.Duration
@@ -27,7 +27,7 @@ type conn struct {
 
 	mu       sync.Mutex
 	deadline time.Time // the read deadline that the HTTP server has set; zero for none
-	cut      bool      // cutOff was called
+	cut      bool      // true once cutOff has been called
 }
 
 // Read reads from the socket. In the middle of a request body, it times out if the client sends nothing for

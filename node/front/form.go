@@ -16,7 +16,7 @@ import (
 // Limits on the fields that precede the file in a form.
 const (
 	MaxFormFields = 100
-	MaxFormBytes  = 64 << 10 // total size of those fields, including their part headers
+	MaxFormBytes  = 64 << 10 // total size of those fields, including their MIME headers
 )
 
 // Form is a parsed multipart/form-data body, as a browser sends it to upload a file. Fields that follow the file
@@ -81,8 +81,7 @@ func (f *Form) ContentMD5() string {
 }
 
 // formError returns err unchanged if it comes from reading the body, or from a size or memory limit. Any other
-// error comes from the multipart parser, and formError replaces it with an ErrForm whose text is the second
-// argument.
+// error comes from the multipart parser, and formError replaces it with ErrForm(otherwise).
 func formError(err error, otherwise string) error {
 	switch own := ErrForm(""); {
 	case errors.As(err, &own), errors.Is(err, ErrIncompleteBody), errors.Is(err, ErrBodyTooLarge), errors.Is(err, shares.ErrBusy):
@@ -91,17 +90,18 @@ func formError(err error, otherwise string) error {
 	return ErrForm(otherwise)
 }
 
-// fieldReader reads the beginning of a body, which holds the form's fields. It fails once it has used up its
-// allowance of bytes, `left`. As the bytes arrive, it reserves twice their size in memory, because each form field
-// is copied when it is complete.
+// fieldReader reads the body of a form, and limits the size of the fields that precede the file. Read fails when
+// `left`, the number of bytes that may still be read, reaches zero. As the fields arrive, Read reserves twice
+// their size in memory, because each field is copied when it is complete.
 type fieldReader struct {
 	r    io.Reader
 	left int64
-	hold func(int64) error // reserves memory; nil for the file, which is streamed
+	hold func(int64) error // reserves memory; set to nil once the file begins, because the file is streamed
 	held int64             // bytes that may be read before more memory must be reserved
 }
 
-// fieldMemoryStep is the number of bytes of form fields that one call of fieldReader.hold reserves memory for.
+// fieldMemoryStep is the step size for reserving memory: fieldReader reserves enough for this many bytes of form
+// fields at a time.
 const fieldMemoryStep = 8 << 10
 
 func (b *fieldReader) Read(p []byte) (int, error) {
@@ -134,11 +134,12 @@ func (f filePart) Read(p []byte) (int, error) {
 // formParam returns a parameter of a part's Content-Disposition header, or "" if it is absent.
 //
 // It does not use package mime, which treats every backslash as an escape. Browsers do not escape backslashes, so
-// a value may end in one, directly before the closing quote. That backslash may be a literal character, or the
-// second byte of a character in the Chinese encodings GBK and Big5.
+// a value may end in a backslash, and package mime would then miss the closing quote. Such a backslash may be a
+// literal character, or the second byte of a character in the Chinese encodings GBK and Big5.
 //
-// formParam therefore finds the closing quote by what follows it: either the end of the header, or another
-// parameter. Some clients other than browsers do escape quotes, so \" before the closing quote is read as a quote.
+// formParam therefore recognizes the closing quote by what follows it: either the end of the header, or another
+// parameter. Some clients other than browsers do escape quotes, so any \" inside the value is replaced with a
+// quote.
 func formParam(disposition, name string) string {
 	_, rest, _ := strings.Cut(disposition, ";")
 	for rest != "" {

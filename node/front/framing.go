@@ -31,9 +31,9 @@ var errManyHeaders = errors.New("the request has too many header lines")
 // For every request that framing accepts, net/http finds the same end.
 type framing struct {
 	state  state
-	left   int64  // bytes remaining in the current body or chunk
-	line   []byte // the incomplete current line, at most keptLine bytes of it
-	cut    bool   // the current line is longer than keptLine
+	left   int64  // bytes remaining in the current body or HTTP chunk
+	line   []byte // the part of the current line that has been read so far, limited to keptLine bytes
+	cut    bool   // true if the current line is longer than keptLine, and its end was dropped
 	cr     bool   // the last byte was a CR
 	lines  int    // lines seen so far in the current head
 	http11 bool   // the request is HTTP/1.1, so it may use Transfer-Encoding
@@ -54,8 +54,8 @@ const (
 	inTrailer
 )
 
-// keptLine limits how many bytes of a line are buffered. A longer line is refused if it states the length of a
-// body or chunk.
+// keptLine limits how many bytes of a line are buffered. A request is refused if its Content-Length header, its
+// Transfer-Encoding header or a chunk-size line is longer than that.
 const keptLine = 256
 
 // inBody reports whether the scan is in the middle of a request body.

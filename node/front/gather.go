@@ -25,9 +25,9 @@ var gatherBuffers = sync.Pool{New: func() any { return new(gatherBuffer) }}
 // net.Conn that net/http writes to.
 type framedKey struct{}
 
-// Gather arranges for the headers and the body of the response to be sent in one write, if the body's length is in
-// the range above. Call it before WriteHeader. The handler must then write a body of exactly length bytes, or
-// abort the connection.
+// Gather arranges for the headers and the body of the response to be sent in one write, if the body's length is
+// between minGathered and maxGathered. Call it before WriteHeader. The handler must then write a body of exactly
+// `length` bytes, or abort the connection.
 func (a *Answer) Gather(length int64) {
 	if length < minGathered || length > maxGathered || a.Status != 0 || a.method == http.MethodHead {
 		return
@@ -37,9 +37,10 @@ func (a *Answer) Gather(length int64) {
 	}
 }
 
-// Write writes to the connection. After Answer.Gather, Write holds data back while the total is at most the length
-// of the body. The response consists of the headers and the body, so it cannot be complete at that point, and
-// another Write is certain to follow. The first Write that exceeds that length sends everything.
+// Write writes to the connection. After Answer.Gather, Write only buffers the data as long as the buffered bytes
+// do not exceed the length of the response body. This cannot leave a response unsent: a complete response, with
+// its headers, is longer than its body, so another Write is certain to follow. The first Write that takes the
+// total past the body's length sends everything.
 func (c *framedConn) Write(p []byte) (int, error) {
 	if c.gathered == nil {
 		return c.Conn.Write(p)

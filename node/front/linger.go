@@ -10,16 +10,17 @@ import (
 // body before they read the response. If the node closed the connection at once, they would never see the error.
 const (
 	lingerBytes     = 64 << 20
-	userLingerBytes = 6 << 30 // for an authenticated client: a 5 GiB part plus encoding overhead
+	userLingerBytes = 6 << 30 // replaces lingerBytes for an authenticated client; enough for a 5 GiB part plus encoding overhead
 	// lingerTime limits the total time spent discarding. For an authenticated client, the limit grows by one
 	// second for every minSpeed bytes that the client sends. minSpeed is the slowest acceptable speed of a client,
 	// in bytes per second.
 	lingerTime = 5 * time.Second
 	// expectTime is how long to wait for the first body bytes from a client that sent "Expect: 100-continue". Such
-	// a client normally sends no body after an error response. But its wait for the server may have timed out, in
-	// which case it began to send before the response arrived.
+	// a client normally sends no body after an error response. However, it may have given up waiting for "100
+	// Continue", and started to send the body before the error response arrived.
 	expectTime = time.Second
-	// smallRest is the size up to which Leave lets net/http discard the unread rest of a body.
+	// smallRest is the largest unread remainder of a body that Leave does not discard itself, because net/http
+	// will discard it.
 	smallRest = 128 << 10
 )
 
@@ -27,8 +28,11 @@ const (
 // Leave then reads and discards the rest of the body for a limited time, because closing the connection while the
 // client is still sending would reset the connection, and the client could lose the response.
 //
-// Leave discards nothing if the body has ended. It also discards nothing if at most smallRest bytes are known to
-// remain, unless the client sent "Expect: 100-continue".
+// Leave only responds, and discards nothing, in these cases:
+//
+//   - The body has ended.
+//   - At most smallRest bytes are known to remain, and the client did not send "Expect: 100-continue".
+//   - The request is not HTTP/1.x, or w does not allow reading the body after the response has been written.
 func (b *Body) Leave(w http.ResponseWriter, respond func()) {
 	expects := strings.EqualFold(b.r.Header.Get("Expect"), "100-continue")
 	small := b.announced >= 0 && b.announced-b.read <= smallRest && !expects

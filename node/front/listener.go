@@ -18,8 +18,8 @@ import (
 //     response. The argument `stall` is the approximate timeout for that.
 //   - A client that is merely slow is disconnected only while other requests wait for memory that the client
 //     holds.
-//   - Each connection takes one unit from the pool `conns`, which never gives all its units to one client address.
-//     A connection that gets no unit is closed immediately.
+//   - The pool `conns` limits the number of open connections, and never lets one client address have all of them.
+//     A connection that the pool does not admit is closed immediately.
 //
 // If cert is not nil, the listener offers TLS, as OfferTLS does.
 func NewListener(ln net.Listener, stall time.Duration, conns *shares.Pool, cert *Certificate) net.Listener {
@@ -30,7 +30,7 @@ func NewListener(ln net.Listener, stall time.Duration, conns *shares.Pool, cert 
 // APIs share it.
 func NewPlaces() *shares.Pool { return shares.New(maxConns()) }
 
-// connLimit caps the number of client connections at what a small machine has memory for.
+// connLimit caps the number of client connections, so that they fit in the memory of a small machine.
 const connLimit = 32 << 10
 
 type listener struct {
@@ -72,15 +72,15 @@ func (l listener) frame(c *conn) net.Conn {
 // through a scanner, the field `framing`, which refuses requests whose length is ambiguous.
 type framedConn struct {
 	net.Conn
-	paced   *conn   // the bottom layer of Conn
+	paced   *conn   // the bottom layer of the connection, below TLS if there is any; see listener.frame
 	framing framing // only the reading goroutine uses this
 
 	gathered   []byte // the start of a response, held back so that it is sent in one write; see Answer.Gather
 	gatherUpTo int
 }
 
-// Read returns only the bytes that c.framing accepts. Once c.framing has refused a request, Read returns the
-// reason as its error. The HTTP server therefore never sees the line that caused the refusal.
+// Read returns only the bytes that c.framing accepts, so the HTTP server never sees a line that causes a request
+// to be refused. After a refusal, Read returns the reason as its error, unless the reason is errManyHeaders.
 func (c *framedConn) Read(p []byte) (int, error) {
 	if errors.Is(c.framing.err, errManyHeaders) { // fake an endless header line, so that net/http responds with 431 (headers too large)
 		return copy(p, bytes.Repeat([]byte{'x'}, len(p))), nil
@@ -97,8 +97,9 @@ func (c *framedConn) Read(p []byte) (int, error) {
 	case n == 0:
 		err = c.framing.err
 	case c.paced.awaitsBody && !c.framing.inBody():
-		// The body is complete, so remove the stall deadline. The server's next read waits for another request, or
-		// watches for a disconnect while the handler runs. Neither is a stall.
+		// The body is complete, so remove the read deadline that detects a stalled client. The HTTP server's next
+		// read waits for another request, or watches for a disconnect while the handler runs. In both cases it is
+		// normal for the client to send nothing.
 		err = c.paced.limitRead(time.Time{})
 	}
 	return n, err

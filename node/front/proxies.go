@@ -91,8 +91,8 @@ func IsInternal(a netip.Addr) bool {
 // sharedAddresses is the shared address space of RFC 6598, which Kubernetes networks and VPNs use.
 var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
 
-// Secure reports whether the client used TLS, either to this node or to a trusted proxy. An X-Forwarded-Proto
-// header from a trusted proxy takes precedence.
+// Secure reports whether the client used TLS, either to this node or to a trusted proxy. If a trusted proxy has
+// sent an X-Forwarded-Proto header, that header alone decides.
 func (p Proxies) Secure(r *http.Request) bool {
 	if proto := r.Header.Get("X-Forwarded-Proto"); proto != "" && p.trusts(hostAddr(r.RemoteAddr)) {
 		return strings.EqualFold(proto, "https")

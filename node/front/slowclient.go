@@ -15,8 +15,7 @@ const (
 	// minSpeed is the expected minimum speed of a client, in bytes per second. A slower client may be disconnected
 	// if other requests are waiting for its memory.
 	minSpeed = 16 << 10
-	// slowAfter is how far a client must fall behind to count as slow: its transfers must have taken this much
-	// longer than they would at minSpeed.
+	// A client counts as slow once its transfers have taken slowAfter longer than they would have at minSpeed.
 	slowAfter = 5 * time.Second
 	// paceStep is how often a blocked write samples the client's progress.
 	paceStep = time.Second
@@ -30,9 +29,9 @@ var ErrCutOff = fmt.Errorf("%w, and the client is slow", shares.ErrBusy)
 type pace struct {
 	mu    sync.Mutex
 	began time.Time // start of the current wait; zero if the node is not waiting
-	since time.Time // time of the last sample
-	// late is how much longer the transfers have taken than they would at minSpeed. Faster transfers reduce it,
-	// but not below 0.
+	since time.Time // time of the last sample, or the start of the current wait if that is later
+	// late is how much longer the transfers have taken than they would have at minSpeed. Transfers that are faster
+	// than minSpeed reduce it, but not below 0.
 	late  time.Duration
 	total time.Duration // total duration of the waits that have ended
 	bytes int64         // bytes sent and received so far
@@ -56,7 +55,7 @@ func (p *pace) sample(n int) {
 	p.bytes += int64(n)
 }
 
-// end takes a final sample of n bytes and ends the current wait.
+// end is like sample, but also ends the current wait.
 func (p *pace) end(n int) {
 	p.sample(n)
 	p.mu.Lock()
@@ -102,9 +101,9 @@ func ConnContext(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// WaitsForClient reports whether the request with the context ctx has been waiting for at least d for its client
-// to send more of the body or receive more of the response. It always returns true during an endless response,
-// such as a stream of events (see BeginStream).
+// WaitsForClient reports whether a request is waiting for its client to send more of the body or to receive more
+// of the response, and whether that wait has lasted at least d. ctx is the request's context. The result is always
+// true during an endless response, such as a stream of events (see BeginStream).
 func WaitsForClient(ctx context.Context, d time.Duration) bool {
 	c, ok := ctx.Value(connKey{}).(*conn)
 	return ok && (c.pace.waits(d) || c.stream.waits(0))

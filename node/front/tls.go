@@ -25,7 +25,7 @@ const TLSRequired = "This port requires TLS: use https:// instead of http://."
 // Unencrypted returns true.
 func OfferTLS(ln net.Listener, cert *Certificate) net.Listener { return tlsListener{ln, cert} }
 
-// Unencrypted reports whether a request came as plain HTTP to a listener with a certificate.
+// Unencrypted reports whether a request arrived as plain HTTP on a listener that offers TLS.
 func Unencrypted(r *http.Request) bool { return r.TLS != nil && !r.TLS.HandshakeComplete }
 
 type tlsListener struct {
@@ -41,7 +41,7 @@ func (l tlsListener) Accept() (net.Conn, error) {
 	return newTLSConn(c, l.cert), nil
 }
 
-// tlsConn is a connection whose first byte decides whether it is encrypted.
+// tlsConn is a connection that uses either TLS or plain HTTP, depending on the first byte that the client sends.
 type tlsConn struct {
 	*peekConn
 	session *tls.Conn
@@ -62,7 +62,7 @@ func (c *tlsConn) negotiate() io.ReadWriter {
 	if first, err := c.peek(); err != nil || first != handshakeRecord {
 		return c.peekConn
 	}
-	_ = c.session.Handshake() // after a failure, every Read and Write returns the error
+	_ = c.session.Handshake() // if the handshake fails, every later Read and Write returns its error
 	return c.session
 }
 

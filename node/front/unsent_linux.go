@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsent returns the number of bytes in the socket's send queue, which the other end has not acknowledged yet. The
-// second result is false if the number is not available.
+// unsent returns the number of bytes in the socket's send queue. These are bytes that have been written, but that
+// the other end has not acknowledged yet. The second result is false if the number is not available.
 func unsent(c net.Conn) (held int, known bool) {
 	s, ok := c.(syscall.Conn)
 	if !ok {

@@ -34,13 +34,14 @@ func (c *framedConn) ReadFrom(r io.Reader) (int64, error) {
 	if secured, is := c.Conn.(*tlsConn); is && ok && c.gathered == nil && secured.stream() == secured.session {
 		return tlsbatch.Write(secured.session, *list...)
 	}
-	// c.paced is the bottom layer of the connection, directly above the socket. Writing to it is correct only if
-	// there is no TLS layer in between, and if c.gathered is not holding back earlier bytes of the response.
+	// The vectored write below goes directly to c.paced, the layer just above the socket. That would bypass a TLS
+	// layer, and would overtake any earlier bytes of the response that are still buffered in c.gathered. Use
+	// ordinary writes in those cases, and if r is not a *net.Buffers.
 	if !ok || c.Conn != net.Conn(c.paced) || c.gathered != nil {
 		return io.Copy(struct{ io.Writer }{c}, r)
 	}
 	n, err := c.paced.write(func(int) (int, error) {
-		n, err := list.WriteTo(c.paced.Conn) // WriteTo consumes what it writes, so a retry continues there
+		n, err := list.WriteTo(c.paced.Conn) // removes the written bytes from list, so a repeated call after a timeout sends only the rest
 		return int(n), err
 	})
 	return int64(n), err
