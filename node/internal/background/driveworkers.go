@@ -62,8 +62,8 @@ func (w *Work) NewWorkers(d *drives.Drive) *drives.Workers {
 	return &workers
 }
 
-// Forget implements drives.WorkerFactory. It removes a closed drive from w.walker, and keeps the drive's orphan
-// scan from being reported as overdue.
+// Forget implements drives.WorkerFactory. It is called for a drive that has been closed. It removes the drive from
+// w.walker, and ensures that the drive's orphan scan, which no longer runs, is not reported as overdue.
 func (w *Work) Forget(d *drives.Drive) {
 	w.walker.Remove(d.Workers().Healer)
 	w.orphanTask(d).Skip()
@@ -74,10 +74,10 @@ func (w *Work) orphanTask(d *drives.Drive) schedule.Task {
 	return w.Tasks.Add("orphan scan of drive " + d.ID().String())
 }
 
-// stateFile returns the path of the file, in the data directory, in which the named worker saves its progress on
-// the drive id.
+// stateFile returns the path of the file in which the named worker saves its progress on the drive with the given
+// ID. The file is in the data directory.
 func (w *Work) stateFile(worker string, id layout.StoreID) string {
-	name := worker + ".json" // the drive inside the data directory has no ID in its file names
+	name := worker + ".json" // used for the drive inside the data directory; the file names for other drives include the drive's ID
 	if id != w.cfg.Dir.Identity().Store {
 		name = fmt.Sprintf("%s-%s.json", worker, id)
 	}
@@ -87,8 +87,8 @@ func (w *Work) stateFile(worker string, id layout.StoreID) string {
 // maxHealMemory caps the memory for healing. It is enough to keep one node's drives and a fast network link busy.
 const maxHealMemory = 128 << 20
 
-// healMemory returns how many bytes healing may use for all drives of the node together. That is a quarter of
-// c.PayloadMemory, the node's memory budget for object data in MiB, but at most maxHealMemory.
+// healMemory returns how many bytes of memory healing may use for all drives of the node together. That is a
+// quarter of c.PayloadMemory (the node's memory budget for object data, in MiB), but at most maxHealMemory.
 func (c Config) healMemory() int64 { return min(int64(c.PayloadMemory)<<20/4, maxHealMemory) }
 
 // SchemePaused reports whether an operator has paused the re-encoding of parts in the given storage class.
@@ -97,8 +97,8 @@ func (w *Work) SchemePaused(class string) bool {
 	return t.Class(class).Paused
 }
 
-// hasSpaceToReencode reports whether a drive has more free space than the share that background work must leave
-// for client uploads.
+// hasSpaceToReencode reports whether a drive's free space exceeds the amount that background work must leave free
+// for client uploads (layout.ClientShare).
 func (w *Work) hasSpaceToReencode(d *drives.Drive) bool {
 	space, err := d.Space()
 	return err == nil && space.FreeBytes > layout.ClientShare(space.CapacityBytes)

@@ -26,15 +26,15 @@ import (
 // to delete the chunk there.
 type chunkHolders struct{ *Work }
 
-// Holder implements repair.Stores. It returns the drive that must delete chunk i of a deleted part, or zero if the
-// chunk can be skipped. The second result is false if the drive is unknown.
+// Holder implements repair.Stores. It returns the drive that must delete chunk i of a deleted part, or the zero ID
+// if garbage collection should skip the chunk. The second result is false if the drive is unknown.
 //
-// Holder skips a chunk only in an old placement group, which is a group that accepts no new parts. Such a group
-// can be removed only after its garbage is deleted, and an offline drive must not block that forever. The chunk is
-// therefore skipped if its drive is offline and one of these holds:
+// Chunks are skipped only in an old placement group, which is a group that accepts no new parts. Such a group can
+// be removed only after its garbage is deleted, and an offline drive must not block that forever. A chunk in an
+// old group is therefore skipped if its drive is offline and one of these is true:
 //
 //   - The drive is marked out or dead.
-//   - The cluster has changed to the scheme 1+0 (a single copy), and so may no longer use the drive.
+//   - The cluster has changed to the scheme 1+0 (a single copy), so the drive might never be needed again.
 //
 // If the drive returns, its scan for orphans deletes the chunk, because no record references the chunk.
 func (w chunkHolders) Holder(l layout.Layout, i int) (layout.StoreID, bool) {
@@ -100,7 +100,7 @@ func (w *Work) HandleDrop(ctx context.Context, _ layout.NodeID, req dropRequest)
 // during a hold, or while the metadata has diverged.
 func (w *Work) drop(ctx context.Context, d *drives.Drive, chunks []repair.Chunk) []bool {
 	gone := make([]bool, len(chunks))
-	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader that sent the request may not know of either condition.
+	if err := errors.Join(w.cfg.Member.Diverged(), w.cfg.Holds.Reason()); err != nil { // The leader checks both conditions too, but may not know that they apply to this node.
 		w.cfg.Logger.Info("garbage collection is on hold", "err", err)
 		return gone
 	}
@@ -135,9 +135,9 @@ func (w *Work) OwnGarbage() (all repair.Amount) {
 	return all
 }
 
-// garbageQueue is the registry with a different Now method. Garbage is deleted only after a grace period, which is
-// measured with Now. The registry's own Now advances only with writes, so the period would never expire in an idle
-// cluster. RunningTime also advances while there are no writes.
+// garbageQueue wraps the registry and replaces its Now method with RunningTime. The collector uses Now to measure
+// the grace period that must pass before garbage is deleted. The registry's own Now advances only with writes, so
+// the period would never expire in an idle cluster. RunningTime also advances while there are no writes.
 type garbageQueue struct{ *metadata.Raft }
 
 func (q garbageQueue) Now() layout.RegistryTime { return q.RunningTime() }
@@ -164,10 +164,10 @@ func (w *Work) HandleSweep(ctx context.Context, _ layout.NodeID, _ struct{}) (ad
 	}, err
 }
 
-// keepDuringHold wraps a function that reports whether an orphan (a chunk that no record references) must be kept.
-// The returned function keeps every orphan during a hold. It still calls the wrapped function, which has a useful
-// side effect: if a part's recorded chunks are gone, that function stores the part again from its orphans (see
-// repair.Salvage).
+// keepDuringHold wraps the function `needs`, which reports whether an orphan (a chunk that no record references)
+// must be kept. During a hold, the returned function reports that every orphan must be kept. It calls `needs` even
+// then, for its side effect: if a part's recorded chunks are gone, `needs` stores the part again from its orphans
+// (see repair.Salvage).
 func (w *Work) keepDuringHold(needs func(context.Context, chunkstore.Info) (bool, error)) func(context.Context, chunkstore.Info) (bool, error) {
 	return func(ctx context.Context, info chunkstore.Info) (bool, error) {
 		needed, err := needs(ctx, info)

@@ -10,7 +10,7 @@ import (
 )
 
 // prefetchRequest asks a node to load chunks from one of its drives into the page cache. A healer, the worker that
-// rebuilds the missing chunks of another drive, sends it for the chunks that it is about to read.
+// rebuilds a drive's missing chunks, sends this request for the chunks that it is about to read from other drives.
 type prefetchRequest struct {
 	Store  layout.StoreID  `json:"store"`
 	Chunks []prefetchChunk `json:"chunks"`
@@ -32,7 +32,7 @@ func (w *Work) prefetch(ctx context.Context, store layout.StoreID, ids []layout.
 		}()
 		select {
 		case <-done:
-		case <-ctx.Done(): // if this drive hangs, it must not block the healing of a different drive
+		case <-ctx.Done(): // stop waiting, so that a hung drive d cannot block the healer of another drive
 		}
 		return ctx.Err()
 	}

@@ -28,9 +28,9 @@ const (
 	suspectTimeout = 5 * time.Second
 )
 
-// Suspects holds the queues of chunks to report and to heal. Work, which runs the node's background workers,
-// processes the queues. Suspects is a separate type because it must exist earlier: a Work needs an open registry,
-// but the registry can already call the method Displaced while it is opening.
+// Suspects holds the queues of chunks to report and to heal. The type Work processes the queues, but cannot be the
+// one to create them: a Work needs an open registry, and the registry may call Suspects.Displaced while it is
+// still opening.
 type Suspects struct {
 	drives *drives.Set
 	read   *repair.Suspects // chunks on any node that this node failed to read; processed by reportSuspect
@@ -63,7 +63,7 @@ func (q *Suspects) Displaced(d metadata.Displaced) {
 }
 
 // reportSuspect reports a suspect chunk to the node that owns its drive. It does not retry. If the report is lost,
-// that node's scrub or a later read finds the chunk again.
+// that node's scrub or a later read detects the problem again.
 func (w *Work) reportSuspect(ctx context.Context, x repair.Suspect) {
 	parts, err := w.cfg.Registry.PartRows(x.Upload, int(x.Number)-1, 1)
 	if err != nil || len(parts) == 0 || parts[0].Layout.Attempt != x.Chunk.Attempt || int(x.Chunk.Index) >= len(parts[0].Layout.Slots) {

@@ -29,8 +29,8 @@ import (
 	"github.com/partstore/partstore/node/shares"
 )
 
-// Config holds the dependencies and settings of a Work. The settings, from DataDir on, are copied from
-// node.Config, which documents them.
+// Config holds the dependencies and settings of a Work. The settings are DataDir and the fields after it. They are
+// copied from node.Config, which documents them.
 type Config struct {
 	Self     layout.NodeID
 	Registry *metadata.Raft
@@ -100,7 +100,8 @@ func (w *Work) Start(spawn func(name string, run func(context.Context) error)) {
 	spawn("read-repair", func(ctx context.Context) error { return w.cfg.Suspects.own.Run(ctx, w.healSuspect) })
 }
 
-// tasksFile is the file, in the data directory, that records when each periodic task last ran and is due next.
+// tasksFile is the file, in the data directory, that records when each periodic task last ran and when it is due
+// next.
 const tasksFile = "tasks.json"
 
 // saveTasks keeps tasksFile up to date until ctx ends.
