@@ -48,8 +48,8 @@ func (q Question[Request, Response]) AskOne(ctx context.Context, c *Client, to l
 	return response, err
 }
 
-// AskAll sends the request to all given nodes concurrently. It returns the successful responses in the order of
-// nodes, and separately the nodes that failed, each with its error message.
+// AskAll sends the request to all given nodes concurrently. The first result has the successful responses, in the
+// same order as `nodes`. The second lists the nodes for which the request failed, each with its error message.
 func (q Question[Request, Response]) AskAll(ctx context.Context, c *Client, nodes []admin.NodeRef, request Request) (responses []Response, silent []admin.Silent) {
 	all, errs := make([]Response, len(nodes)), make([]error, len(nodes))
 	fanout.Each(nodes, func(i int, node admin.NodeRef) { all[i], errs[i] = q.AskOne(ctx, c, node.ID, request) })

@@ -34,15 +34,15 @@ const (
 	Serves        = "serves"            // reports whether the node is busy with client requests; used instead of Load before cluster version 7
 	Load          = "load"              // returns the average number of client requests that the node is working on
 	Clients       = "load/clients"      // returns statistics on recent client requests, from which the caller sets its healing speed
-	Diverged      = "registry/split"    // announces that two copies of the registry have conflicting changes
+	Diverged      = "registry/split"    // announces diverged metadata: two copies of the registry each have changes that the other lacks
 	Transfer      = "registry/transfer" // asks the leader to transfer leadership
 	Watch         = "watch"             // returns recent client requests, for "partctl trace" and "partctl top"
 	Doctor        = "doctor"            // runs the checks of "partctl doctor"
 	Support       = "support"           // returns diagnostics for a support bundle
 	Figures       = "figures"           // returns the node's statistics for the cluster overview
-	Offline       = "offline"           // lists the nodes that the called node knows and that are down
+	Offline       = "offline"           // lists the called node's known peers that gossip does not show as alive
 	MigrationHint = "migration/hint"    // tells the leader which object a migration should copy next
-	Receiving     = "upload/receiving"  // reports whether the node is receiving a part of an upload
+	Receiving     = "upload/receiving"  // reports whether the node is currently receiving a part of the given upload
 )
 
 // ErrStarting is returned for a request that the node cannot serve until it has finished starting.

@@ -8,9 +8,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// Table maps service names to handlers, and allows the handlers to be replaced while they are being served. A node
-// accepts calls from other nodes before its registry is open, so it starts with one set of handlers and replaces
-// them once the registry has opened.
+// Table maps service names to handlers, and allows the handlers to be replaced while the node is serving calls. A
+// node accepts calls from other nodes before its registry is open, so it starts with one set of handlers and
+// replaces them once the registry has opened.
 type Table struct {
 	handlers atomic.Pointer[map[string]peer.Handler]
 }
