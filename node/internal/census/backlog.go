@@ -16,20 +16,20 @@ import (
 // Counter).
 type backlog struct {
 	heal Progress // chunks that are missing from this node's drives and must be rebuilt or copied there
-	// queued is the size of the chunks, on any node, whose drive is draining, out or dead but still holds their
-	// slot. These chunks become healing work once the slot is assigned to another drive.
+	// queued is the total size of the chunks, on any node, whose slot is still assigned to a drive that is
+	// draining, out or dead. These chunks become healing work once the slot is assigned to another drive.
 	queued int64
-	// scheme covers the parts in the whole cluster that must be re-encoded, because they are in a placement group
-	// that accepts no new parts.
+	// scheme is the progress of re-encoding in the whole cluster. A part must be re-encoded if it is in a
+	// placement group that accepts no new parts.
 	scheme Progress
 }
 
 // Progress describes one kind of background work, such as healing. Left and Done are in bytes. Done and Seconds
-// restart from zero whenever a census finds that no work remains.
+// restart from zero when a census finds that no work remains; see backlogCounter.end for an exception.
 type Progress struct {
 	Left    int64   `json:"left"`
 	Done    int64   `json:"done"`
-	Seconds float64 `json:"seconds"` // time spent on Done, without intervals in which nothing was done
+	Seconds float64 `json:"seconds"` // time that it took to process the Done bytes, excluding intervals without progress
 	// Rate is a moving average of the bytes done per second. It is 0 until the work has run long enough to be
 	// measured.
 	Rate float64 `json:"rate,omitempty"`
@@ -45,13 +45,14 @@ func (p Progress) Pace() float64 {
 	return float64(p.Done) / p.Seconds
 }
 
-// backlogCounter measures progress by comparing the backlog of each census with the previous backlog. A census
-// calls the method `begin`, computes its backlog with the field `scan`, and passes the result to the method `end`.
+// backlogCounter measures progress by comparing the backlog of each census with that of the previous census. Each
+// census uses it in three steps: it calls begin, which prepares the backlogScan in the field `scan`; it computes
+// its backlog with that backlogScan; and it passes the backlog to the method `end`.
 type backlogCounter struct {
 	cfg Config
 
 	last    backlog
-	at      time.Time // when the backlog in `last` was computed, or was found to be still current
+	at      time.Time // when `last` was computed, or when Counter.Run last confirmed that it is still valid
 	written int64     // total bytes that healing had written on this node when `last` was computed
 
 	scan backlogScan // for the census in progress
@@ -89,8 +90,8 @@ type backlogScan struct {
 // values:
 //
 //   - The size of the chunks that belong on the drive, but that the registry does not record as durable.
-//   - The number of chunks by which the drive falls short of the expected number, multiplied by the average chunk
-//     size.
+//   - The number of chunks that the drive should have minus the number that it has, multiplied by the average
+//     chunk size.
 func (s *backlogScan) estimate(tallies []layout.Tally) (b backlog) {
 	type expected struct{ chunks, bytes, notDurable int64 }
 	drives := map[layout.StoreID]*expected{}
@@ -138,10 +139,12 @@ func (s *backlogScan) missing(l layout.Layout) (bytes int64) {
 	return bytes
 }
 
-// end adds the progress since the previous census to b, stores the result for the next census, and returns it.
+// end completes b, the backlog of the current census, by filling in how much work has been done and how fast. It
+// stores the result for comparison with the next census, and returns it.
 //
-// While slots are moving anywhere in the cluster, a node keeps its healing progress even if it has nothing left to
-// do. Otherwise the cluster's total of bytes done would drop each time a node finished its share.
+// A node's healing progress normally restarts from zero when no work is left, but not while slots are moving
+// anywhere in the cluster. Otherwise the bytes done, summed over all nodes, would drop each time a node finished
+// its share of the moves.
 func (c *backlogCounter) end(b backlog) backlog {
 	var written int64
 	for _, s := range c.cfg.Drives.List() {

@@ -32,8 +32,8 @@ type Config struct {
 
 	HealInterval time.Duration
 	// HealSoon requests immediate healing of an exposed part. A part is exposed if it has fewer durable chunks
-	// than its write quorum, although its placement group looks fully redundant. Earlier releases could
-	// acknowledge such parts; see redundancy.Exposed.
+	// than its write quorum, and the state of its placement group does not reveal that shortage. Earlier releases
+	// could acknowledge the upload of such a part; see redundancy.Exposed.
 	HealSoon func(*layout.View, metadata.OwnedPart)
 }
 
@@ -81,10 +81,10 @@ func (ct *Counter) censusBasis() censusBasis {
 	return b
 }
 
-// Run takes a census every censusInterval, or less often if that would use more than 1/censusShare of a CPU core.
-// While an operator is viewing the status overview, Run may use 1/watchedShare of a core instead. Neither CPU
-// limit extends the pause between two censuses beyond half of Config.HealInterval, the time between healing
-// passes.
+// These constants set how often Run takes a census. It does so every censusInterval, or less often if that would
+// use more than 1/censusShare of a CPU core. While an operator is viewing the status overview, the limit is
+// 1/watchedShare of a core instead. Neither CPU limit extends the pause between two censuses beyond half of
+// Config.HealInterval, the time between healing passes.
 const (
 	censusInterval = 5 * time.Second
 	censusShare    = 1000
@@ -118,9 +118,9 @@ func (ct *Counter) Run(ctx context.Context) error {
 	})
 }
 
-// renewCensus reports whether the last census is still valid, so that no new census is needed. That is so if its
-// basis has not changed, and it found neither a backlog nor an exposed part. renewCensus then sets the time of the
-// last census to now.
+// renewCensus reports whether the last census is still valid, so that no new census is needed. A census is still
+// valid if its inputs (censusBasis) have not changed, and it found neither a backlog nor an exposed part. In that
+// case, renewCensus also updates the timestamp of that census to the current time.
 func (ct *Counter) renewCensus() bool {
 	last, now := ct.last.Load(), time.Now()
 	if last == nil || last.basis != ct.censusBasis() || last.backlog != (backlog{}) || last.exposed {
@@ -152,7 +152,8 @@ type censusRecords interface {
 	AllParts(after *metadata.OwnedPart, limit int) ([]metadata.OwnedPart, error)
 }
 
-// fewParts is the number of parts up to which a census also examines each part individually.
+// fewParts is the largest number of parts in the cluster at which a census still examines each part individually,
+// in addition to reading the tallies.
 const fewParts = 4096
 
 // read counts the parts and estimates the backlog. If there are at most fewParts parts, it also computes the
@@ -174,8 +175,8 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	if total > fewParts {
 		return c, nil, nil
 	}
-	// AllParts also returns deleted and empty parts, which the tallies do not count, so allow for more than
-	// fewParts parts.
+	// The limit is higher than fewParts because AllParts also returns deleted and empty parts, which the tallies
+	// do not count.
 	const limit = 3 * fewParts
 	filter := repair.NewDiscardFilter(records)
 	parts, err := records.AllParts(nil, limit)
@@ -194,9 +195,9 @@ func read(ctx context.Context, records censusRecords, scan *backlogScan) (c cens
 	return c, exposedParts, err
 }
 
-// Tolerance counts the placement groups and the parts by how many more drives they can lose, given the drives that
-// are up in view. The count -1 stands for those that already have too few chunks available. The counts of parts
-// come from the last census.
+// Tolerance returns a histogram of fault tolerance. For each number n, it counts the placement groups and the
+// parts that can lose n more drives, given the drives that are up in `view`. Groups and parts that already have
+// too few chunks available are counted under n = -1. The numbers of parts come from the last census.
 func (ct *Counter) Tolerance(view *layout.View) (m admin.Margins) {
 	var parts map[int]int64
 	if c := ct.last.Load(); c != nil {
