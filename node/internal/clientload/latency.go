@@ -12,12 +12,12 @@ import (
 // "late". Healing reduces its rate when too many requests are late, but never below a minimum rate.
 
 const (
-	// A request that transfers more than requestBytes counts as several requests: one for every requestBytes
-	// bytes. This makes the latencies of large and small requests comparable.
+	// A request that transfers more than requestBytes counts as several requests of that size, which share its
+	// duration equally. This makes the latencies of large and small requests comparable.
 	requestBytes = 1 << 20
 
-	// The usual latency is kept as a histogram. It starts at minLatency and has four buckets for each doubling, up
-	// to about 26 s.
+	// The usual latency is kept as a histogram. Its buckets range from minLatency to about 26 s, with four buckets
+	// for each doubling of the latency.
 	minLatency     = 100 * time.Microsecond
 	latencyBuckets = 72
 
@@ -38,16 +38,17 @@ const (
 	recentSlice  = time.Second / recentSlices
 )
 
-// latencyMeter holds the usual latency of a node's requests, and the counts of recent and late requests. It learns
-// the usual latency only from requests that are undisturbed, meaning that no node is healing faster than its
-// minimum rate at the time. Requests before disturbedUntil count as disturbed.
+// latencyMeter holds the usual latency of a node's requests, and counts the requests of the last second and how
+// many of them were late. It learns the usual latency only while no node is healing faster than its minimum rate,
+// because faster healing may slow requests down. The field disturbedUntil is the time until which such healing is
+// assumed to continue.
 //
 // The zero value is ready to use. A latencyMeter is not safe for concurrent use.
 type latencyMeter struct {
 	usual          [latencyBuckets]float64
 	usualRequests  float64
 	usualSeconds   float64
-	lateAfter      time.Duration // latency from which a request is late; 0 if the usual latency is unknown
+	lateAfter      time.Duration // a request that takes at least this long is late; 0 if the usual latency is unknown
 	disturbedUntil time.Time
 
 	recent [recentSlices]repair.Clients // the current slice is at index 0
@@ -103,9 +104,9 @@ func (m *latencyMeter) usualP99() time.Duration {
 	return time.Duration(float64(minLatency) * math.Exp2(float64(bucket)/4))
 }
 
-// lastSecond returns the statistics of the requests in the last second. UsualLoad is the average number of
-// requests that would be in progress if each had the usual latency. The caller must set the field Load, which is
-// the actual number.
+// lastSecond returns the statistics of the requests in the last second. In the result, UsualLoad is the average
+// number of requests that would be in progress if each had the usual latency. The caller must fill in Load, the
+// average number that actually were in progress.
 func (m *latencyMeter) lastSecond(now time.Time) (c repair.Clients) {
 	m.advance(now)
 	for _, slice := range m.recent {

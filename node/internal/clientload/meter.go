@@ -33,12 +33,12 @@ type Meter struct {
 // meteredRequest is a request in flight.
 type meteredRequest struct {
 	ctx     context.Context
-	counted time.Time // the time spent on the request is included in Meter.average up to this instant
-	// total time that the node had waited for the client on this connection, as of the instant in the field
-	// `counted`
+	counted time.Time // Meter.average includes the work on this request up to this instant
+	// waited is the value of front.WaitedForClient at the instant `counted`: the total time that the node had
+	// spent waiting for the client on this connection.
 	waited time.Duration
-	worked time.Duration // time spent working on the request that Meter.observe has not recorded yet
-	bytes  int64         // total bytes that the connection had transferred when the field `worked` was last reset
+	worked time.Duration // time spent working on the request since Meter.observe last recorded its latency
+	bytes  int64         // the connection's byte count (front.ClientBytes) when `worked` last started from zero
 }
 
 // Track counts the request with the context ctx as in flight until the caller calls done.
@@ -60,9 +60,9 @@ func (m *Meter) Track(ctx context.Context) (done func()) {
 	}
 }
 
-// observe records the latency of r in m.latency. A long request is recorded in portions: each call passes on the
-// time and the bytes since the previous portion. observe does nothing if this portion has fewer than minBytes
-// bytes.
+// observe records the latency of r in m.latency. A long request is recorded in portions, each of which covers the
+// working time and the bytes transferred since the previous portion. observe does nothing if the current portion
+// has fewer than minBytes bytes.
 func (m *Meter) observe(r *meteredRequest, minBytes int64) {
 	if bytes := front.ClientBytes(r.ctx); bytes-r.bytes >= minBytes {
 		m.latency.observe(m.at, r.worked, bytes-r.bytes)
@@ -73,8 +73,8 @@ func (m *Meter) observe(r *meteredRequest, minBytes int64) {
 // clients returns the current load and the request statistics of the last second, including long transfers that
 // are still in flight.
 //
-// If the duration `disturbed` is positive, healing may slow requests down for that long from now. m.latency keeps
-// a baseline of the usual latency without healing, and leaves the requests of that period out of the baseline.
+// A positive duration `disturbed` means that healing may slow requests down for that long, starting now. m.latency
+// then ignores the requests of that period when it measures the usual latency.
 func (m *Meter) clients(disturbed time.Duration) repair.Clients {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -141,9 +141,9 @@ func (m *Meter) HandleClients(_ context.Context, _ layout.NodeID, request client
 // cluster, or 0 if that is unknown.
 func (m *Meter) respond(request clientsRequest, nodes int) repair.Clients {
 	var disturbed time.Duration
-	// Disturbs means that the caller is healing fast enough to slow down requests. Assume that it continues to do
-	// so until it is likely to have asked this node again. That takes longer in a large cluster, because the
-	// caller asks only about sampleSize random nodes each time.
+	// Disturbs means that the caller is healing fast enough to slow down requests. Assume that this continues
+	// until the caller's next call to this node is likely to have arrived. The time between such calls grows with
+	// the size of the cluster, because in each round the caller asks only sampleSize randomly chosen nodes.
 	if request.Disturbs {
 		disturbed = 2500 * time.Millisecond * time.Duration(1+nodes/(sampleSize+2))
 	}

@@ -24,7 +24,7 @@ import (
 // While it has background work, it therefore asks a sample of the other nodes for their load.
 
 const (
-	sampleAge     = time.Second // how long Load reuses the responses of a sample
+	sampleAge     = time.Second // how long Load reuses the loads that other nodes have reported before it asks again
 	sampleSize    = 16          // number of randomly chosen nodes in a sample
 	sampleTimeout = time.Second / 2
 )
@@ -43,8 +43,10 @@ type Config struct {
 
 // Monitor measures the client load of the whole cluster. It is safe for concurrent use.
 type Monitor struct {
-	cfg     Config
-	slowest atomic.Pointer[layout.NodeID] // the node that last reported the most late requests; Clients adds it to every sample
+	cfg Config
+	// the node with the highest count of late requests in the last sample that had any; Clients always asks it
+	// again
+	slowest atomic.Pointer[layout.NodeID]
 
 	mu      sync.Mutex
 	asked   time.Time
@@ -123,8 +125,8 @@ type clientsRequest struct {
 }
 
 // Clients sums the request statistics of this node and of a sample of the other nodes. Healing uses the result to
-// adjust its speed. The other nodes matter because their requests use the same drives and network links. The
-// argument `disturbs` is true if this node is healing faster than its minimum rate.
+// adjust its speed. The other nodes matter because their requests compete with this node's healing for drives and
+// network links. The argument `disturbs` is true if this node is healing faster than its minimum rate.
 func (mo *Monitor) Clients(ctx context.Context, disturbs bool) repair.Clients {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
