@@ -37,7 +37,7 @@ type Clock struct {
 	now func() time.Time // this node's own wall clock
 
 	mu       sync.Mutex
-	agreed   time.Time // the cluster time in the last comparison that found a majority
+	agreed   time.Time // the cluster time according to the last comparison in which a majority of the clocks agreed
 	agreedAt time.Time // local time of that comparison, with a monotonic reading; zero if there was none
 	differ   bool      // true if a majority responded in the latest comparison, but no majority agreed
 }
@@ -59,9 +59,9 @@ const (
 	maxSkew = 5 * time.Minute
 	// compareInterval is how often a node compares the clocks.
 	compareInterval = 10 * time.Second
-	// comparisonLifetime is how long a node relies on its last successful comparison if later comparisons fail. It
-	// is short because the time since the comparison is measured with the monotonic clock, which may stop while
-	// the machine is suspended.
+	// comparisonLifetime is how long a node relies on its last successful comparison if later comparisons fail.
+	// The node extrapolates the cluster time from that comparison with its monotonic clock. That clock may stop
+	// while the machine is suspended, which makes the extrapolation wrong, so the lifetime is short.
 	comparisonLifetime = 10 * time.Minute
 )
 
@@ -95,7 +95,7 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	known := slices.DeleteFunc(clocks, time.Time.IsZero)
 	agree := 0
 	for _, at := range known {
-		if at.Sub(known[len(known)/2]).Abs() <= Tolerance { // if a majority of the clocks agree, the median is one of them
+		if at.Sub(known[len(known)/2]).Abs() <= Tolerance { // comparing with the median is enough, because any majority of agreeing clocks includes the median
 			agree++
 		}
 	}
@@ -108,10 +108,10 @@ func (p Peers) agreeAt(ctx context.Context, began time.Time) (time.Time, error) 
 	return time.Time{}, fmt.Errorf("cannot determine the cluster time: of %d nodes, %d responded and %d agree", len(nodes), len(known), agree)
 }
 
-// clockAtRequest estimates what a remote clock showed at the start of the request that read it. `began` is the
-// local time of that start, and `took` is the duration of the request. The remote node read its clock at an
-// unknown point during the request. If the reading lies within that interval, the network delay explains the
-// difference, and the clocks are considered equal.
+// clockAtRequest estimates what a remote clock showed at the start of the request that read it. `reading` is the
+// time that the remote node reported, `began` is the local time at the start of the request, and `took` is the
+// duration of the request. The remote node read its clock at an unknown point during the request. If the reading
+// lies between began and began+took, network delay alone can explain it, so the two clocks are considered equal.
 func clockAtRequest(reading, began time.Time, took time.Duration) time.Time {
 	if d := reading.Sub(began); d >= 0 && d <= took {
 		return began
