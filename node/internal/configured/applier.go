@@ -19,7 +19,7 @@ import (
 	"github.com/partstore/partstore/node/target"
 )
 
-// Config holds the dependencies of an Applier and the items to apply. The fields from Buckets onward are copied
+// Config holds the dependencies of an Applier and the items to apply. Buckets and the fields after it are copied
 // from node.Config, which documents them.
 type Config struct {
 	Registry    *metadata.Raft
@@ -39,7 +39,7 @@ type Config struct {
 // Applier applies the items that one node's settings declare.
 type Applier struct {
 	cfg     Config
-	finding atomic.Pointer[string] // how the registry differs from the provisioning document, as the method Problems reports it
+	finding atomic.Pointer[string] // the result of Problems: a summary of how the registry differs from the provisioning document
 }
 
 // NewApplier returns an Applier. Nothing is applied until Run is called.
@@ -54,9 +54,9 @@ func (ap *Applier) Empty() bool {
 // then calls serveClients. If there is a provisioning document, Run does not return, but keeps comparing the
 // document with the registry until ctx is done.
 //
-// While the registry is unavailable, Run retries. It does not retry if the registry's file system is full, which
-// the registry's status reports as Room "none". If creating a bucket fails and is not retried, Run logs the error
-// and continues, so that the node still serves the other buckets.
+// While the registry is unavailable, Run retries, unless the registry's file system is full (Status().Room is
+// "none"). If creating a bucket fails and is not retried, Run logs the error and continues, so that the node still
+// serves the other buckets.
 func (ap *Applier) Run(ctx context.Context, serveClients func()) error {
 	buckets, err := ParseBuckets(ap.cfg.Buckets)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 )
 
 // NamingRegistry wraps the registry and adds a check of bucket names. A host name such as files.example.com can be
-// bound to a bucket, so that requests for that host go to the bucket. The client APIs then do not let any user but
-// that bucket's owner create a bucket named files.example.com. NamingRegistry applies the same rule to buckets
-// that are created through the admin API or from the node's settings.
+// bound to a bucket, so that requests for that host go to the bucket. In the client APIs, only the owner of that
+// bucket may then create a bucket named files.example.com. NamingRegistry applies the same rule to buckets that
+// are created through the admin API or from the node's settings.
 type NamingRegistry struct {
 	*metadata.Raft
 	Hosts object.Hosts

@@ -14,12 +14,13 @@ import (
 )
 
 // The provisioning document (Config.Provision) is a file in which an operator declares buckets, users and similar
-// items. The document has a revision number, which the operator raises to change existing items. This file writes
-// the items to the registry, and reports where the registry differs from the document.
+// items. The document has a revision number, and edits to existing items take effect only when the operator raises
+// that number. The code in this file writes the items to the registry, and reports where the registry differs from
+// the document.
 
 const (
 	provisionInterval = 3 * time.Second // how often provision checks whether the registry has changed
-	maxListedProblems = 3               // the most problems that Problems lists; the log lists all of them
+	maxListedProblems = 3               // maximum number of problems in the result of Problems; the log lists all of them
 )
 
 // provision applies the provisioning document and then calls serveClients. It calls serveClients even if some
@@ -49,8 +50,8 @@ func (ap *Applier) provision(ctx context.Context, serveClients func()) error {
 	})
 }
 
-// converge applies plan, the compiled document. It writes each item that is missing from the registry, or that the
-// registry has from an older revision of the document. It saves a summary of the remaining differences, which
+// converge applies plan, the compiled document. It writes each item that is missing from the registry, or that was
+// last written from an older revision of the document. It saves a summary of the remaining differences, which
 // Problems returns. It returns an error only if ctx is done or the caller should retry (see registryIsStarting).
 func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 	topology, _ := ap.cfg.Registry.LocalTopology()
@@ -76,8 +77,7 @@ func (ap *Applier) converge(ctx context.Context, plan *provision.Plan) error {
 // registryIsStarting reports whether a write that failed with err may succeed soon. The second argument is the
 // topology as it was before the write. The write may succeed soon in two cases:
 //
-//   - The registry is unavailable, and the cause is not a full file system (which its status reports as Room
-//     "none").
+//   - The registry is unavailable, but its file system is not full (Status().Room is not "none").
 //   - The write needs a newer cluster version, and the cluster is so new that it has no placement groups yet.
 func (ap *Applier) registryIsStarting(err error, before metadata.Topology) bool {
 	return errors.Is(err, metadata.ErrUnavailable) && ap.cfg.Registry.Status().Room != "none" ||

@@ -50,8 +50,8 @@ func (ap *Applier) ensureWebhook(ctx context.Context, w target.Webhook) error {
 	return err
 }
 
-// removeWebhook removes the named target, even if buckets still use it. It keeps a target that an operator has
-// evidently added by hand, instead of through the settings.
+// removeWebhook removes the named target, even if buckets still use it. It keeps the target if it cannot have been
+// created from the settings (see target.LooksConfigured), because an operator must then have added it by hand.
 func (ap *Applier) removeWebhook(ctx context.Context, name string) error {
 	t, err := ap.cfg.Registry.Target(ctx, name)
 	if errors.Is(err, metadata.ErrTargetNotFound) || err == nil && !target.LooksConfigured(t) {
