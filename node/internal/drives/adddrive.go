@@ -72,7 +72,9 @@ func (dm *Manager) HandleAdd(ctx context.Context, _ layout.NodeID, req AddReques
 			reply.Drive.Done = true
 			return reply, dm.registerDrive(ctx, d)
 		}
-		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun // the drive was added but has already been closed again, so make the caller retry
+		// Unless this is a dry run, the drive is not open; it may have been closed right after it was added. Make
+		// the caller retry, unless the request was refused.
+		reply.Pending = reply.Pending || reply.Refused == "" && !req.DryRun
 		return reply, nil
 	case <-ctx.Done():
 		return AddReply{Pending: true}, nil
@@ -154,7 +156,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	}
 	found = cfg.Identify(req.Dir)
 	if d, open := dm.table.list().openIn(req.Dir); open && d.ID() != found.ID && (found.Err == nil || errors.Is(found.Err, fs.ErrNotExist)) {
-		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing) // the periodic check that normally notices this may be blocked on the old mount
+		// mark the old drive as gone; the periodic check normally does this, but may be blocked on the old mount
+		d.gone.CompareAndSwap(nil, &chunkstore.ErrMissing)
 		dm.closeDrive(d, *d.gone.Load())
 	}
 	if found.Err == nil {
@@ -173,8 +176,8 @@ func (dm *Manager) examineDir(cfg datadir.StoresConfig, req AddRequest) (found d
 	return found, cfg.CheckNew(drive)
 }
 
-// checkExisting is called if req.Dir already holds a drive of this node, which is the first argument. That is
-// normal if the request is being repeated. checkExisting returns nil if req can proceed with that drive.
+// checkExisting is called if req.Dir already holds a drive of this node, as is normal when a request is repeated.
+// `found` is that drive. checkExisting returns nil if req can proceed with it.
 func (dm *Manager) checkExisting(found datadir.Store, req AddRequest) error {
 	t, _ := dm.open.Registry.LocalTopology()
 	d, open := dm.Get(found.ID)

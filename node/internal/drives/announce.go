@@ -33,7 +33,7 @@ func (ds *Set) Announce(ctx context.Context) error {
 // reserves for healing (keepFree), and the list of drives in node.json, the node's identity file
 // (saveDriveStates).
 func (dm *Manager) Watch(ctx context.Context) error {
-	defer dm.saveDriveStates() // an operator may stop the node right after marking a drive dead
+	defer dm.saveDriveStates() // save once more on exit, because an operator may stop the node right after marking a drive dead
 	var last announced
 	for {
 		dm.keepFree()
@@ -61,8 +61,8 @@ func (ds *Set) awaitChange(ctx context.Context) bool {
 // announced holds the drive states from the previous call of announce.
 type announced struct {
 	states []cluster.StoreInfo // states of all open drives, and of closed drives that are fenced
-	// gossiped is the list that was sent to the other nodes. It may omit drives if the cluster version limits
-	// their number.
+	// gossiped is the list that was sent to the other nodes. It may omit drives, because older cluster versions
+	// limit how many drives a node can announce.
 	gossiped []cluster.StoreInfo
 }
 
@@ -136,8 +136,8 @@ func (d *Drive) state() cluster.StoreState {
 }
 
 // saveDriveStates records in node.json which drives the registry lists for this node, and which of them are marked
-// dead. The node needs this information at its next start, before it opens the registry. It then expects to find
-// every listed drive that is not dead, and creates no new drive while one of those is missing.
+// dead. The node needs this information at its next start, before it opens the registry. At that point it expects
+// to find every listed drive that is not dead, and creates no new drive while any of those is missing.
 func (dm *Manager) saveDriveStates() {
 	topology, _ := dm.open.Registry.LocalTopology()
 	dm.saveRetired(topology)

@@ -16,7 +16,8 @@ import (
 
 // This file decides when a running node closes one of its drives, and closes it.
 
-// These errors are the reasons for closing a drive that is still in its directory. The node's status shows them.
+// These errors are the reasons for closing a drive that is still mounted but no longer needed. The node's status
+// shows them.
 var (
 	errMarkedDead = errors.New("the drive is marked dead and was closed; you can unmount it")
 	errEmptied    = errors.New("its data has been moved and it was closed; you can unmount it")
@@ -28,7 +29,7 @@ const readersTimeout = 5 * time.Minute
 // whyClose returns the reason why a drive should be closed now, or nil if it should stay open. A drive is closed
 // in these cases:
 //
-//   - Its directory no longer holds it, for example because it was unmounted.
+//   - Its files are no longer found at d.Dir, for example because it was unmounted.
 //   - It is marked dead, and the cluster no longer needs it (see driveNeeded).
 //   - It is fenced (read-only after a failed fsync), and the cluster no longer needs it.
 func (dm *Manager) whyClose(d *Drive) error {
@@ -53,8 +54,8 @@ func (dm *Manager) whyClose(d *Drive) error {
 		return errMarkedDead
 	}
 	if fenced == nil {
-		// The drive is neither dead nor fenced, so it is unneeded only because it hangs. Closing it would not
-		// release its files, so keep it open in case it responds again.
+		// The drive is neither dead nor fenced, so it must be a hung drive that is marked out and has no slots
+		// left. Its files cannot be closed while it hangs, so keep it open in case it responds again.
 		return nil
 	}
 	return fmt.Errorf("%w; %w", fenced, errEmptied)
@@ -63,7 +64,7 @@ func (dm *Manager) whyClose(d *Drive) error {
 // needsDrive reports whether the cluster needs the drive id to be open; see driveNeeded. `failed` is true if the
 // drive is fenced or hangs.
 func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
-	if !dm.open.Attempts.Begun() { // the node is still starting, so its copy of the registry may be out of date
+	if !dm.open.Attempts.Begun() { // the node has not registered itself yet, so its copy of the registry may be out of date
 		return true
 	}
 	t, _ := dm.open.Registry.LocalTopology()
@@ -77,7 +78,8 @@ func (dm *Manager) needsDrive(id layout.StoreID, failed bool) bool {
 //   - A failed drive that is marked out is needed while it has slots, including leaving ones.
 //   - A failed drive that is marked dead is not needed.
 //   - A working drive that is marked dead is needed while a slot is leaving it. It is also needed while it has a
-//     slot that another drive could take over, because that drive will copy the chunks from it.
+//     slot that another drive could take over, because the new holder would copy the slot's chunks from the dead
+//     drive.
 //   - Every other drive is needed.
 func driveNeeded(t metadata.Topology, id layout.StoreID, failed bool) bool {
 	switch state := t.Duty(id).State; {

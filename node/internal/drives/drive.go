@@ -25,9 +25,9 @@ type Drive struct {
 
 	workers atomic.Pointer[Workers]
 	probes  driveProbes
-	fill    fillLevel // how full the drive was when the node last computed the state that it gossips
-	// true if the drive exceeds the per-node limit of an old cluster version, and stays unregistered; see
-	// drivelimit.go
+	fill    fillLevel // how full the drive was when the node last computed its drive states for gossip
+	// true if the node leaves the drive unregistered, because the cluster version does not allow this many drives
+	// per node; see drivelimit.go
 	heldBack atomic.Bool
 
 	realDir   string      // Dir as an absolute path, with symbolic links resolved
@@ -35,11 +35,15 @@ type Drive struct {
 	mirroring atomic.Bool // true while Set.copyToMirror is copying the data directory's files to this drive
 	stop      func()      // stops the drive's workers; guarded by table.mu
 
-	absentSince     atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
-	identityFile    fs.FileInfo               // the file that holds the drive's ID; Drive.checkPresence uses it to notice an exchanged drive
-	gone            atomic.Pointer[error]     // nil while the drive is in Dir; once it was unmounted or exchanged, the error that says so
-	reportedMissing atomic.Bool               // true once the current absence has been logged
-	unneededSince   time.Time                 // when the cluster stopped needing the drive, or zero while it is needed; used only by Manager.Run
+	absentSince atomic.Pointer[time.Time] // when the drive was found missing or hung; nil while it is present
+	// the stat result of the file that holds the drive's ID; Drive.checkPresence compares it with a new one to
+	// detect a swapped drive
+	identityFile fs.FileInfo
+	// the error that Drive.checkPresence found, for example after the drive was unmounted or swapped; nil until
+	// then
+	gone            atomic.Pointer[error]
+	reportedMissing atomic.Bool // true once the node has reported that the drive is missing, so that it reports each absence only once
+	unneededSince   time.Time   // when the cluster stopped needing the drive, or zero while it is needed; used only by Manager.Run
 }
 
 func (ds *Set) newDrive(opened datadir.Store) *Drive {

@@ -31,9 +31,10 @@ func (ds *Set) minVersionAllowsManyDrives() bool {
 	return ds.cfg.Dir.Identity().Version >= metadata.Version7
 }
 
-// usableDrives returns the open drives that the node may announce and register. If `many` is true, because the
-// compact format may be used, it returns all of them. Otherwise it returns at most cluster.MaxStores, chosen in
-// this order: registered drives that are not marked dead, dead drives, unregistered drives.
+// usableDrives returns the open drives that the node may announce and register. The argument `many` says whether
+// the compact format may be used. If it may, usableDrives returns all open drives. Otherwise it returns at most
+// cluster.MaxStores, chosen in this order: registered drives that are not marked dead, dead drives, unregistered
+// drives.
 func (ds *Set) usableDrives(t metadata.Topology, many bool) []*Drive {
 	open := ds.List()
 	if many || len(open) <= cluster.MaxStores {
@@ -64,8 +65,9 @@ func (ds *Set) announcement(open []cluster.StoreInfo, t metadata.Topology, many 
 			return !slices.ContainsFunc(usable, func(d *Drive) bool { return d.ID() == info.ID })
 		})
 	}
-	// The compact format abbreviates drive IDs, so the ID of a closed drive could be mistaken for that of an open
-	// drive with the same abbreviation. To prevent that, list the closed drives too.
+	// The compact format identifies each drive by a short hash of its ID. If a closed drive had the same hash as
+	// an open one, other nodes would think that the closed drive is open. The encoder chooses a hash function
+	// without collisions among the listed drives, so list the closed drives too.
 	for _, id := range ds.knownDrives() {
 		infos = withMissing(infos, cluster.StoreInfo{ID: id})
 	}

@@ -56,9 +56,9 @@ func (ds *Set) Space(d *Drive) chunkstore.Space {
 	return space
 }
 
-// reopenIfSpaceFreed looks for a new drive that could not be created at startup because its file system was full.
-// If that file system now has free space, it restarts the node within its process (Config.Reopen). The restart
-// creates the drive.
+// reopenIfSpaceFreed looks for a configured directory in which the node could not create a new drive at startup,
+// because the file system was full. If that file system now has free space, reopenIfSpaceFreed restarts the node
+// within its process (Config.Reopen). The node then creates the drive as it starts.
 func (ds *Set) reopenIfSpaceFreed() {
 	for _, c := range ds.table.closed() {
 		if !c.ID.IsZero() || !vfs.IsFull(c.Err) || membership.TrySpace(c.Dir) != nil {

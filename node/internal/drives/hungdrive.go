@@ -12,7 +12,8 @@ import (
 
 // Timeouts for detecting a hung drive, which blocks I/O instead of returning an error.
 const (
-	awakeTimeout   = 5 * time.Second  // how long a write waits for a drive that synced in the last minute
+	// how long a write waits for a drive that completed an fsync in the last minute, and so has not spun down
+	awakeTimeout   = 5 * time.Second
 	spinUpTimeout  = 20 * time.Second // how long a write waits for a drive that may have spun down
 	OfflineTimeout = 30 * time.Second // how long the check in Drive.absence may block before the drive is reported offline
 )
@@ -39,8 +40,9 @@ func (d *Drive) LastSpace() (chunkstore.Space, error) {
 	return space, err
 }
 
-// absence checks that the drive is still present, and returns nil if it is. It returns the reason if the drive is
-// no longer in its directory, and probe.ErrPending if the check has been blocked for longer than OfflineTimeout.
+// absence checks that the drive is still present, and returns nil if it is. If the drive has been unmounted or
+// swapped, or cannot be read, absence returns an error that says so. It returns probe.ErrPending if the check has
+// been blocked for longer than OfflineTimeout.
 func (d *Drive) absence() error {
 	call := d.probes.missing.Start(func() (struct{}, error) { d.checkPresence(); return struct{}{}, nil })
 	_, err := call.Result()
@@ -80,8 +82,8 @@ func (dm *Manager) canSpare(id layout.StoreID) bool {
 }
 
 // MirrorStalled is called when the registry has timed out writing to its mirror (a second copy of its data) in
-// dir. If the node can spare the drive that holds dir, new uploads avoid that drive, so that they do not wait for
-// it too.
+// dir. If the node can spare the drive that holds dir (see canSpare), new uploads avoid that drive, so that they
+// do not block on it as the registry did.
 func (dm *Manager) MirrorStalled(dir string, err error) {
 	for _, d := range dm.List() {
 		if d.MirrorDir() == dir && dm.canSpare(d.ID()) {
@@ -90,15 +92,15 @@ func (dm *Manager) MirrorStalled(dir string, err error) {
 	}
 }
 
-// AbandonIfHung reports whether an upload should abandon a chunk write that has been waiting for the drive id
-// since the given time. It returns true if all of these hold:
+// AbandonIfHung reports whether an upload should abandon a chunk write to the drive id. The argument `since` is
+// the time since which the write has made no progress. The result is false unless the drive belongs to this node.
+// It is true in two cases:
 //
-//   - The drive belongs to this node.
-//   - The write has timed out, or the drive was found to hang after the write began.
-//   - When the drive was found to hang, the node's other drives were enough for uploads.
+//   - The drive has already been marked as hung (see avoidHung) at a time after `since`.
+//   - The write has timed out, and the node's other drives are enough for uploads (see canSpare).
 //
-// After such a timeout, new uploads avoid the drive. If the drive holds the registry's mirror, the registry also
-// stops waiting for writes to that mirror.
+// In the second case, AbandonIfHung marks the drive as hung, so that new uploads avoid it. If the drive holds the
+// registry's mirror, the registry also stops waiting for writes to that mirror.
 func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	d, ours := dm.Get(id)
 	if !ours {
@@ -106,7 +108,9 @@ func (dm *Manager) AbandonIfHung(id layout.StoreID, since time.Time) bool {
 	}
 	timeout := spinUpTimeout
 	if synced := d.probes.synced.Load(); synced != nil && since.Sub(*synced) < time.Minute {
-		timeout = awakeTimeout + max(0, synced.Sub(since)) // count from the last completed sync, because a drive that still syncs is busy, not hung
+		// each fsync that completes during the wait restarts the timeout, because it shows that the drive is busy,
+		// not hung
+		timeout = awakeTimeout + max(0, synced.Sub(since))
 	}
 	if at := d.probes.hungAt.Load(); at != nil && at.After(since) {
 		return true

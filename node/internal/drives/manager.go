@@ -181,7 +181,7 @@ func (dm *Manager) registerDrive(ctx context.Context, d *Drive) error {
 }
 
 // DirsInUse returns the configured directories of the drives outside the data directory. It omits a directory
-// whose drive is marked dead and closed, unless another drive is open there.
+// whose drive is marked dead and has been closed, unless another drive has since been opened in that directory.
 func (ds *Set) DirsInUse() []string {
 	id, drives := ds.cfg.Dir.Identity(), ds.table.list()
 	return slices.DeleteFunc(datadir.DriveDirs(ds.cfg.DataDir, ds.cfg.StoreDirs), func(dir string) bool {

@@ -42,8 +42,8 @@ func (ds *Set) mirrorDirs() (dirs []string) {
 // MirrorDir returns the directory that holds the mirror if it is placed on this drive.
 func (d *Drive) MirrorDir() string { return filepath.Join(d.Dir, datadir.MirrorDir) }
 
-// beginMirror is called by the registry before it starts to use the mirror in dir. It records the new location and
-// copies the files there.
+// beginMirror is called by the registry before it starts to use the mirror in dir. It records which drive now
+// holds the mirror, and copies the files of the data directory, except the registry, into dir.
 func (ds *Set) beginMirror(dir string, drop func(error)) error {
 	ds.mirror.mu.Lock()
 	defer ds.mirror.mu.Unlock()
@@ -71,9 +71,10 @@ func (ds *Set) MirrorFiles() {
 	}
 }
 
-// copyToMirror copies the files to the mirror's drive. The caller must hold ds.mirror.mu.
+// copyToMirror copies the files of the data directory, except the registry, to the mirror. The caller must hold
+// ds.mirror.mu.
 //
-// It returns an error if the drive is closed or is known to hang, or if the copy does not finish within
+// It returns an error if the mirror's drive is closed or is known to hang, or if the copy does not finish within
 // spinUpTimeout. The timeout is needed because every update of node.json waits for this copy while it holds the
 // lock on the node's identity. A hung drive would otherwise block all users of that lock.
 func (ds *Set) copyToMirror() error {

@@ -21,8 +21,8 @@ import (
 // if all of these hold:
 //
 //   - The previous test write passed.
-//   - The registry is idle: this is a single-node cluster that has stopped writing because nothing changes. The
-//     registry also counts as idle while its first write after such a period waits for a drive to spin up.
+//   - The registry is idle, or its first write after an idle period is still waiting for a drive to spin up. The
+//     registry is idle if the cluster has a single node and no command has been applied recently.
 //   - drivesLookHealthy finds no problem.
 func (dm *Manager) CheckWritable(ctx context.Context) error {
 	if dm.trialPassed.Load() && (dm.open.Registry.Idle() || dm.open.Registry.Waking()) && dm.drivesLookHealthy() {
@@ -61,7 +61,9 @@ func (dm *Manager) tryWrites(ctx context.Context) error {
 	for {
 		var errs error
 		for i, d := range open {
-			if trials[i] == nil { // Concurrent callers share one write per drive, so ctx must not cancel it.
+			// Concurrent callers share one write per drive, so the end of this caller's ctx must not cancel the
+			// write.
+			if trials[i] == nil {
 				trials[i] = d.probes.trial.Start(func() (struct{}, error) { return struct{}{}, dm.trialWrite(context.WithoutCancel(ctx), d) })
 			}
 			_, err := trials[i].Result()

@@ -14,12 +14,13 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// This file detects that a drive was unmounted or exchanged, and opens the drive again when it returns.
+// This file detects that a drive was unmounted or swapped for another, and opens the drive again when it returns.
 //
-// When a drive is no longer found in its directory, the node closes it and discards its in-memory state. That
-// state cannot be reused, because the drive that returns may be a copy or may hold older data. The returning drive
-// is opened in the same way as when the node starts. The node's status shows it as "unchecked" until its chunks
-// have been compared with the registry; see "Checking a drive that comes back" in node/repair/DESIGN.md.
+// When a drive's files are no longer found at its path, the node closes the drive and discards its in-memory
+// state. That state cannot be reused, because the drive that returns may be a copy or may hold older data. The
+// returning drive is opened in the same way as when the node starts. The node's status shows it as "unchecked"
+// until its chunks have been compared with the registry; see "Checking a drive that comes back" in
+// node/repair/DESIGN.md.
 
 // checkPresence checks that the drive's directory still holds the files that were opened. If it does not,
 // checkPresence stores the reason in d.gone. Its only caller, Drive.absence, never runs two calls at once.
@@ -35,8 +36,9 @@ func (d *Drive) checkPresence() {
 		err = chunkstore.ErrMissing
 	case err != nil: // for example, the file system has shut down
 		err = fmt.Errorf("cannot be read: %w", err)
-	// The file with the drive's ID has another inode number. Some file systems change inode numbers, so ask the
-	// chunk store whether its files were really replaced.
+	// The inode number of the file that holds the drive's ID has changed. That does not prove that the drive was
+	// swapped, because inode numbers are not stable on some file systems. So ask the chunk store whether its files
+	// were really replaced.
 	case !os.SameFile(info, d.identityFile):
 		d.identityFile, err = info, d.SameFiles()
 	}
@@ -89,7 +91,7 @@ func (dm *Manager) scanDir(dir string, state *driveDir) {
 	}
 	if err := dm.useDrive(cfg.Open(found)); err != nil {
 		if state.pause = min(max(2*state.pause, checkInterval), maxReopenPause); errors.Is(err, fs.ErrPermission) || errors.Is(err, vfs.ErrLocked) {
-			state.pause = min(state.pause, 5*checkInterval) // these failures are cheap, so retry sooner
+			state.pause = min(state.pause, 5*checkInterval) // an attempt that fails for these reasons does little I/O, so retry sooner
 		}
 		state.retry = time.Now().Add(state.pause)
 		if err = datadir.ExplainAccess(dir, err); closed.Err == nil || closed.Err.Error() != err.Error() {

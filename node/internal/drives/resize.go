@@ -36,8 +36,8 @@ type sizeTracker struct {
 	delay     time.Duration // how long a difference must persist; 0 means firstResizeDelay
 }
 
-// due records a measurement of the drive's size, and reports whether that size should now replace the registered
-// size.
+// due records a measurement of the drive's size, and reports whether the measured size should now be stored in the
+// registry. The argument `registered` is the size that the registry has now.
 func (t *sizeTracker) due(registered, size int64, now time.Time) bool {
 	direction := 0
 	if tolerance := registered / resizeDivisor; size > registered+tolerance {
@@ -81,12 +81,13 @@ func (dm *Manager) WatchSizes(ctx context.Context) error {
 	})
 }
 
-// checkDriveSize does one round of WatchSizes for one drive. A failed measurement counts as no difference from the
-// registered size.
+// checkDriveSize does one round of WatchSizes for one drive. If the size cannot be measured, it is assumed to
+// equal the registered size.
 func (dm *Manager) checkDriveSize(ctx context.Context, d *Drive, registered int64, t *sizeTracker) {
 	space, err := d.LastSpace()
 	size := space.CapacityBytes
-	// If the drive is unmounted, the measured size is that of the file system that contains its mount point.
+	// Discard the measurement if the drive is missing. For an unmounted drive, it would be the size of the file
+	// system that contains the mount point.
 	if d.absentFor() > 0 {
 		d.probes.volume.forget()
 		size = 0

@@ -28,7 +28,7 @@ type Status struct {
 
 	UncompactedBytes int64 `json:"uncompacted_bytes,omitempty"`
 
-	// the size as measured now, which may differ from the size in the registry; releases before 0.5 omit it
+	// the drive's current size, which may differ from the size in the registry; releases before 0.5 omit it
 	CapacityBytes int64 `json:"capacity_bytes,omitempty"`
 
 	// After a drive is opened, the node compares the drive's chunks with the part records in the registry.
@@ -41,7 +41,9 @@ type Status struct {
 // Statuses returns the status of each open drive, followed by the closed drives. It also returns the IDs of the
 // drives that are fenced, which means that they refuse writes because an fsync failed.
 func (dm *Manager) Statuses() (all []Status, fenced []layout.StoreID) {
-	drives := dm.table.list() // one snapshot, so that each drive is listed once
+	// take the open and closed drives from one snapshot, so that a drive that is being opened or closed is listed
+	// exactly once
+	drives := dm.table.list()
 	for _, d := range drives.open {
 		s := Status{ID: d.ID(), Dir: d.Dir, Freed: d.Freed.Amount(), Scrub: d.ScrubStatus(), Chunks: d.Usage().Chunks}
 		space := dm.Space(d)
@@ -94,8 +96,9 @@ func (dm *Manager) CountUnopened() (missed int) {
 	return missed
 }
 
-// ForBackup returns the drives that a backup of the node must list. Besides the open drives, these are the closed
-// drives that are not marked dead, because earlier backups of the node contain chunks of those drives.
+// ForBackup returns the drives that a backup of the node must list: the open drives, and the closed drives that
+// are not marked dead. A backup covers only the chunks of the drives that it lists. Listing a closed drive lets
+// the new backup still include the chunks that earlier backups copied from that drive.
 func (dm *Manager) ForBackup() (drives []admin.BackupDrive, err error) {
 	for _, s := range dm.List() {
 		drives = append(drives, admin.BackupDrive{ID: s.ID(), Dir: s.Dir})

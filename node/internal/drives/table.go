@@ -25,7 +25,9 @@ type table struct {
 	dirs      map[string]*driveDir
 	workerCtx context.Context // parent context of the workers of all drives; nil until Manager.Run starts
 	ended     bool            // true once the node is shutting down; insert and remove then fail
-	workers   sync.WaitGroup  // counts the workers that Manager.Run waits for before it returns
+	// has a count of one for each drive whose workers are running, and one for the finishDriveChanges loop;
+	// Manager.Run waits for it
+	workers sync.WaitGroup
 }
 
 // driveList is an immutable snapshot of the open and closed drives.
@@ -39,17 +41,20 @@ type driveList struct {
 type closedDrive struct {
 	datadir.Store
 	since  time.Time // when the drive became unavailable
-	failed bool      // true if the drive hung, or was fenced (read-only after a failed fsync), when it was closed
+	failed bool      // true if, at the time it was closed, the drive was hung or fenced (read-only after a failed fsync)
 }
 
 // fenced reports whether the drive was closed because it is fenced (read-only after a failed fsync) and its data
-// has been moved to other drives. Such a drive is still in its directory.
+// has been moved to other drives. Such a drive does not count as missing, because it was still mounted when the
+// node closed it.
 func (c closedDrive) fenced() bool { return errors.Is(c.Err, errEmptied) }
 
 // driveDir is the state of a directory that holds, or may come to hold, a drive of this node.
 type driveDir struct {
 	claimed time.Time // when the current claim began, or zero if there is none; see table.claim
-	watched bool      // false only while "partctl drive add" is examining a new directory
+	// true if Manager.scanDirs checks the directory; false only while "partctl drive add" is examining a new
+	// directory
+	watched bool
 
 	// After an attempt to open the drive fails, pause is the current backoff and retry is the time of the next
 	// attempt. Only the goroutine that has claimed the directory uses these fields.
@@ -101,8 +106,8 @@ func (t *table) insert(d *Drive, start func(context.Context)) error {
 		return errors.New("the same drive is open in " + l.open[i].Dir)
 	}
 	start(t.workerCtx)
-	// The entry can be missing if another goroutine took over the caller's claim (see claim) and then called
-	// release.
+	// The caller has claimed the directory, but its entry in t.dirs can still be missing. That happens if another
+	// goroutine took over the claim (see claim) and then called release, which deleted the entry.
 	if t.dirs[d.Dir] == nil {
 		t.dirs[d.Dir] = &driveDir{}
 	}
@@ -172,12 +177,13 @@ func (t *table) vacantDirs() (dirs []string) {
 	return dirs
 }
 
-// claim gives the caller exclusive use of a directory until the caller calls release. A hung drive therefore does
-// not block one more goroutine at every scan. claim returns nil if the directory is already claimed.
+// claim gives the caller exclusive use of a directory until the caller calls release. It returns nil if the
+// directory is already claimed. Without claims, every call of Manager.scanDirs would start another goroutine that
+// blocks on the same hung drive.
 //
 // If takeOver is true, claim replaces a claim that is older than OfflineTimeout. The holder of that claim is
-// probably blocked on a hung drive, and a working drive may have been mounted at the same path since. The drive's
-// lock file still prevents two goroutines from opening the same drive.
+// probably blocked on a hung drive, and a working drive may have been mounted at the same path in the meantime.
+// The drive's lock file still prevents two goroutines from opening the same drive.
 func (t *table) claim(dir string, takeOver bool) *driveDir {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,8 +200,9 @@ func (t *table) claim(dir string, takeOver bool) *driveDir {
 	return t.dirs[dir]
 }
 
-// release ends a claim on dir. The argument `state` is the value that table.claim returned. release forgets the
-// directory unless the directory is watched.
+// release ends a claim on dir. The argument `state` is the value that table.claim returned. If the directory is
+// not watched, and no other goroutine has taken over the claim, release also deletes the directory's entry from
+// t.dirs.
 func (t *table) release(dir string, state *driveDir) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
