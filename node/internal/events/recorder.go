@@ -49,8 +49,8 @@ func (r *Recorder) RecordEvent(e metadata.Event) <-chan struct{} {
 	return r.RecordAt(slog.LevelInfo, e)
 }
 
-// RecordAt is like RecordEvent, but logs the event at the given level. Use it for a failure that no other log line
-// reports.
+// RecordAt is like RecordEvent, which logs at the info level, but logs the event at the given level. Use it to log
+// a failure as a warning or error if the caller does not log that failure itself.
 func (r *Recorder) RecordAt(level slog.Level, e metadata.Event) <-chan struct{} {
 	attrs := []any{"kind", e.Kind, "reason", e.Reason}
 	if !e.Store.IsZero() {
