@@ -17,14 +17,14 @@ import (
 // short.
 const autoSchemeInterval = 10 * time.Second
 
-// firstScheme chooses the erasure coding scheme of a new cluster that has none configured. It returns the result
-// of layout.AutoScheme. A scheme is wider if it has more chunks per part. In two cases, firstScheme returns
-// nothing wider than layout.BaseScheme (4+2):
+// firstScheme chooses the erasure coding scheme of a new cluster that has none configured. It normally returns the
+// result of layout.AutoScheme. In two cases, however, it returns nothing wider (with more chunks per part) than
+// layout.BaseScheme (4+2):
 //
 //   - More nodes have joined than the operator said to expect (Config.BootstrapExpect). The final number of nodes
 //     is then unknown, and a wide scheme suits only the set of nodes that it was chosen for.
-//   - The cluster version is below 9. Such a cluster cannot use fewer chunks for small parts, so a wide scheme
-//     would split them into many tiny chunks.
+//   - The cluster version is below 9. From version 9 on, small parts get fewer chunks than the scheme has. Without
+//     that feature, a wide scheme would split small parts into many tiny chunks.
 func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) layout.Scheme {
 	scheme := layout.AutoScheme(drives)
 	if scheme.IsTop() && (len(t.Members) > max(k.cfg.BootstrapExpect, 1) || !k.cfg.Registry.Knows(metadata.Version9)) {
@@ -35,8 +35,10 @@ func (k *Keeper) firstScheme(t metadata.Topology, drives []layout.Candidate) lay
 
 // FollowDrives switches the cluster to a wider erasure coding scheme after drives have been added, unless an
 // operator has chosen the scheme. It never switches to a narrower scheme. It acts only while this node is the
-// leader. It switches only after every call of stableDrives during a whole Config.OutGrace has allowed a change
-// and has returned the same drives. OutGrace is the time after which an offline drive is marked out.
+// leader.
+//
+// Before a switch, the cluster must have been stable for Config.OutGrace, the time after which an offline drive is
+// marked out. Throughout that time, stableDrives must have allowed a change and returned the same drives.
 func (k *Keeper) FollowDrives(ctx context.Context) error {
 	var last []layout.Candidate
 	since := time.Now()

@@ -21,7 +21,7 @@ func (k *Keeper) NewController() *control.Controller {
 			r := control.Report{Fenced: s.Fenced, Missing: s.Missing, Free: map[layout.StoreID]int64{}, Starting: len(s.Stores) == 0 && s.FreeBytes == 0}
 			r.Spaces = s.Spaces()
 			for _, x := range s.Stores {
-				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // the drive disappeared while the node was running
+				if r.Free[x.ID] = x.FreeBytes; x.MissingSeconds > 0 && !slices.Contains(r.Missing, x.ID) { // s.Missing lists only closed drives, so add those that have disappeared or hang but are still open
 					r.Missing = append(r.Missing, x.ID)
 				}
 			}

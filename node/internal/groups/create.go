@@ -78,7 +78,8 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 		class.Scheme = k.firstScheme(t, drives)
 		class.Auto = !class.Scheme.IsTop()
 	}
-	// true if small parts are to get fewer data chunks than the scheme has; only activateClass can set that up
+	// bySize is true if small parts should get fewer data chunks than the scheme has. Only activateClass can
+	// enable that feature; Registry.CreateGroups cannot.
 	bySize := class.Scheme.Data > layout.BySizeAbove && k.cfg.Registry.Knows(metadata.Version9)
 	if class.Auto || bySize || len(nodes) < class.Scheme.Total() {
 		return k.activateClass(ctx, t, class)
@@ -93,9 +94,9 @@ func (k *Keeper) createGroups(ctx context.Context, t metadata.Topology, waitForU
 
 // activateClass sets the cluster's scheme to class.Scheme. A layout.Class is the registry's record of the scheme
 // for new parts, and of whether that scheme was chosen automatically. activateClass first adds the placement
-// groups that the scheme still lacks, and then stores `class` in the registry.
+// groups that the scheme needs and that do not exist yet. It then stores `class` in the registry.
 //
-// It is safe to call again after an earlier attempt, possibly by another leader, has stopped between the two
+// It is safe to call again if an earlier call, possibly on another leader, was interrupted between these two
 // steps.
 func (k *Keeper) activateClass(ctx context.Context, t metadata.Topology, class layout.Class) error {
 	if err := k.cfg.Registry.Require(metadata.Version3); err != nil {

@@ -13,7 +13,8 @@ import (
 // that the copies of the registry have diverged.
 //
 // While old groups exist, each check may scan all part records. After a scan that retires nothing, RetireOld
-// therefore pauses, so that it spends at most 5% of the time on scans, or about 1% if a scan takes many seconds.
+// therefore pauses for a multiple of the time that the scan took. This limits scans to 5% of the time, or to about
+// 1% if a scan takes many seconds.
 func (k *Keeper) RetireOld(ctx context.Context) error {
 	next := time.Now()
 	return tick.EveryWhileLeading(ctx, k.cfg.Registry.Leads, k.cfg.GCInterval, nil, func(ctx context.Context) {
@@ -23,10 +24,12 @@ func (k *Keeper) RetireOld(ctx context.Context) error {
 		}
 		if ended, err := k.cfg.Registry.EndGroups(ctx); err != nil && ctx.Err() == nil {
 			k.cfg.Logger.Warn("cannot retire old placement groups; will retry", "err", err)
-			return // no pause, because the time may have been spent waiting for the registry
+			return // skip the pause, because the elapsed time may have been spent waiting for the registry, not scanning
 		} else if ended > 0 {
 			k.cfg.Logger.Info("retired old placement groups", "groups", ended)
-			return // no pause, because the time includes commits, which may have waited for an election
+			// skip the pause, because the elapsed time includes Raft commits, which may have waited for an
+			// election
+			return
 		}
 		took := time.Since(began)
 		next = time.Now().Add(max(20*took, 100*(took-time.Second)))
