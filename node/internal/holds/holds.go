@@ -4,7 +4,7 @@
 //   - The restore hold begins when the registry (the metadata store) is restored from a backup, because a newer
 //     backup may reference chunks that the restored registry does not. It lasts until an operator releases it.
 //   - An operator can pause garbage collection, usually while an external backup is copying the drives.
-//   - "partctl backup create" has a hold while it backs up the node.
+//   - A backup hold lasts while "partctl backup create" is backing up the node.
 //
 // The first two are recorded in node.json, the node's identity file, and not in the registry. Each node therefore
 // protects its own drives, whatever the cluster version is and whichever node is the leader.
@@ -92,14 +92,14 @@ func (h *Holds) Handle(_ context.Context, _ layout.NodeID, change Change) (struc
 }
 
 // HoldVersions starts the version hold on a node that was recovered from its mirror, which is a copy of the data
-// directory on another drive. A restore from a backup writes that hold directly into the stopped registry. A
-// recovery from the mirror cannot do that, so the node calls HoldVersions at startup. HoldVersions also calls
-// pauseFeeds, and retries while the registry is unavailable.
+// directory on another drive. A restore from a backup writes that hold directly into the registry's files while
+// the node is stopped. A recovery from the mirror cannot do that, so the node calls HoldVersions at startup.
+// HoldVersions also calls pauseFeeds, and retries while the registry is unavailable.
 //
 // It does nothing unless this node has a restore hold and is the only Raft voter. Only a sole voter has a mirror,
-// so no other node needs the call. On another node it would also be harmful. That node may still have its restore
-// hold because it was offline when the operator released the holds, and it would then start the released version
-// hold again.
+// so no other node can have been recovered from one. Starting the hold from any other node could also undo an
+// operator's release: a node that was offline during the release still has its restore hold, and would start the
+// version hold again.
 func (h *Holds) HoldVersions(ctx context.Context, registry *metadata.Raft) error {
 	self := h.dir.Identity().Node
 	otherVoter := func(s metadata.Server) bool { return s.Voter && s.Node != self }
