@@ -55,7 +55,7 @@ const (
 //   - A key is missing. The secrets that need the key may have been deleted, so that it is no longer missing.
 //   - The cluster has other nodes. One of them may have encrypted a new secret with a key that this node lacks.
 func (sc *Scanner) Run(ctx context.Context) error {
-	var scanned uint64 // the registry's change counter at the last successful scan; 0 before the first scan
+	var scanned uint64 // the registry's change counter at the start of the last successful scan; 0 until a scan has succeeded
 	for {
 		pause, changes := keyScanInterval, sc.cfg.Registry.Changes()
 		if scanned == 0 || changes != scanned && (!sc.cfg.Alone() || len(sc.Missing()) > 0) {
@@ -105,7 +105,8 @@ func (sc *Scanner) findMissingKeys(ctx context.Context) (ids []string, work time
 		if err != nil {
 			return nil, 0, err
 		}
-		// Cap the time at 20 µs per row. A read can also wait for a leader election, which must not count as work.
+		// Count at most 20 µs per row. The read may have waited for a leader election, and that wait must not
+		// lengthen the pauses, which are multiples of this time.
 		took := min(time.Since(began), time.Duration(rows)*20*time.Microsecond)
 		work += took
 		for _, k := range dataKeys {
