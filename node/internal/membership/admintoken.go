@@ -18,8 +18,8 @@ type adminToken struct {
 // token if necessary.
 //
 // Both results are empty if the file cannot be read or created, or if the node has no cluster yet. A node without
-// a cluster has no data that a token would protect. It also avoids writing to its data directory, because the
-// directory may be empty only because its drive is not mounted.
+// a cluster creates no token, for two reasons. It has no data that a token would protect. It should also not write
+// to its data directory, which may be empty only because its drive is not mounted.
 func (d *Dir) AdminToken() (token, file string) {
 	d.token.mu.Lock()
 	defer d.token.mu.Unlock()

@@ -58,8 +58,9 @@ type Agent struct {
 
 	outdated    atomic.Pointer[string] // why this release is too old for the node's registry; nil if it is not
 	quarantined atomic.Pointer[string] // how this copy of the registry has diverged from the other nodes' copies; nil if it has not
-	unusable    atomic.Pointer[string] // the damage for which an operator must recover this copy of the registry; nil if there is none
-	diverged    divergedNodes
+	// describes the damage while the node waits for an operator to recover its copy of the registry; nil otherwise
+	unusable atomic.Pointer[string]
+	diverged divergedNodes
 }
 
 // NewAgent returns the Agent for a node. It does not contact other nodes.
@@ -143,8 +144,8 @@ func (a *Agent) HandleForm(ctx context.Context, from layout.NodeID, req formRequ
 	case req.Name != "":
 		return member.checkName(ctx, req.Name, req.Node)
 	case req.New:
-		// The sender has no cluster yet, and asks only for the cluster ID. Accept it only if this cluster has a
-		// quorum, which a successful linearizable read proves.
+		// The sender has no cluster yet, and asks only for the cluster ID. Accept the request only if this cluster
+		// has a quorum. The call to Members tests that, because it is a linearizable read.
 		_, err := member.registry.Members(ctx)
 		return formReply{Accepted: err == nil, Cluster: a.cfg.Dir.Cluster()}, err
 	}

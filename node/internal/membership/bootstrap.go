@@ -35,34 +35,37 @@ import (
 // even a timeout, releases a node from its promise, because a proposer that does not respond may already have
 // formed its cluster.
 type formation struct {
-	*identityStore // its mutex also guards manual and waiting
+	*identityStore // the node's identity; identityStore.mu also guards the fields `manual` and `waiting` below
 
-	self          layout.NodeID
-	name          string
-	expect        int      // how many nodes bootstrap together; 0 if this node only joins
-	seeds         []string // the configured addresses of other nodes
-	privateSecret bool     // this node generated the secret with which nodes authenticate each other, so no other node has it
-	// the node's name was derived from the host name, and is changed if another node has that name; see
-	// nodename.go
+	self   layout.NodeID
+	name   string
+	expect int      // how many nodes bootstrap together; 0 if this node only joins
+	seeds  []string // the configured addresses of other nodes
+	// true if this node generated the secret with which nodes authenticate each other, so that no other node has
+	// it
+	privateSecret bool
+	// true if the node's name was derived from the host name; such a node renames itself if another node has the
+	// same name (see nodename.go)
 	hostNamed bool
-	// a message that describes signs that a node has used the empty data directory before; "" if there are none
+	// if the data directory is empty but there are signs that a node has used it before, a message that describes
+	// those signs; otherwise ""
 	previousUse string
 	grace       time.Duration // how long to delay joining while an offline member has this node's name; see join.go
 	gossip      gossip
 	call        func(ctx context.Context, addr string, req formRequest) (formReply, error)
 	log         *slog.Logger
 
-	// These fields let a node that has lost its data directory recover its identity from its drives. drives lists
-	// the drives with existing data that were found at startup although the node has no cluster. See
-	// lostdatadir.go.
+	// These fields let a node that has lost its data directory recover its identity from its drives; see
+	// lostdatadir.go. The field `drives` is set only if the node starts without a cluster, and lists its drives
+	// that already hold data.
 	dataDir   string
 	drives    []datadir.UsedDrive
 	nameIsSet bool // the node's name comes from the "name" setting
 
 	// Only the goroutine that calls run uses these fields.
 	began             time.Time
-	readyRounds       int       // rounds in which this node was ready to propose; see mayPropose
-	nameConflictSince time.Time // when a member first reported an offline node of the same name
+	readyRounds       int       // the number of rounds so far in which this node was ready to propose a cluster; see turnRounds
+	nameConflictSince time.Time // when a member first replied that an offline node has this node's name; zero if none has
 
 	manual  bool // an operator has requested a bootstrap with the nodes that are online
 	waiting wait
@@ -157,7 +160,8 @@ const (
 	turnRounds = 10
 )
 
-// mayPropose reports whether this node should now propose a cluster that consists of members.
+// mayPropose reports whether this node should now propose a new cluster. The argument `members` lists the online
+// nodes.
 func (f *formation) mayPropose(members []cluster.Member) bool {
 	mayBeSeed := len(f.seeds) == 0 && !f.privateSecret
 	switch because := f.whyNotBootstrap(); {
@@ -280,8 +284,8 @@ func (f *formation) ask(ctx context.Context, m cluster.Member, req *formRequest,
 
 // awaitFormed is the step for a node that has promised to join another node's proposal. The argument `promised` is
 // this node's identity, which records that proposal. awaitFormed checks whether the proposed cluster has formed.
-// If gossip shows that the proposer no longer has the proposed cluster ID, awaitFormed asks the proposer whether
-// it withdrew the proposal, and if so clears the promise.
+// If the proposer no longer announces the proposed cluster ID in gossip, awaitFormed asks the proposer whether it
+// withdrew the proposal, and if so clears the promise.
 func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, members []cluster.Member) error {
 	f.wait("waiting for node %s to finish bootstrapping the cluster", promised.Proposer)
 	for _, m := range members {
@@ -302,9 +306,9 @@ func (f *formation) awaitFormed(ctx context.Context, promised datadir.Identity, 
 }
 
 // change modifies the node's identity with the given function, and saves the result. The argument `from` is the
-// cluster ID that the caller last saw in the identity. Nothing is changed if the cluster has formed, or if the ID
-// no longer equals `from`. The ID can differ because formation.promise handles requests from other nodes
-// concurrently.
+// cluster ID that the caller last saw in the identity. Nothing is changed if the cluster has formed, or if the
+// identity's cluster ID no longer equals `from`. That ID can change at any time, because formation.promise sets it
+// when it handles a request from another node.
 func (f *formation) change(from layout.ClusterID, change func(*datadir.Identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

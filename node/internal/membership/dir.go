@@ -19,17 +19,17 @@ type DirConfig struct {
 	Lock *os.File // the lock on Path, which the caller holds
 	Name string   // the "name" setting; may be empty
 
-	// Standalone is true if the node's configuration refers to no other nodes.
+	// Standalone is true if the node knows of no other nodes to join or wait for, either from the operator's
+	// settings or from what it saved in its data directory when it joined a cluster.
 	Standalone bool
-	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. It is true if the
-	// operator's settings refer to no other nodes. Unlike Standalone, it does not consider the addresses of other
-	// nodes that the node saved in its data directory when it joined a cluster.
+	// ForgetDeleted lets the node start a new cluster if its data directory was deleted. It is like Standalone,
+	// but considers only the operator's settings: it is true if they refer to no other nodes.
 	ForgetDeleted bool
 	// Temporary is true if Path is deleted when the process ends. The node then writes no trace file. A trace file
 	// is a marker outside Path that shows that a node has used the directory; see unmounted.go.
 	Temporary bool
-	// NewSecrets, if not nil, are cluster secrets that are not in the data directory yet. They are saved just
-	// before node.json, the node's identity file, is next written.
+	// NewSecrets, if not nil, are cluster secrets that are not in the data directory yet. The Dir saves them the
+	// first time that it writes node.json, the node's identity file, just before that write.
 	NewSecrets *datadir.Secrets
 
 	// Mirror copies the directory's files to its mirror on another drive. It is called after a file has changed,
@@ -47,9 +47,9 @@ type Dir struct {
 	cfg       DirConfig
 	log       *slog.Logger
 	self      layout.NodeID // the node's ID when the directory was opened
-	hostNamed bool          // the node has the default name, which is derived from the host name
+	hostNamed bool          // true if the node has the default name, which is derived from the host name
 
-	fresh      atomic.Bool                    // true while the directory has no node.json
+	fresh      atomic.Bool                    // true if the directory had no node.json when it was opened, until saveIdentity writes one
 	secrets    *datadir.Secrets               // DirConfig.NewSecrets until they are saved, then nil; guarded by identityStore.mu
 	knownPeers atomic.Pointer[[]datadir.Peer] // the other members, including offline ones
 	traceMu    sync.Mutex                     // serializes writes of the trace file

@@ -25,7 +25,7 @@ type processReply struct {
 	Run         layout.RequestID   `json:"run"` // a random ID that is unique to the process
 	Node        layout.NodeID      `json:"node"`
 	Name        string             `json:"name"`
-	Incarnation layout.Incarnation `json:"incarnation"` // the first incarnation of the process; 0 if it has not registered yet
+	Incarnation layout.Incarnation `json:"incarnation"` // the incarnation number that the process got when it first registered; 0 if it has not registered yet
 }
 
 func (a *Agent) processReply() *processReply {
@@ -68,7 +68,7 @@ func (a *Agent) checkDuplicate(ctx context.Context, m cluster.Member) error {
 			return a.member.Load().takeIncarnation(ctx) // a.member is not nil, because this process has registered
 		}
 	}
-	return nil // gossip reports the duplicate again if it keeps running
+	return nil // if the other process keeps running, gossip reports it again and this check is repeated
 }
 
 var errDuplicate = errors.New("the data directory is a copy of a running node's; empty it to create a new node")

@@ -28,10 +28,10 @@ const (
 // yet.
 type DriveLister func(context.Context, layout.NodeID) *[]datadir.PeerDrive
 
-// learnDrives sets the Drives field of the running nodes in peers, by calling drivesOf. It asks a peer once after
-// this node or the peer has started, and again whenever gossip shows a different number of drives for the peer.
-// The map `asked` keeps state between calls, so the caller must pass the same map each time. For each peer, the
-// map holds the number of drives that gossip showed when the peer last responded.
+// learnDrives sets the Drives field of the running nodes in peers, by calling drivesOf. It asks each peer once
+// after this node has started, and again whenever the peer restarts or gossip shows a different number of drives
+// for it. The map `asked` keeps state between calls, so the caller must pass the same map each time. For each
+// peer, the map holds the number of drives that gossip showed when the peer last responded.
 func (mb *Member) learnDrives(ctx context.Context, peers []datadir.Peer, asked map[layout.NodeID]int, drivesOf DriveLister) {
 	var due []*datadir.Peer
 	var announced []int
@@ -74,8 +74,8 @@ func (mb *Member) samePeers(now, saved []datadir.Peer, recently bool) bool {
 	})
 }
 
-// HandleOffline returns the known peers that gossip does not show as alive. Other nodes call it to report on
-// offline nodes.
+// HandleOffline serves another node's request for what this node knows about offline nodes. It returns the known
+// peers that gossip does not show as alive.
 func (a *Agent) HandleOffline(context.Context, layout.NodeID, struct{}) (offline []datadir.Peer, _ error) {
 	if known := a.cfg.Dir.knownPeers.Load(); known != nil {
 		for _, p := range *known {

@@ -31,9 +31,9 @@ import (
 // identity.
 var ErrReclaimed = errors.New("the node recovered its identity from its drives")
 
-// ownersReply is the response to a formOwners request, which asks which nodes own certain drives. It also has the
-// cluster version and Predecessors. A cluster gets a new ID when it is restored from a backup, and Predecessors
-// lists the IDs that this cluster had before.
+// ownersReply is the response to a formOwners request, which asks which nodes own certain drives. Version is the
+// cluster version. A cluster gets a new ID when it is restored from a backup, and Predecessors lists the IDs that
+// this cluster had before.
 type ownersReply struct {
 	Owners       []driveOwner       `json:"owners,omitempty"`
 	Version      metadata.Version   `json:"version"`
@@ -146,8 +146,8 @@ func (f *formation) identityOfDrives(ctx context.Context, formed []cluster.Membe
 
 // askOwners sends a formOwners request to every online member in `formed`, and merges the replies. One reply is
 // not enough, because RestoreHold, GCPausedUntil and Predecessors are stored on each node and not in the registry.
-// A member that joined after a restore, for example, has no restore hold. The result has a hold if any reply has
-// one, the latest pause, and the longest list of predecessors.
+// A member that joined after a restore, for example, has no restore hold. In the result, RestoreHold is true if it
+// is true in any reply. GCPausedUntil is the latest time in any reply, and Predecessors is the longest list.
 func (f *formation) askOwners(ctx context.Context, formed []cluster.Member) (all ownersReply, err error) {
 	req := formRequest{Kind: formOwners, Node: f.self}
 	for _, d := range f.drives {

@@ -44,8 +44,8 @@ func (mb *Member) Activate() { mb.member.Store(mb) }
 // If an operator has removed the node, the cluster refuses to add it. Join then keeps asking until ctx ends, and
 // the node continues to serve its chunks meanwhile.
 func (mb *Member) Join(ctx context.Context) error {
-	// An accepted request is not enough, because the leader may fail before the change is replicated. Wait until
-	// the change appears in the local Raft configuration.
+	// The function `added` ignores whether a member accepted the request, because the leader may fail before the
+	// change is replicated. It reports success only once the local Raft configuration lists this node.
 	added := func(bool) bool { return mb.isMember() }
 	if !mb.isMember() && !mb.joinAs(ctx, mb.cfg.Dir.Identity().CurrentGeneration(), added) {
 		return nil
@@ -54,9 +54,9 @@ func (mb *Member) Join(ctx context.Context) error {
 }
 
 // joinAs repeatedly asks the cluster to add this node with the given generation, the number that identifies the
-// node's copy of the registry. After each askToJoin that returns no error, joinAs calls the function `added`, and
-// passes whether a member accepted the request. If that function returns true, joinAs stops and returns true.
-// joinAs returns false if ctx ends first.
+// node's copy of the registry. The function `added` decides when to stop. joinAs calls it after each askToJoin
+// that returns no error, with `accepted` set to true if a member accepted the request. joinAs returns true as soon
+// as `added` does, or false if ctx ends first.
 func (a *Agent) joinAs(ctx context.Context, generation metadata.Generation, added func(accepted bool) bool) bool {
 	for removed := false; ; {
 		accepted, err := a.askToJoin(ctx, generation)
@@ -122,7 +122,7 @@ func (mb *Member) addMember(ctx context.Context, node layout.NodeID, generation 
 // List returns the members of the registry. It asks the other nodes if this node is no longer a member, or if the
 // local registry is unavailable.
 func (mb *Member) List(ctx context.Context) (m metadata.Members, err error) {
-	if mb.isMember() { // according to the local copy, which may be out of date
+	if mb.isMember() { // isMember reads the local Raft configuration, which may be out of date
 		own, cancel := context.WithTimeout(ctx, calls.StatusTimeout)
 		defer cancel()
 		m, err = mb.registry.Members(own)

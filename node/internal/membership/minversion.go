@@ -29,8 +29,8 @@ type minVersions struct {
 func (v *minVersions) Own() metadata.Version { return v.agent.MinVersion() }
 
 func (v *minVersions) Ask(ctx context.Context, node layout.NodeID, version metadata.Version) error {
-	// An upgrade hold blocks only requests with Raises set. Raises is false if the cluster already has this
-	// version, as when a new member is asked to accept the current version.
+	// Raises tells the receiver that version is above the current cluster version. A node with an upgrade hold
+	// refuses only such requests. It still accepts the current cluster version, as a new member must do to join.
 	return v.agent.sendMinVersion(ctx, node, formRequest{Kind: formMinVersion, Version: version, Raises: version > v.registry.Version()})
 }
 
@@ -56,8 +56,8 @@ func (a *Agent) sendMinVersion(ctx context.Context, node layout.NodeID, req form
 	switch {
 	case !known:
 		return fmt.Errorf("%w: the address of node %s is unknown", admin.ErrUnavailable, node)
-	// Gossip shows that the node has not saved a cluster ID yet. A current release saves that ID before it asks to
-	// become a Raft member, so this node runs an older release. See formRequest.New.
+	// Gossip shows that the target node has not saved a cluster ID yet. A current release saves that ID before it
+	// asks to become a Raft member, so the target node must be running an older release. See formRequest.New.
 	case !m.Formed:
 		return fmt.Errorf("node %s runs a release that is too old; upgrade it", m.Name)
 	}
@@ -76,10 +76,10 @@ func (a *Agent) setMinVersion(ctx context.Context, req formRequest) error {
 	}
 	member := a.member.Load()
 	if member == nil {
-		// The node is starting, and may already have opened its registry, so it may become the leader at any
-		// moment. A leader that adds a member asks that member to accept the leader's own minimum version, which
-		// must therefore not change during the addition. Only registry.Pledge can ensure that, and it is not
-		// available until a.member is set.
+		// This node is starting. It may already have opened its registry, so it may become the leader at any
+		// moment. A leader requires each new member to accept the leader's own minimum version, so that version
+		// must not change while a member is being added. Only registry.Pledge can prevent such a change, and the
+		// registry is not accessible here until a.member is set.
 		return calls.ErrStarting
 	}
 	return member.registry.Pledge(ctx, func() error { return a.formation.setMinVersion(req, member.registry.Version()) })

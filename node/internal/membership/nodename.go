@@ -64,7 +64,8 @@ func (d *Dir) nameAfterHost(id *datadir.Identity) bool {
 	return id.Name == name
 }
 
-// mustRename reports whether a member's reply says that the node's provisional name is taken.
+// mustRename reports whether this node is named after its host, and a member's reply says that another node has or
+// had the same name.
 func (f *formation) mustRename(reply formReply) bool {
 	return f.hostNamed && (reply.Taken || !reply.Known.IsZero())
 }

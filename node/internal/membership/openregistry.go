@@ -14,9 +14,9 @@ import (
 	"github.com/partstore/partstore/node/peer"
 )
 
-// OpenRegistry opens the node's copy of the registry. It first creates an empty copy if the node is new or has
-// discarded its previous copy, or rebuilds a copy that is damaged. On the node that proposed the cluster, it also
-// bootstraps Raft.
+// OpenRegistry opens the node's copy of the registry. If the node is new or has discarded its previous copy,
+// OpenRegistry first creates an empty copy. If the copy is marked as damaged, OpenRegistry first rebuilds it. On
+// the node that proposed the cluster, it also bootstraps Raft.
 //
 // OpenRegistry fills in the fields of cfg that depend on the node's identity. The listener `incoming` accepts Raft
 // connections from other nodes. firstDrive is the ID of the drive that a new node has created in its data

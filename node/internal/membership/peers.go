@@ -16,9 +16,9 @@ import (
 const peersInterval = time.Second
 
 // KeepPeers keeps the addresses and drives of the other members up to date in the file peers.json in the data
-// directory, until ctx ends. Operators need the file while this node is stopped, and the node uses it to find the
-// other members after a restart. If a write fails, KeepPeers logs the error and writes the file again after the
-// next change.
+// directory, until ctx ends. The node uses the file to find the other members after a restart, and so do the
+// commands that an operator runs on this node while it is stopped. If a write fails, KeepPeers logs the error and
+// does not write the file again until the list changes.
 func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 	known, err := datadir.LoadPeers(mb.cfg.Dir.cfg.Path)
 	if err != nil {
@@ -40,8 +40,8 @@ func (mb *Member) KeepPeers(ctx context.Context, drivesOf DriveLister) error {
 			}
 			mb.cfg.Dir.cfg.Mirror()
 			if len(now) == 0 || len(saved) == 0 {
-				// the trace file, a marker outside the data directory (see unmounted.go), records whether the node
-				// has peers
+				// The node may have gained its first peer or lost its last one. Rewrite the trace file, a marker
+				// outside the data directory (see unmounted.go), because it records whether the node has peers.
 				mb.cfg.Dir.LeaveTrace()
 			}
 			saved, savedAt = now, time.Now()

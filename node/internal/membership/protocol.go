@@ -69,12 +69,16 @@ type formReply struct {
 	Formed   bool               `json:"formed"`
 	Released []layout.ClusterID `json:"released,omitempty"` // proposals that the responder has permanently withdrawn
 	Removed  bool               `json:"removed,omitempty"`  // the requester may not join, because an operator removed it
-	Free     bool               `json:"free,omitempty"`     // no other member with the name in formRequest.Name holds data that is still needed
-	Known    layout.NodeID      `json:"known,omitzero"`     // the member that has that name and holds data that is still needed; zero if there is none
-	Taken    bool               `json:"taken,omitempty"`    // another node has or had that name, but its data is not needed
-	Process  *processReply      `json:"twin,omitempty"`
-	Owners   *ownersReply       `json:"owners,omitempty"`
-	Because  string             `json:"because,omitempty"` // why the responder refuses to promise; empty if the reason is that it is bound to another proposal
+	// Free is true if the name in formRequest.Name may be used, because no other member with that name holds data
+	// that is still needed.
+	Free    bool          `json:"free,omitempty"`
+	Known   layout.NodeID `json:"known,omitzero"`  // if Free is false, the member that has the requested name and holds data that is still needed
+	Taken   bool          `json:"taken,omitempty"` // true if Free is true although another node has or had the requested name
+	Process *processReply `json:"twin,omitempty"`
+	Owners  *ownersReply  `json:"owners,omitempty"`
+	// Because is the responder's reason for refusing a formPromise request. It is empty if the responder refuses
+	// because it is bound to another cluster or proposal.
+	Because string `json:"because,omitempty"`
 }
 
 // release adds withdrawn proposals to r.Released, without duplicates.

@@ -93,7 +93,9 @@ func (a *Agent) rebuildRegistry(ctx context.Context, cfg metadata.Config, why st
 		return err
 	}
 	sources := datadir.SalvageSources(dir, id, a.cfg.BackupDir)
-	sources.Mirrors = cfg.Mirrors.Dirs() // use the current paths, because the drives may be mounted at other paths than node.json records
+	// Replace the mirror paths from node.json with the current ones, because the drives may now be mounted
+	// elsewhere.
+	sources.Mirrors = cfg.Mirrors.Dirs()
 	s, err := metadata.Salvage(ctx, cfg, sources)
 	if errors.Is(err, metadata.ErrDamaged) || errors.Is(err, metadata.ErrInvalid) {
 		return fmt.Errorf("%w: %s; nothing intact was found", errUnusable, why)
@@ -177,18 +179,20 @@ func (a *Agent) UnusableStatus() *admin.Status {
 }
 
 // Recovery returns recovery instructions if the registry has no leader because its only voter has no usable copy.
-// In all other cases it returns nil. s and nodes are the status of the cluster and of its nodes.
+// In all other cases it returns nil. s is the status of the cluster, and the argument `nodes` holds the status of
+// each node.
 //
-// The result can include a command for the operator to run. That command recovers the registry from this node's
-// copy. If the damaged voter is another node, this node's copy can replace the voter's, so the result has the
-// command. If the damaged voter is this node and the cluster has other nodes, their copies may be better, so the
-// result has no command.
+// The instructions can include a command with which the operator recovers the registry from this node's copy. They
+// include it if the damaged voter is another node, because this node's copy can replace the voter's. They omit it
+// if the damaged voter is this node and the cluster has other nodes, because the other nodes' copies may be
+// better.
 func (a *Agent) Recovery(s admin.Status, nodes []admin.Node) *admin.Recovery {
 	if s.Leader != nil {
 		return nil
 	}
 	if damage := a.cfg.Dir.Identity().Damage; damage != "" && len(s.Voters) == 0 && !a.hasPeers() {
-		// This node has no peers, and has discarded the only copy of the registry. Older releases could do that.
+		// This node has no peers, and has discarded the only copy of the registry. That happens only if an older
+		// release performed the discard.
 		return &admin.Recovery{Node: s.Node, Reason: damage, Command: a.recoverCommand()}
 	}
 	for _, node := range nodes {

@@ -25,7 +25,7 @@ func (mb *Member) Register(ctx context.Context) error {
 	switch t, err := mb.awaitTopology(ctx); {
 	case err != nil:
 		return err
-	case known(t): // the node has registered before, but the local copy had not caught up
+	case known(t): // the node has registered before; LocalTopology above missed it because the local registry was behind
 		return mb.takeIncarnation(ctx)
 	case nameTaken(t, mb.formation.name, mb.cfg.Dir.self):
 		return mb.formation.rename()

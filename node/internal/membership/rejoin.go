@@ -40,7 +40,7 @@ func (a *Agent) discardRegistry(registry *metadata.Raft, reason error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.id.Made() {
-		return nil // the current generation has no registry to discard yet
+		return nil // the current generation's registry has not been created yet, so there is nothing to discard
 	}
 	next := f.id.CurrentGeneration() + 1
 	if registry != nil {
@@ -107,8 +107,8 @@ func (mb *Member) finishRejoin(ctx context.Context) error {
 }
 
 // These constants limit the pause before a node restarts within its process after a failure, such as a discarded
-// registry. The pause starts at RejoinPause, which is short because such failures are rare. It doubles with each
-// consecutive failure, up to MaxRejoinPause.
+// registry. The first pause is the short RejoinPause, because such a failure rarely repeats. The pause doubles
+// with each consecutive failure, up to MaxRejoinPause.
 const (
 	RejoinPause    = 100 * time.Millisecond
 	MaxRejoinPause = time.Minute

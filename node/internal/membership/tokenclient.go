@@ -37,7 +37,7 @@ func Accept(ctx context.Context, address, token string) (*datadir.Secrets, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	var lastRefusal error // the member's last request to wait, or nil if there was none
+	var lastRefusal error // the most recent error with which the member asked this machine to try again later, or nil
 	for elsewhere := false; ; {
 		details, err := calls.JSON[tokenRequest, joinDetails](ctx, tokenRequest{elsewhere}, func(ctx context.Context, b []byte) ([]byte, error) { return i.Accept(ctx, addr, b) })
 		remote := (*peer.RemoteError)(nil)

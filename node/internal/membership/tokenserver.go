@@ -67,7 +67,7 @@ type tokenRequest struct {
 
 // joinDetails is the response to a tokenRequest.
 type joinDetails struct {
-	datadir.Secrets // its field Seeds holds the gossip addresses of the other members
+	datadir.Secrets // the embedded field Secrets.Seeds holds the gossip addresses of the other members
 
 	Cluster layout.ClusterID `json:"cluster,omitzero"` // zero if the responding node runs an older release
 	Node    layout.NodeID    `json:"node"`
@@ -97,7 +97,7 @@ func (a *Agent) HandleInvited(ctx context.Context, until time.Time, b []byte) ([
 	}
 	err := member.registry.Require(metadata.Version3)
 	if err == nil {
-		_, err = member.registry.Members(ctx) // a linearizable read, so a node without quorum refuses
+		_, err = member.registry.Members(ctx) // this linearizable read fails without a quorum, and the request is then refused
 	}
 	if err == nil && req.Elsewhere {
 		err = member.adoptContactedAddress(ctx)

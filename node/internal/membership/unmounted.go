@@ -36,7 +36,7 @@ func (a *Agent) previousUse() string {
 	}
 	if !a.cfg.PrivateSecret {
 		// The node is configured with a cluster secret or with addresses of other nodes. Assume that an operator
-		// set it up deliberately, and skip the remaining checks.
+		// set it up deliberately as a new node, and do not look for further evidence.
 		return ""
 	}
 	if at := datadir.Unmounted(a.cfg.Dir.cfg.Path); at != "" {

@@ -99,7 +99,7 @@ func (a *Agent) awaitUpgrade(ctx context.Context, reason error) error {
 }
 
 // awaitDisk is called after the registry has failed with a disk error, which is passed as `fault`. It waits until
-// the registry's disk accepts writes again, and then returns that error, which makes the node restart within its
+// the registry's disk accepts writes again, and then returns `fault`, which makes the node restart within its
 // process. If the disk accepts writes but a file of the registry stays unreadable, awaitDisk returns an error that
 // wraps metadata.ErrDamaged.
 func (a *Agent) awaitDisk(ctx context.Context, fault error) error {
