@@ -84,7 +84,7 @@ func (o *Operator) askToAdd(ctx context.Context, node layout.NodeID, req drives.
 	if strings.Contains(req.Dir, ",") {
 		return reply, fmt.Errorf("%w: %q contains a comma, so a recovery could not name it in --store-dirs; use another path", admin.ErrInvalid, req.Dir)
 	}
-	t, err := o.open.Registry.Topology(ctx) // this read fails without a quorum, which is needed to register the new drive
+	t, err := o.open.Registry.Topology(ctx) // registering the new drive needs a quorum; this linearizable read fails early if there is none
 	if err != nil {
 		return reply, err
 	}

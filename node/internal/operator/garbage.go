@@ -35,7 +35,7 @@ func (o *Operator) Garbage(ctx context.Context) (admin.GarbageStatus, error) {
 }
 
 // SweepGarbage implements admin.Service. The chunks of a deleted part are kept for a grace period. SweepGarbage
-// asks the leader to free, now, the chunks whose grace period has passed.
+// asks the leader to immediately free the chunks whose grace period has passed.
 func (o *Operator) SweepGarbage(ctx context.Context) (admin.GarbageSwept, error) {
 	leader := o.open.Registry.Status().Leader
 	switch {

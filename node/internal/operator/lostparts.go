@@ -35,8 +35,8 @@ func (o *Operator) listLost(ctx context.Context, q admin.LostQuery) (admin.LostL
 	return list, err
 }
 
-// lostReport lists the uploads in which one node has found lost parts. Every part belongs to the upload that
-// created it, even after a plain PUT, and lost.List finds the objects from the upload IDs.
+// lostReport lists the uploads in which one node has found lost parts. Every part has an upload ID, even a part
+// that a plain PUT created, so lost.List can find the affected objects from these IDs.
 type lostReport struct {
 	uploads    []layout.UploadID
 	incomplete string // why the list may be incomplete, or "" if it is complete

@@ -26,7 +26,8 @@ func (o *Operator) ChangeMembers(ctx context.Context, c metadata.MembersChange) 
 func (o *Operator) memberReason(c metadata.MembersChange) string {
 	verb := c.Verb.String()
 	if c.Verb == metadata.MembersUnwish {
-		verb = "reset" // partctl calls this change "reset"; it clears the role that an operator requested for the node
+		// partctl's name for MembersUnwish, which clears the Raft role that an operator had requested for the node
+		verb = "reset"
 	}
 	reason := verb + " " + o.open.View.Ref(c.Node).Name
 	if !c.By.IsZero() {

@@ -45,7 +45,7 @@ func (o *Operator) EndBackupEndpoint() admin.Binding {
 }
 
 func (o *Operator) beginBackup(ctx context.Context, _ admin.None) (b admin.NodeBackup, err error) {
-	if admin.ActorOf(ctx).Token == "" { // require a token even on a node that lets local users make other changes without a token
+	if admin.ActorOf(ctx).Token == "" { // a backup always needs an admin token, even if this node lets local users make changes without one
 		return b, fmt.Errorf("%w: a backup contains the node's secrets, so it needs the admin token; run partctl as root or as the user that runs partd", admin.ErrUnauthorized)
 	}
 	if members := len(o.open.Registry.Status().Servers); members > 1 {
@@ -111,7 +111,9 @@ func (o *Operator) backupChunks(ctx context.Context, q admin.BackupChunksRequest
 	if err := o.cfg.Holds.Backups.Renew(q.Hold); err != nil {
 		return err
 	}
-	if !o.cfg.Servers.Hold() { // delays shutdown, and so keeps the drives open, until Release; unrelated to the backup's hold
+	// Servers.Hold delays shutdown until Servers.Release is called, so that the drives stay open. It is unrelated
+	// to the backup's hold.
+	if !o.cfg.Servers.Hold() {
 		return fmt.Errorf("%w: the node is stopping", admin.ErrUnavailable)
 	}
 	defer o.cfg.Servers.Release()

@@ -54,7 +54,7 @@ type Settings struct {
 	Shared string
 
 	AdminToken, AdminTokensFile string
-	// Restricted reports whether changes without an admin token are limited to two local accounts: root, and the
+	// Restricted reports whether only two local accounts may make changes without an admin token: root, and the
 	// account that runs the node.
 	Restricted func() bool
 
@@ -67,9 +67,9 @@ type Settings struct {
 
 	// Secrets are the secrets that the node uses, whether they come from the settings or from the data directory.
 	Secrets datadir.Secrets
-	// ConfiguredKeys returns the key-encryption keys, which encrypt the secrets in the registry, that come from
-	// the settings and not from the data directory. Its argument is the secrets that are saved in the data
-	// directory.
+	// ConfiguredKeys returns those key-encryption keys that come from the settings and not from the data
+	// directory. Key-encryption keys encrypt the secrets in the registry. The argument `saved` holds the secrets
+	// that are saved in the data directory.
 	ConfiguredKeys func(saved datadir.Secrets) string
 }
 

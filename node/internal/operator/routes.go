@@ -12,7 +12,8 @@ import (
 // Handler returns the admin API of a node that is starting. It has the same routes as the API of a running node.
 // The routes that need the registry return an error that says what the node is waiting for.
 func (l *Local) Handler() http.Handler {
-	// This Operator has no registry. cfg.Starting, set below, rejects the requests that would need the registry.
+	// This Operator has no registry, and exists only so that the routes can be defined. Because cfg.Starting is
+	// set below, package admin rejects every request that needs the registry before it reaches this Operator.
 	unused := &Operator{Local: l}
 	cfg := unused.adminConfig()
 	cfg.Service, cfg.Starting = startingService{unused, l}, l.cfg.Agent.WhyStarting

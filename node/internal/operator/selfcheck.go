@@ -17,8 +17,8 @@ import (
 	"github.com/partstore/partstore/node/internal/membership"
 )
 
-// selfCheck holds inputs of the checks that a node runs on itself for "partctl doctor". These inputs differ
-// between a starting node (Local) and a node with an open registry (Operator).
+// selfCheck holds those inputs of a node's own "partctl doctor" checks that differ between a starting node (Local)
+// and a node with an open registry (Operator).
 type selfCheck struct {
 	neighbors   []string                            // the addresses of other nodes that this node should be able to reach
 	clock       func(context.Context) []admin.Check // compares this node's clock with those of other nodes
