@@ -20,9 +20,9 @@ func (s *Servers) serveAdmin(context.Context) error {
 	return serveHTTP(s.admin, front.OfferTLS(s.listeners.admin, s.cfg.Certificate))
 }
 
-// requireTLS refuses plain HTTP requests to the admin API, with two exceptions where TLS would protect nothing:
-// health probes, and requests from this machine. Local requests need the exception because a certificate is rarely
-// valid for 127.0.0.1, and because an operator must still have access after the certificate has expired.
+// requireTLS refuses plain HTTP requests to the admin API, except for health probes and requests from this
+// machine. TLS would protect nothing in those two cases. Local clients also need plain HTTP, because a certificate
+// is rarely valid for 127.0.0.1, and because an operator must still have access after the certificate has expired.
 func requireTLS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

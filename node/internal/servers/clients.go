@@ -99,8 +99,8 @@ func (s *Servers) prepareClientServer() {
 				return
 			}
 			// Requests of the web console do not count as client load, so that an open browser tab does not slow
-			// down healing. The S3 requests that the console makes on a user's behalf do count. requests.hold
-			// still makes Close wait for this request.
+			// down healing. The S3 requests that the console makes on a user's behalf do count. Register this
+			// request with requests.hold instead of ServeAsLoad, so that Close still waits for it.
 			if !s.requests.hold() {
 				panic(http.ErrAbortHandler)
 			}

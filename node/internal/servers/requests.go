@@ -23,8 +23,8 @@ type requests struct {
 	lastEnded time.Time                // when the most recent request ended
 }
 
-// hold registers work that close must wait for, but that does not count as client load. It returns false if close
-// has already been called. Otherwise the caller must call running.Done when the work ends.
+// hold registers work that requests.close must wait for, but that does not count as client load. It returns false
+// if requests.close has already been called. Otherwise the caller must call running.Done when the work ends.
 func (q *requests) hold() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -34,8 +34,8 @@ func (q *requests) hold() bool {
 	return !q.closed
 }
 
-// begin registers a request that counts as client load. It returns false if close has already been called.
-// Otherwise the caller must call end with the same context.
+// begin registers a request that counts as client load. It returns false if requests.close has already been
+// called. Otherwise the caller must call requests.end with the same context.
 func (q *requests) begin(ctx context.Context) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -64,9 +64,9 @@ func (q *requests) count() int {
 	return len(q.inFlight)
 }
 
-// quiet reports whether the node is doing no work for clients, and no request has ended within quietAfter. It
-// ignores requests that have been waiting for at least quietAfter for their client to send or receive data. If
-// those requests counted, a single slow client would throttle healing indefinitely.
+// quiet reports whether the node is doing no work for clients, and no request has ended within the last
+// quietAfter. It ignores a request that has been blocked for at least quietAfter because its client is not sending
+// or receiving data. If such requests counted, a single slow client would throttle healing indefinitely.
 func (q *requests) quiet() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -78,8 +78,8 @@ func (q *requests) quiet() bool {
 	return time.Since(q.lastEnded) > quietAfter
 }
 
-// close rejects new requests, cancels those in flight, and waits until those requests and all work that
-// requests.hold has registered have ended.
+// close rejects new requests and cancels those in flight. It then waits until those requests have ended, and so
+// has all work that was registered with requests.hold.
 func (q *requests) close() {
 	q.mu.Lock()
 	q.closed = true
@@ -95,7 +95,7 @@ const quietAfter = time.Second
 // that is not a client request. It returns false if the node is already closing.
 func (s *Servers) Hold() bool { return s.requests.hold() }
 
-// Release ends a successful Hold.
+// Release ends the work that was registered by a call to Hold. Call it only if Hold returned true.
 func (s *Servers) Release() { s.requests.running.Done() }
 
 // Lifetime returns a context that is canceled when Close is called.

@@ -19,8 +19,8 @@ import (
 
 // These are the limits of an HTTP connection. There is no limit on the total time for a request or response body,
 // because a slow client uses few resources other than its connection. Instead, the listener of a client port
-// (front.NewListener) disconnects a client that has stalled. It also disconnects a slow client if other requests
-// are waiting for the resources that the client holds.
+// (front.NewListener) disconnects a client that makes no progress at all. It also disconnects a client that is
+// merely slow, if other requests are waiting for memory that the client's request holds.
 const (
 	readHeaderTimeout = 10 * time.Second
 	idleTimeout       = 2 * time.Minute
@@ -89,7 +89,7 @@ func (s *Servers) ListenConsole(listen, defaultAddr string) error {
 	return bindOptional(&s.listeners.console, "console", "console_listen", listen, defaultAddr, s.cfg.Logger)
 }
 
-// SetAdminAPI sets or replaces the handler of the admin API. It must be called before Start.
+// SetAdminAPI sets or replaces the handler of the admin API. The first call must precede Start.
 func (s *Servers) SetAdminAPI(h http.Handler) { s.adminAPI.Store(&h) }
 
 // Start begins to serve the admin and client ports, and to watch the certificate. It passes each of these loops to
