@@ -14,7 +14,7 @@ import (
 	"github.com/partstore/partstore/node/internal/holds"
 )
 
-// Of returns the Report of the node with the given ID, which is that node's description of its own state. It calls
+// Of returns the Report of the node with the given ID. A Report is a node's description of its own state. Of calls
 // the node over the network, unless the ID is this node's own.
 func (cl *Cluster) Of(ctx context.Context, id layout.NodeID) (Report, error) {
 	if id == cl.cfg.Self {
@@ -74,9 +74,9 @@ func (cl *Cluster) OtherKeyUsers(ctx context.Context) (others []admin.NodeRef) {
 	return others
 }
 
-// RestoreHeld reports whether a restore hold is in effect in the registry or on any node that responds. A restore
-// hold stops the deletion of data after the registry was restored from a backup, until an operator releases the
-// hold. Each node stores its own hold.
+// RestoreHeld reports whether deletions are suspended because the registry was restored from a backup, and an
+// operator has not released the holds yet (see package holds). It checks the version hold, which is stored in the
+// registry. It also checks the restore hold, which each node stores separately, on every node that responds.
 //
 // Checking only this node would not be enough. A node that joined after the restore has no hold of its own, but it
 // can become the leader, and would then start deletions for the whole cluster.

@@ -20,7 +20,7 @@ import (
 
 const (
 	quotaWarnAt  = 0.8 // fraction of a quota at which a warning event is recorded
-	quotaRearmAt = 0.7 // fraction below which usage must fall before the quota is warned about again
+	quotaRearmAt = 0.7 // after a warning, usage must fall below this fraction of the quota before another warning is recorded
 
 	// maxQuotaMetrics limits the number of Prometheus series: only this many quotas are exported, the fullest
 	// first.
@@ -38,7 +38,8 @@ type usageReport struct {
 // WatchUsage runs until ctx ends. While this node is the leader, it periodically reads the usage of all buckets
 // and quotas for the metrics, and records a warning event for each quota that has become nearly full.
 func (cl *Cluster) WatchUsage(ctx context.Context) error {
-	// the quotas that already have a warning; nil until this node, as the leader, has read the recorded events
+	// warned holds the quotas that already have a warning. It is nil until this node has become the leader and has
+	// loaded the earlier warnings from the registry's events.
 	var warned quotaWarnings
 	// The registry keeps a limited number of events, and evicts the oldest. budget limits the warnings per hour,
 	// so that clients cannot evict other events by causing many warnings.
@@ -105,9 +106,9 @@ func recordedWarnings(quotas []admin.QuotaStatus, events []metadata.Event) quota
 	return warned
 }
 
-// update calls the function `warn` for each quota that is nearly full and not in w. It returns the new set: those
-// quotas, and the quotas in w whose usage is still at least quotaRearmAt. If warn returns false, the quota is not
-// added, so the next update calls warn for it again.
+// update calls the function `warn` for each quota that is nearly full and not in w. It returns the set that
+// replaces w. That set contains the quotas for which warn returned true, and the quotas in w whose usage is still
+// at least quotaRearmAt. If warn returns false, the next update therefore calls warn for that quota again.
 func (w quotaWarnings) update(quotas []admin.QuotaStatus, warn func(admin.QuotaStatus) bool) quotaWarnings {
 	next := quotaWarnings{}
 	for _, q := range quotas {

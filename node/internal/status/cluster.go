@@ -22,9 +22,9 @@ func (cl *Cluster) Status(ctx context.Context) (admin.Status, error) {
 	return cl.status(topology, cl.nodesIn(ctx, topology)), nil
 }
 
-// status combines the descriptions of the nodes with this node's own state. The caller must have built those
-// descriptions from the topology that it passes. A topology is the registry's list of nodes, drives and placement
-// groups. With two different topologies, the result could contradict itself. For example, it could show all
+// status builds the cluster's status from the descriptions of the nodes and from this node's own state. A topology
+// is the registry's list of nodes, drives and placement groups. The caller must have built the descriptions from
+// the same topology that it passes, or the result could contradict itself. For example, it could show all
 // placement groups as healthy, and also a lost drive that a group still needs.
 func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.Status {
 	view, reg := plan.AsReported(cl.open.View.Current(), nodes), cl.open.Registry.Status()
@@ -52,10 +52,11 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	survives := cl.open.Census.Survives(cl.forTolerance(view))
-	// `survives` is the largest unit, such as a drive, node or zone, whose failure the stored data tolerates. The
-	// cluster also needs a Raft majority, so reduce that value to the largest failure after which a majority of
-	// the voters remains. Do not reduce it for a single voter whose registry is copied to other nodes, because an
-	// operator can recover the registry from a copy. admin.Status.FaultTolerance explains that to the operator.
+	// `survives` is the largest kind of failure domain, such as a drive, node or zone, whose loss the stored
+	// chunks tolerate. The cluster also needs a Raft majority, so limit that value to the largest kind of domain
+	// whose loss leaves a majority of the voters. The limit is never lower than LevelDrive. Skip the limit if
+	// there is a single voter and other nodes have copies of the registry, because an operator can recover the
+	// registry from such a copy. The text from admin.Status.FaultTolerance tells the operator about this case.
 	if len(s.Voters) > 1 || len(s.Copies) == 0 {
 		survives = min(survives, max(view.MajoritySurvives(voters), layout.LevelDrive))
 	}
@@ -128,13 +129,13 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 		}
 	}
 	if cl.cfg.Dir.Identity().Damage != "" && !slices.Contains(s.Damaged, s.Node) {
-		// A node whose copy of the registry is still resyncing may not be listed in that copy yet, so the loop
-		// above missed it.
+		// This node's copy of the registry is still resyncing, and may not list this node yet. In that case the
+		// loop above has missed this node.
 		s.Damaged = append(s.Damaged, s.Node)
 	}
-	// The field Alone means that a sole voter refuses writes because no other node stores a second copy of them.
-	// The voter notices and reports this state only after its next write. Therefore also set Alone if the nodes
-	// that store the second copy are down and the voter has no mirror.
+	// The field Alone means that the only voter refuses writes because no other node can store a second copy of
+	// them. The voter notices and reports this state only after its next write. To report it sooner, also set
+	// Alone if all nodes that should store the second copy are down and the voter has no mirror.
 	s.Alone = s.Alone || s.OthersDown() && s.Mirror == ""
 	if reg.CutOff && !slices.Contains(s.CutOff, s.Node) {
 		s.CutOff = append(s.CutOff, s.Node)
@@ -152,9 +153,10 @@ func (cl *Cluster) status(topology metadata.Topology, nodes []admin.Node) admin.
 // forTolerance returns the view of the cluster from which fault tolerance is computed.
 //
 // While a slot moves to a new drive, some of its chunks may exist only on the drive that first held the slot. From
-// cluster version 9 on, the registry remembers that drive, so its loss can be taken into account, and the view is
-// returned unchanged. Before version 9, the registry forgets the drive once it is marked dead. A moving slot may
-// then have lost chunks without any sign of that, so the result treats every moving slot as lost.
+// cluster version 9 on, the registry remembers that drive, so the computation notices if the drive is lost, and
+// the view is returned unchanged. Before version 9, the registry forgets the drive once it is marked dead, so a
+// moving slot may have lost chunks although the view does not show it. forTolerance then returns a copy in which
+// every moving slot is empty, and therefore counts as lost.
 func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	if cl.open.Registry.Knows(metadata.Version9) {
 		return view
@@ -172,9 +174,9 @@ func (cl *Cluster) forTolerance(view *layout.View) *layout.View {
 	return &strict
 }
 
-// withoutIncomplete returns a copy of view without the drives that lack some chunks which the cluster needs. Fault
-// tolerance is reported for the part that is worst off. For a part whose chunk is missing from a drive, that drive
-// is as useless as a failed drive.
+// withoutIncomplete returns a copy of view without the drives that are missing chunks which the cluster needs. The
+// reported fault tolerance is that of the part with the least redundancy. For a part whose chunk is missing from a
+// drive, that drive is equivalent to a failed drive, so it must not count toward fault tolerance.
 func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	left := *view
 	left.Stores = maps.Clone(view.Stores)
@@ -188,9 +190,9 @@ func withoutIncomplete(view *layout.View, nodes []admin.Node) *layout.View {
 	return &left
 }
 
-// holdsSecondCopy reports whether a sole voter would rely on this node to store a second copy of acknowledged
-// registry writes. For other nodes, metadata.Server.Backs gives this answer. That field is never set for the local
-// node, so the answer is computed from the topology.
+// holdsSecondCopy reports whether the leader, if it is the only voter, relies on this node to store a second copy
+// of acknowledged registry writes. For other nodes, the field metadata.Server.Backs gives this answer. That field
+// is never set for the local node, so the answer is computed from the topology.
 func (cl *Cluster) holdsSecondCopy(t metadata.Topology) bool {
 	return t.Scheme() != layout.SingleCopy && slices.ContainsFunc(plan.Candidates(t), func(c layout.Candidate) bool { return c.Node == cl.cfg.Self })
 }
@@ -236,8 +238,8 @@ type usableCache struct {
 	until  time.Time
 }
 
-// In a cluster with more than smallCluster placement groups, the usable space is cached for usableCacheFactor
-// times as long as it took to compute. In a smaller cluster it is not cached.
+// In a cluster with more than smallCluster placement groups, Cluster.usable caches its result. The result expires
+// after usableCacheFactor times the duration of the computation. In a smaller cluster it is not cached.
 const smallCluster, usableCacheFactor = 256, 20
 
 // usable estimates how much object data the cluster can store. It returns nil if the cluster has no erasure coding

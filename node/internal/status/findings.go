@@ -22,7 +22,8 @@ const findingsInterval = 10 * time.Second
 // findings, which are the problems that `partctl health` reports. It stores them for the metrics, and records an
 // event when a finding begins and when it ends.
 func (cl *Cluster) WatchFindings(ctx context.Context) error {
-	// the findings that have begun and not ended; nil until this node, as the leader, has read the recorded events
+	// lasting tracks the findings that have begun and not ended. It is nil until this node has become the leader
+	// and has loaded the earlier findings from the registry's events.
 	var lasting *admin.Lasting
 	reset := func() {
 		lasting = nil
@@ -31,13 +32,16 @@ func (cl *Cluster) WatchFindings(ctx context.Context) error {
 	}
 	interval := findingsInterval
 	if cl.open.Standalone {
-		// A standalone node has no other nodes to call, so its checks are cheap. Checking sooner lets it record
-		// its first findings before it stops writing for lack of activity, which allows its drives to spin down.
+		// A standalone node has no other nodes to call, so its checks are cheap and can run more often. An idle
+		// standalone node stops writing, so that its drives can spin down. The shorter interval lets the node
+		// write the events for its first findings before it becomes idle.
 		interval /= 2
 	}
 	return tick.EveryWhileLeading(ctx, cl.open.Registry.Leads, min(cl.open.OutGrace/8, interval), reset, func(ctx context.Context) {
 		s, err := cl.Status(ctx)
-		if err != nil || ctx.Err() != nil { // if ctx was canceled, healthy nodes appear unresponsive in s
+		// If ctx was canceled, the calls to other nodes may have failed, and s would wrongly show those nodes as
+		// unresponsive.
+		if err != nil || ctx.Err() != nil {
 			return // try again at the next interval
 		}
 		s.Assess()

@@ -27,8 +27,9 @@ const (
 	usageRetention = 14 * day
 )
 
-// WatchGrowth adds samples to the usage history until ctx ends. It saves the history when it returns. Before that,
-// it saves at most once an hour and only if the usage has changed, so that an idle disk can spin down.
+// WatchGrowth adds samples to the usage history until ctx ends. While it runs, it saves the history at most once
+// an hour, and only if the usage has changed, so that an idle disk can spin down. It also saves the history when
+// it returns.
 func (cl *Cluster) WatchGrowth(ctx context.Context) error {
 	file := filepath.Join(cl.cfg.DataDir, usageFile)
 	kept := statefile.Load[usageHistory](cl.cfg.Logger, file)
@@ -82,7 +83,8 @@ func (u usageHistory) span() time.Duration {
 }
 
 // due reports whether it is time for another sample. Samples are normally an hour apart. While the history covers
-// less than four hours, they are a quarter of its span apart, so that a new cluster gets an estimate quickly.
+// less than four hours, the interval is a quarter of the time that the history covers, so that a new cluster gets
+// an estimate quickly.
 func (u usageHistory) due(now time.Time) bool {
 	return len(u) == 0 || now.Sub(u[len(u)-1].Time).Abs() >= min(u.span()/4, time.Hour)
 }

@@ -115,15 +115,16 @@ type latencies struct {
 
 func newLatencies(r prometheus.Registerer) latencies {
 	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
-		// The buckets range from 0.1 ms, for a read from the page cache, to 13 s, by which time these operations
-		// have timed out.
+		// The histogram's buckets range from 0.1 ms, the time of a read from the page cache, to 13 s. Larger
+		// buckets are not needed, because the measured operations time out sooner.
 		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18)}, labels)
 		r.MustRegister(h)
 		return h
 	}
 	return latencies{
 		stores: histogram("partstore_store_duration_seconds", "Drive latency: to read blocks of a chunk, including page cache hits (read), and to sync new chunks (sync).", "store", "do"),
-		// There is no label for the peer, because a cluster of 1,000 nodes would then export a million histograms.
+		// There is no label for the peer, because each node would then export histograms for every other node,
+		// which adds up to a million in a cluster of 1,000 nodes.
 		peers:    histogram("partstore_peer_duration_seconds", "Latency of other nodes, including failures: to respond to a call (call), to start reading a chunk (read), and to commit a chunk (commit).", "do"),
 		registry: histogram("partstore_registry_duration_seconds", "Registry latency: to commit a command (commit) or confirm a read (read), including the round trip to the leader, and to append to this node's log in data_dir (log).", "do"),
 	}

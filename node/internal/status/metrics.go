@@ -145,7 +145,8 @@ func (m *metrics) addDrives(cl *Cluster) {
 	})
 	m.driveGauge(cl, "partstore_store_free_bytes", "Free space for chunks on each open drive of this node; 0 if the drive is full.", func(d *drives.Drive) float64 { return float64(cl.open.Drives.Space(d).FreeBytes) })
 	m.driveGauge(cl, "partstore_store_capacity_bytes", "Size of each open drive of this node.", func(d *drives.Drive) float64 {
-		space, _ := d.LastSpace() // on an error the capacity is reported as 0, like the free space
+		// After an error, report a capacity of 0, just as the gauge above reports no free space.
+		space, _ := d.LastSpace()
 		return float64(space.CapacityBytes)
 	})
 	m.driveGauge(cl, "partstore_store_used_bytes", "Space used by chunks on each open drive of this node.", func(d *drives.Drive) float64 { return float64(d.Usage().LiveBytes) })

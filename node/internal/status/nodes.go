@@ -89,8 +89,8 @@ func role(s metadata.Status, id layout.NodeID) admin.Role {
 }
 
 // askStatus asks a node for its Report, and copies the contents into node. If the node does not respond, the
-// fields that come from the Report stay empty, and the node's drives are marked as Unchecked. An unchecked drive
-// is not known to have all the chunks that it should have.
+// fields that come from the Report stay empty, and those of its drives that gossip reports as online are marked as
+// Unchecked. Unchecked means that nothing confirms that the drive has all its chunks.
 func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	s := cl.Try(ctx, node.ID)
 	for i := range node.Stores { // gossip may still report the drives of a hung or restarting node as up
@@ -122,8 +122,8 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	node.Addresses.Gossip = calls.WithPort(node.Addresses.Peer, s.GossipPort)
 	node.Addresses.S3 = reachableAt(s.S3Listen, node.Addresses.Peer)
 	if len(s.Stores) == 0 && s.FreeBytes == 0 {
-		// Report the free space as unknown. The node has not opened its drives, because it is starting or needs a
-		// newer binary.
+		// The node has not opened its drives, because it is starting or needs a newer binary. Report the free
+		// space as -1, which means unknown.
 		s.FreeBytes = -1
 	}
 	for i := range node.Stores {
@@ -132,8 +132,8 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 	for _, reported := range s.Stores {
 		i := slices.IndexFunc(node.Stores, func(s admin.Store) bool { return s.ID == reported.ID })
 		if i < 0 {
-			// The registry does not list this drive. With a fault, it is a directory that the node cannot use.
-			// Without one, it is a new drive that is still being registered.
+			// The registry does not list this drive. If the node reports a fault for it, it is a directory that
+			// the node cannot use. Otherwise it is a new drive that is still being registered.
 			if reported.Fault != "" {
 				node.Refused = append(node.Refused, admin.RefusedDir{Dir: reported.Dir, Fault: reported.Fault})
 			}
@@ -143,14 +143,15 @@ func (cl *Cluster) askStatus(ctx context.Context, node *admin.Node) {
 		x.Dir, x.FreeBytes, x.Fault, x.Freed, x.Scrub = reported.Dir, reported.FreeBytes, reported.Fault, &reported.Freed, &reported.Scrub
 		x.Chunks, x.MissingSeconds = reported.Chunks, reported.MissingSeconds
 		x.UncompactedBytes = reported.UncompactedBytes
-		// the drive is not mounted, so the reported FreeBytes may describe the file system that contains its mount
-		// point
+		// A missing drive may have been unmounted. The reported FreeBytes then describes the file system that
+		// contains the mount point, so limit it to the drive's known capacity.
 		if reported.MissingSeconds > 0 {
 			x.FreeBytes = min(x.FreeBytes, x.CapacityBytes)
 		} else {
 			x.CapacityBytes = max(cmp.Or(reported.CapacityBytes, x.CapacityBytes), x.FreeBytes)
 		}
-		// A missing drive counts as unchecked while gossip still reports it as up.
+		// If the node reports a drive as missing, but gossip does not show it as down yet, the drive counts as
+		// unchecked.
 		x.Unchecked, x.MissingChunks = x.State != admin.StoreDown && (reported.Unchecked || reported.MissingSeconds > 0), reported.MissingChunks
 	}
 }

@@ -124,15 +124,17 @@ func (cl *Cluster) growth(scheme layout.Scheme, chunkBytes int64) admin.Growth {
 // healing returns the progress and the estimated remaining time of healing in the whole cluster. The work includes
 // moving slots to other drives, even if a move has not begun yet.
 func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []admin.Node, figures []nodeFigures) admin.Work {
-	policy, _ := cl.open.Registry.RepairPolicy() // on an error, the zero policy leaves the node's configured limits in effect
+	// on an error, policy is the zero value, so the estimate uses the bandwidth limit in this node's settings
+	policy, _ := cl.open.Registry.RepairPolicy()
 	w := admin.Work{Kind: "heal", What: "healing", Unit: "bytes", Paused: policy.Paused}
 	fleet, measured := plan.Fleet(t, nodes, cl.open.Census.Tallies()), map[layout.NodeID]float64{}
 	for _, f := range figures {
 		w.Done, measured[f.Node] = w.Done+f.Heal.Done, f.Heal.Rate
-		// The remaining work has two sources. The forecast below, a prediction of the leader's slot moves, covers
-		// the data of moving slots. f.Heal.Left is the node's own count of the bytes that it lacks. Use that count
-		// only if no slot is moving to the node, so that no data is counted twice. The count is not broken down by
-		// drive, so attribute it to the node's first drive.
+		// The remaining work is known from two sources, which overlap. The forecast below predicts the leader's
+		// slot moves, and counts the data of the slots that move. f.Heal.Left is the node's own count of the bytes
+		// that it lacks. To avoid counting data twice, use f.Heal.Left only if no slot is moving to the node. The
+		// forecast needs a number for each drive, but f.Heal.Left covers the whole node, so attribute all of it to
+		// the node's first drive.
 		i := slices.IndexFunc(nodes, func(node admin.Node) bool { return node.ID == f.Node && len(node.Stores) > 0 })
 		if i < 0 {
 			w.Left += f.Heal.Left
@@ -148,7 +150,9 @@ func (cl *Cluster) healing(ctx context.Context, t metadata.Topology, nodes []adm
 	if len(forecast.Steps)+len(forecast.Waiting) > 0 || slices.ContainsFunc(plan.NeededGroups(t), layout.Group.AnyUnsettled) {
 		w.Kind, w.What = "move", "moving slots to other drives"
 	}
-	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 { // no time can be estimated while a slot must move but no drive can take it
+	// forecast.Waiting lists slots that must move but have no drive to move to; they make a time estimate
+	// impossible
+	if w.Left > 0 && !w.Paused && len(forecast.Waiting) == 0 {
 		speed := cl.open.Load.Speed(ctx, policy, max(cl.open.View.Current().Holding(), 1))
 		speed.Measured = measured
 		w.SecondsLeft = new(forecast.Seconds(speed))

@@ -16,18 +16,19 @@ import (
 // Report is a node's description of its own state. Nodes request it from each other as JSON, and combine the
 // Reports into the status of the cluster. In the field names, a store is a drive.
 type Report struct {
-	AppliedIndex uint64           `json:"applied_index"`
-	Version      string           `json:"version"`
-	FreeBytes    int64            `json:"free_bytes"` // free space of the first drive, for old releases that do not read the field Stores
-	GossipPort   int              `json:"gossip_port"`
-	S3Listen     string           `json:"s3_listen,omitempty"`
-	Clock        time.Time        `json:"clock"`            // the node's wall clock; zero if the node runs an old release
-	Damage       string           `json:"damage,omitempty"` // why the node's copy of the registry is incomplete or unusable
-	Fault        string           `json:"fault,omitempty"`  // the error of the disk that stores the registry, if it has failed
-	Room         string           `json:"room,omitempty"`   // free space for the registry: "enough", "low" or "none"
-	Mirror       string           `json:"mirror,omitempty"` // path of the mirror, a copy of the data directory on another drive
-	MirrorFault  string           `json:"mirror_fault,omitempty"`
-	Alone        bool             `json:"alone,omitempty"`   // the node is the leader, and no other node has stored all its log entries
+	AppliedIndex uint64    `json:"applied_index"`
+	Version      string    `json:"version"`
+	FreeBytes    int64     `json:"free_bytes"` // free space of the first drive, for old releases that do not read the field Stores
+	GossipPort   int       `json:"gossip_port"`
+	S3Listen     string    `json:"s3_listen,omitempty"`
+	Clock        time.Time `json:"clock"`            // the node's wall clock; zero if the node runs an old release
+	Damage       string    `json:"damage,omitempty"` // why the node's copy of the registry is incomplete or unusable
+	Fault        string    `json:"fault,omitempty"`  // the error of the disk that stores the registry, if it has failed
+	Room         string    `json:"room,omitempty"`   // free space for the registry: "enough", "low" or "none"
+	Mirror       string    `json:"mirror,omitempty"` // path of the mirror, a copy of the data directory on another drive
+	MirrorFault  string    `json:"mirror_fault,omitempty"`
+	// the node is the leader and refuses client writes, because no other node has stored its latest log entries
+	Alone        bool             `json:"alone,omitempty"`
 	CutOff       bool             `json:"cut_off,omitempty"` // the node receives messages from the leader, but its own calls to the leader fail
 	StallSeconds float64          `json:"stall_seconds,omitempty"`
 	OtherHistory string           `json:"other_history,omitempty"` // how the node's copy of the registry has diverged from the other copies; "" if it has not
@@ -48,8 +49,8 @@ type Report struct {
 
 	// Knows is the highest cluster version that the node's binary supports. Pledged is the node's minimum version:
 	// the node has promised to run only binaries that support at least that cluster version. Holds is true while
-	// an operator has blocked raising the minimum version. Releases that support only the first cluster version
-	// omit all three fields.
+	// an operator has set the upgrade hold on the node, which keeps the minimum version, and so the cluster
+	// version, from rising. Releases that support only cluster version 1 omit all three fields.
 	Knows   metadata.Version `json:"knows"`
 	Pledged metadata.Version `json:"pledged"`
 	Holds   bool             `json:"holds,omitempty"`
