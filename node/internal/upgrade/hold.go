@@ -33,7 +33,7 @@ func (ra *Raiser) HoldUpgrade(ctx context.Context, hold bool) error {
 	}
 	notHolding := slices.DeleteFunc(slices.Clone(u.Members), func(m admin.UpgradeMember) bool { return m.Holds })
 	held, err := ra.setHold(ctx, notHolding, true)
-	if tooLate := canDowngrade(ra.survey(ctx)); tooLate != nil { // the leader began to raise the version before the hold was set
+	if tooLate := canDowngrade(ra.survey(ctx)); tooLate != nil { // check again, because the leader may have begun to raise the version just before the hold was set
 		_, err = ra.setHold(ctx, held, false)
 		return errors.Join(tooLate, err)
 	}
@@ -58,7 +58,7 @@ func canDowngrade(u admin.Upgrade) error {
 func (ra *Raiser) setHold(ctx context.Context, members []admin.UpgradeMember, hold bool) (done []admin.UpgradeMember, err error) {
 	for _, m := range members {
 		if m.Knows == metadata.Version1 {
-			continue // releases that support only version 1 have no holds
+			continue // releases that support only cluster version 1 do not implement the upgrade hold
 		}
 		if setErr := ra.cfg.Member.SetUpgradeHold(ctx, m.ID, hold); setErr != nil {
 			err = errors.Join(err, fmt.Errorf("%w: %s: %w", admin.ErrUnavailable, m.Name, setErr))

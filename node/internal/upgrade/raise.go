@@ -46,14 +46,14 @@ func (ra *Raiser) Run(ctx context.Context) error {
 	return tick.EveryWhileLeading(ctx, ra.cfg.Registry.Leads, raiseInterval, nil, func(ctx context.Context) { ra.RaiseNow(ctx) })
 }
 
-// RaiseNow raises the cluster version to the newest version that all members support, unless an operator holds the
-// upgrade. It does nothing if the cluster already has metadata.Known, the newest version that this binary
-// supports.
+// RaiseNow raises the cluster version to the newest version that all members support, unless an operator has set
+// the upgrade hold. It does nothing if the cluster version has already reached metadata.Known, the newest version
+// that this binary supports.
 //
-// It reports whether another attempt may succeed soon. That is the case in these situations:
+// It reports whether another call may succeed soon. That is the case in these situations:
 //
 //   - This node is not the leader.
-//   - The membership changed during the attempt.
+//   - The membership changed during the call.
 //   - A member did not respond or the raise failed, although gossip shows all members as online.
 func (ra *Raiser) RaiseNow(ctx context.Context) (again bool) {
 	if ra.cfg.Registry.Knows(metadata.Known) {
@@ -86,7 +86,8 @@ func (ra *Raiser) survey(ctx context.Context) admin.Upgrade {
 	u.Members = fanout.Map(ra.cfg.Registry.Status().Servers, func(server metadata.Server) admin.UpgradeMember {
 		m := admin.UpgradeMember{NodeRef: ra.cfg.View.Ref(server.Node)}
 		if s := ra.cfg.Status.Try(ctx, server.Node); s != nil {
-			// Releases that support only version 1 report no versions, so 0 in a response means version 1.
+			// Releases that support only cluster version 1 omit Knows and Pledged, so treat 0 in those fields as
+			// version 1.
 			m.Program, m.Knows, m.Pledged, m.Holds = s.Version, max(metadata.Version1, s.Knows), max(metadata.Version1, s.Pledged), s.Holds
 		}
 		return m
