@@ -19,8 +19,8 @@ const (
 	reassignTimeout = 8 * time.Second
 	// slowDriveTimeout limits how long an upload waits for drives that are slow but have not failed.
 	slowDriveTimeout = 20 * time.Second
-	// StartPeriod is the longest time for which a node is treated as still starting. After that, uploads no longer
-	// wait for the start to finish.
+	// StartPeriod is how long after it began to serve clients a node may be treated as still starting. After that
+	// time, uploads do not wait for the node to finish starting.
 	StartPeriod = time.Minute
 	// startPoll is how often awaitStart checks whether the node has finished starting.
 	startPoll = 20 * time.Millisecond

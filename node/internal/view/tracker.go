@@ -109,9 +109,10 @@ func (tr *Tracker) Refresh() uint64 {
 		Stores: make(map[layout.StoreID]layout.StoreState, len(topology.Stores)),
 		Groups: topology.Groups, Topology: version,
 	}
-	// CopyLimit is the size up to which a part is stored as full copies instead of being erasure-coded. Before
-	// cluster version 7, the registry refuses a small part that is erasure-coded, so the setting must not change
-	// the limit until then.
+	// CopyLimit is the size up to which a part is stored as full copies instead of being erasure-coded. The
+	// setting SmallPartLimit can lower it from its default, layout.SmallPartSize. Ignore the setting before
+	// cluster version 7, because until then the registry refuses erasure-coded parts of up to layout.SmallPartSize
+	// bytes.
 	if tr.cfg.Registry.Knows(metadata.Version7) {
 		v.CopyLimit = int64(tr.cfg.SmallPartLimit)
 	}
@@ -158,8 +159,9 @@ func observedState(state cluster.StoreState, err error) cluster.StoreState {
 // moment.
 //
 // Uploads rely on the groups being current. An upload first takes an attempt ID, and then calls Current to choose
-// its drives. If the local registry had replaced a drive in a group before the ID was issued, the upload therefore
-// does not write to the replaced drive.
+// its drives. This order guarantees that the upload sees every change to a group that the local registry had
+// applied when the ID was issued. The upload therefore never writes to a drive that had already been replaced by
+// then.
 func (tr *Tracker) Current() *layout.View {
 	v := tr.view.Load()
 	topology, version := tr.cfg.Registry.LocalTopology()
