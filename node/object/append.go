@@ -15,9 +15,9 @@ import (
 // attributes and tags in d; for an existing object, those are ignored. Versions are immutable, so a versioned
 // bucket refuses appends.
 //
-// Each chunk is stored with a label that contains the object's upload ID and the part number. Append therefore
-// looks up the object before it stores the payload. At commit, the registry checks that the object still has the
-// same ID and size.
+// Append must look up the object before it stores the payload, because the label of each new chunk contains the
+// object's upload ID and the number of the new part. The object can change after that lookup, so the registry
+// checks at commit that it still has the same ID and size.
 func (s *Service) Append(ctx context.Context, d Draft, position int64, p Payload) (metadata.Object, error) {
 	return s.AppendAuthorized(ctx, d, position, p, func(metadata.Object) error { return nil })
 }

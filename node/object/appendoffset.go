@@ -24,8 +24,8 @@ var (
 var errChangedDuringAppend = Refuse(metadata.ErrObjectChanged, "The object was copied or changed during the append. Please try again.")
 
 // extendRegistry is the part of the registry that Extend needs. An object is extended "in place" by adding one
-// more part to it. NextPart returns the number for that part, or metadata.ErrNotAppendable if o cannot be extended
-// in place. Extend then rewrites the whole object.
+// more part to it. NextPart returns the number for that part. If o cannot be extended in place, NextPart returns
+// metadata.ErrNotAppendable, and Extend rewrites the whole object instead.
 type extendRegistry interface {
 	NextPart(ctx context.Context, o metadata.Object) (layout.PartNumber, error)
 }
@@ -86,7 +86,7 @@ func checkExtension(o metadata.Object, d Draft, offset int64, key *CustomerKey) 
 	}
 	for name, value := range d.Attributes {
 		switch {
-		case name == "content-type": // ignored, because SDKs send a default value
+		case name == "content-type": // a different content type is ignored, because SDKs send a default one even if the user has set none
 		case name == classAttribute && value == kept.StorageClass():
 		case value != kept[name], strings.HasPrefix(name, userAttribute):
 			return ErrAppendMetadata
@@ -109,8 +109,9 @@ func (s *Service) extendInPlace(ctx context.Context, o metadata.Object, d Draft,
 	sum := o.Checksum
 	continues := len(sum.Sum) > 0 && !sum.Composite && sum.Algorithm.HasFullObject()
 	if continues && (p.Checksum == nil || p.Checksum.Algorithm != sum.Algorithm) {
-		// compute the object's type of CRC instead; reading p.Body still verifies the checksum that the client
-		// sent
+		// Updating the object's CRC requires a CRC of the payload with the same algorithm, so compute one. If the
+		// client sent a checksum with another algorithm, it is not stored, but it is still verified as p.Body is
+		// read.
 		p.Checksum = nil
 		p.DefaultChecksum(sum.Algorithm)
 	}
@@ -152,7 +153,9 @@ func (s *Service) extendByRewrite(ctx context.Context, o metadata.Object, d Draf
 		if o.Size+size > metadata.MaxPartSize {
 			return tooLarge
 		}
-		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key) // The commit checks only that the ETag is unchanged, so check the tags and headers here.
+		// The commit detects only a change of the old object's ETag. Check here, just before the commit, that its
+		// tags and headers have not changed either.
+		now, err := s.cfg.Registry.Object(ctx, o.Bucket, o.Key)
 		return cmp.Or(err, checkUnchanged(o, now))
 	}}
 	whole := Payload{Body: io.MultiReader(old.Body, tail), Size: -1, Key: p.Key, source: erasure.Origin{Memory: old.source.Memory}}

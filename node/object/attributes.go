@@ -14,8 +14,8 @@ import (
 // have different header names for the other attributes, so they access those through the methods of this type.
 type Attributes metadata.Headers
 
-// The names under which the other attributes are stored in the registry. Existing data uses these names, so they
-// must not change, even though most are QingStor header names.
+// The names under which attributes other than standard HTTP headers are stored in the registry. Most of them are
+// QingStor header names, but both APIs use them. They must not change, because existing data contains them.
 const (
 	classAttribute     = "x-qs-storage-class"
 	userAttribute      = "x-qs-meta-" // prefix for user-defined metadata

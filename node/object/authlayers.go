@@ -21,13 +21,13 @@ const (
 	LayerOwnership    Layer = "ownership"
 	LayerACL          Layer = "acl"
 	LayerObjectACL    Layer = "object_acl"
-	// applies if no other layer does: authenticated users may list and create buckets, and everything else is
-	// denied
+	// LayerDefault decides if no other layer does. It allows authenticated users to list and create buckets, and
+	// denies everything else.
 	LayerDefault Layer = "default"
 )
 
-// isLimit reports whether the layer only restricts access. If the caller has a policy in such a layer, that policy
-// must allow the request. Its Allow is not enough, though: another layer must allow the request too.
+// isLimit reports whether the layer can only restrict access, and never grant it. If the caller has a policy in
+// such a layer, both that policy and a layer that can grant access must allow the request.
 func (l Layer) isLimit() bool { return l == LayerScope || l == LayerSession }
 
 // callerRuling is one policy of the caller, reduced to the statements that can apply to the current request. A
@@ -71,15 +71,16 @@ type layerDecision struct {
 type verdicts struct {
 	denied  layerDecision // the first Deny
 	limited layerDecision // the first limiting layer (see isLimit) that does not allow the request
-	// an Allow from a layer that is not limiting; an identity policy takes precedence over the bucket policy
+	// an Allow from a layer that can grant access; if both an identity policy and the bucket policy allow the
+	// request, this field holds the identity policy's Allow
 	allowed layerDecision
 	granted policy.Grants
 }
 
 func (t *verdicts) add(g layerDecision, need policy.Need) {
 	if !g.layer.isLimit() && t.granted.Add(g.Decision, need) && g.Verdict == policy.NoMatch {
-		// The request needs several actions. This policy alone does not allow all of them, but it does together
-		// with the earlier policies.
+		// The request needs permission for several S3 actions. This policy allows only some of them, but the
+		// policies that were added earlier allow the rest.
 		g.Verdict = policy.Allow
 	}
 	switch {

@@ -34,7 +34,7 @@ type anonymity uint8
 
 const (
 	never      anonymity = iota // no source can
-	byS3Policy                  // only an S3 bucket policy, and not if it is stored in an older format (see metadata.PolicyForm)
+	byS3Policy                  // only an S3 bucket policy in the format that cluster version 7 added (metadata.PolicyForm)
 	byPolicy                    // any bucket policy
 	byEither                    // a bucket policy or an ACL
 )
@@ -43,7 +43,8 @@ const (
 var rules = [policy.NumActions]struct {
 	needs     permission // what a caller needs if no policy matches
 	anonymous anonymity
-	// true if QingStor policies apply to the action; S3 policies apply to every request that has an S3 action
+	// true if QingStor policies apply to the action; S3 policies ignore this field, and apply whenever the
+	// request's policy.Need names an S3 action
 	policies bool
 }{
 	Public: {}, ListBuckets: {needs: authenticated}, CreateBucket: {needs: authenticated}, DeleteObjects: {needs: authenticated, anonymous: byS3Policy},
@@ -93,9 +94,10 @@ type Judge struct {
 	registry Registry
 	service  *Service
 
-	// grants lists the successful permission checks that depended on an object's row. When the request later looks
-	// up the object, those checks are repeated for the row that the lookup returns; see lookup.go. This field and
-	// the next are pointers so that Judge stays comparable, which is part of its released API.
+	// grants lists the successful permission checks that depended on an object's row. The row may change after
+	// such a check. When the request later looks up the object, the checks are therefore repeated for the row that
+	// the lookup returns; see lookup.go. The fields grants and served are pointers so that Judge values can still
+	// be compared with ==, which released versions of this package allow.
 	grants *[]rowGrant
 	served *rowFacts // the tags and ACL of the object that the request last looked up; nil before the first lookup
 
@@ -112,8 +114,8 @@ func (s *Service) NewJudge(ctx context.Context) *Judge {
 	return &Judge{Effort: *NewEffort(), Settings: s.cfg.Settings, policies: &s.policies, cors: &s.cors, ctx: ctx, registry: s.cfg.Registry, service: s}
 }
 
-// May is like Check, but takes an Action. It checks the Need of the simplest request for that action, without
-// optional features such as tags.
+// May is like Check, but takes an Action instead of a policy.Need. It checks the permissions that the action needs
+// if the request uses no optional features, such as tags.
 func (j *Judge) May(who Subject, do Action, b metadata.BucketRights, key string) error {
 	return j.Check(who, do.Need(), b, key)
 }
@@ -165,8 +167,8 @@ func (j *Judge) RightsFor(who Subject, need policy.Need, b metadata.BucketRights
 		return Rights{}, j.mayDeleteSomething(who, b)
 	}
 	var p Policy
-	// The bucket policy does not apply when the owner manages that policy, so an owner who has locked themselves
-	// out can undo that.
+	// The bucket policy is ignored when the bucket's owner reads, replaces or deletes that policy. An owner can
+	// therefore always remove a policy that locks them out.
 	ownerEditsPolicy := !anonymous && who.User == b.Owner && need.AboutPolicy()
 	if len(b.Policy) > 0 && rule.needs != authenticated && !ownerEditsPolicy && (rule.policies || need.Named()) {
 		if p, err = j.policies.get(b.Policy, j.Settings.Policy); err != nil {
@@ -203,9 +205,10 @@ func (j *Judge) mayDeleteSomething(who Subject, b metadata.BucketRights) error {
 	return err
 }
 
-// ErrDeniedAbsent wraps ErrDenied. It is returned for a read that only the object's ACL could have allowed, if the
-// object does not exist. The S3 and QingStor APIs may report such an object as missing only to callers that may
-// list the bucket. Other callers must see a plain denial.
+// ErrDeniedAbsent wraps ErrDenied. It is returned if a read could be allowed only by the object's ACL, but the
+// object does not exist and so has no ACL. The S3 and QingStor APIs may report this error as "not found" only to
+// callers that may list the bucket. Other callers must get "access denied", so that they cannot learn which
+// objects exist.
 var ErrDeniedAbsent = fmt.Errorf("%w: no such object", ErrDenied)
 
 // decide makes the final decision for an object key, by combining the results of all layers. It calls the function

@@ -29,7 +29,7 @@ type Avoidance struct {
 
 	mu     sync.Mutex
 	stores map[layout.StoreID]error // the avoided drives, each with its latest error
-	round  chan struct{}            // closed when the running round of trials ends, or the next round if none is running
+	round  chan struct{}            // closed when the current round of trials ends; between rounds, it is the channel of the next round
 }
 
 // NewAvoidance returns an Avoidance that tests drives with trial. It calls changed, which may be nil, whenever it
@@ -48,9 +48,9 @@ func NewAvoidance(trial func(context.Context, layout.StoreID) error, changed fun
 
 const (
 	trialInterval = 500 * time.Millisecond
-	// trialTimeout limits a periodic trial. It does not exceed the time for which a request waits for its slowest
-	// drive. If a slower drive could pass the trial, the next request would use that drive and have to wait for
-	// that whole time.
+	// trialTimeout limits a periodic trial. It is no longer than the time that a request waits for a slow drive
+	// before it continues without that drive (erasure.Config.Hedge). With a longer limit, a drive that is too slow
+	// for requests could pass the trial. The next request would then use that drive and be delayed by it again.
 	trialTimeout = 500 * time.Millisecond
 	// lastTrialTimeout limits a trial that Recheck requests. It is longer than trialTimeout, because Recheck is
 	// the last step before a client's request is refused for lack of drives.

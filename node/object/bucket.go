@@ -76,8 +76,8 @@ func (s *Service) createBucket(ctx context.Context, b metadata.Bucket) error {
 	if err := s.cfg.Registry.CreateBucket(ctx, b); err != nil {
 		return err
 	}
-	// This linearizable read brings the local registry up to date, so that later requests do not find a deleted
-	// bucket of the same name.
+	// This linearizable read brings the local copy of the registry up to date. Without it, later requests to this
+	// node could still find an earlier bucket of the same name that has since been deleted.
 	_, _ = s.cfg.Registry.Bucket(ctx, b.Name)
 	return nil
 }

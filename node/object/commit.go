@@ -63,7 +63,8 @@ func sameOwner(*label) error { return nil }
 // storeAgain reads a part from its chunks and writes it as a new attempt. An encrypted part is copied as
 // ciphertext.
 func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
-	l, place := p.Layout, p.place // copy these fields, because chunk readers may still use them when p is modified below
+	// chunk readers use these copies instead of p, because they may still be running when p is modified below
+	l, place := p.Layout, p.place
 	chunks := erasure.Source{
 		Scheme: l.Scheme,
 		Size:   l.Size,
@@ -92,9 +93,10 @@ func (s *Service) storeAgain(ctx context.Context, p stored) (stored, error) {
 // dropRefused deletes the chunks of p if err is a final refusal by the registry.
 //
 // A command can be sent more than once, so a duplicate may still be in flight after the registry has refused the
-// command. A refusal is final if the registry is certain to refuse such a duplicate too. That is so if the upload
-// has ended, because upload IDs are never reused. It is also so for the refusals that the registry remembers, such
-// as an append at an outdated position, reassigned slots or a failed condition.
+// command. A refusal is final if the registry is certain to refuse such a duplicate too. That is certain if the
+// upload has ended, because upload IDs are never reused. It is also certain if the registry stores the refusal and
+// returns it for every duplicate. Examples of stored refusals are an append at an outdated position, reassigned
+// slots and a failed precondition.
 //
 // After any other error, such as a timeout, the record may exist or may still be committed, so the chunks must
 // stay. This is safety rule 4 in docs/design/architecture.md: an unreferenced chunk is deleted only when the
@@ -105,7 +107,7 @@ func (s *Service) dropRefused(ctx context.Context, p stored, err error) {
 		metadata.ErrUploadNotFound, metadata.ErrPosition, metadata.ErrNotAppendable, metadata.ErrPrecondition, metadata.ErrObjectNotFound,
 		metadata.ErrSlotsMoved, metadata.ErrQuotaExceeded, metadata.ErrStubGone, metadata.ErrBucketIndexing,
 		// The following errors are final too. Of the commands that commit a part, only PutObject and AppendObject
-		// fail with them, and the registry remembers the refusals of those two commands.
+		// fail with them, and the registry stores every refusal of those two commands.
 		metadata.ErrLockNotEnabled, metadata.ErrRetentionPast, metadata.ErrVersioned, metadata.ErrBucketRestoring, metadata.ErrFeedFull,
 		metadata.ErrReplicaBucket, metadata.ErrNotReplica, metadata.ErrOtherSource, metadata.ErrReplicaDiverged, metadata.ErrHistoryDiverged,
 	}, final) {

@@ -45,8 +45,8 @@ type Copy struct {
 	Checksum checksum.Algorithm
 	// Encryption is the SSE-C key to encrypt the copy with, or nil.
 	Encryption *CustomerKey
-	// Encrypt requests encryption with a server-managed key (SSE-S3). Even without Encrypt, the copy of a source
-	// that uses SSE-S3 uses it too, unless Encryption is set.
+	// Encrypt requests encryption with a server-managed key (SSE-S3). If the source uses SSE-S3 and Encryption is
+	// nil, the copy uses SSE-S3 even if Encrypt is false.
 	Encrypt bool
 	// PublicRead gives the copy the ACL public-read. The source's ACL is never inherited.
 	PublicRead bool
@@ -104,7 +104,9 @@ func (s *Service) Copy(ctx context.Context, c Copy) (metadata.Object, error) {
 			return source, err
 		}
 		return s.cfg.Registry.CopyObject(ctx, metadata.CopyObject{
-			Source: source, SourceByID: c.SourceByID && s.hasVersions(), // below cluster version 7, an object has only one version, so a version ID is not needed
+			// SourceByID needs cluster version 7. Before that, every object has only one version, so the field can
+			// stay false.
+			Source: source, SourceByID: c.SourceByID && s.hasVersions(),
 			Bucket: c.Bucket, Key: c.Key, Headers: metadata.Headers(a), Modified: s.cfg.Now(), Optional: optional, If: c.If,
 		})
 	})
@@ -213,7 +215,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	}
 	opened, err := s.Read(ctx, from)
 	if IsAbsent(err) {
-		err = metadata.ErrObjectChanged // the source was deleted meanwhile; retry, so that c.Source decides which error the client may see
+		// The source was deleted after it was looked up. Make copyFrom call c.Source again, which decides whether
+		// the client is told "not found" or "access denied".
+		err = metadata.ErrObjectChanged
 	}
 	if err != nil {
 		return metadata.Object{}, err
@@ -232,8 +236,9 @@ func (s *Service) copyBytes(ctx context.Context, source metadata.Object, d Draft
 	if err := p.sum(cmp.Or(c.Checksum, source.Checksum.Algorithm)); err != nil {
 		return metadata.Object{}, err
 	}
-	// Mark this Put as a copy. Clients rename an object by copying it and deleting the source, and replication
-	// needs to recognize that.
+	// Mark this Put as a copy in the change feed. Clients rename an object by copying it and deleting the source.
+	// Replication uses the mark to recognize such a rename, so that it does not delete the old key at the
+	// destination before the new key has arrived there.
 	if origin := metadata.OriginOf(ctx); s.cfg.Registry.Require(metadata.Version9) == nil {
 		origin.Cause = metadata.CauseCopy
 		ctx = metadata.WithOrigin(ctx, origin)
@@ -289,7 +294,9 @@ func FirstSource[N, T any](readings []N, open func(N) (T, error)) (found T, err 
 			first = err
 		}
 		if !IsAbsent(err) && !errors.Is(err, metadata.ErrBucketNotFound) && !errors.Is(err, ErrDenied) {
-			return found, err // the error leaves open whether this object exists, so do not try the next interpretation
+			// after any other error, it is unknown whether this object exists, so do not try the next
+			// interpretation
+			return found, err
 		}
 	}
 	return found, first

@@ -31,8 +31,8 @@ func (b *lazyBody) close() {
 	}
 }
 
-// payload returns a Payload, the body of a write, that reads the range s of the object. A copy passes that Payload
-// to the write of its destination. When the write reserves memory, it includes the memory for reading the range.
+// payload returns a Payload, the body of a write, that reads the range s of the object. A copy uses that Payload
+// to write the destination object. The memory that the write reserves includes the buffers for reading the range.
 // The caller must call the function `done` after the write.
 func (o *Reader) payload(ctx context.Context, s Span) (p Payload, done func()) {
 	body := &lazyBody{open: func() (io.ReadCloser, error) { return o.openRange(ctx, s.Offset, s.Length, true) }}

@@ -29,10 +29,10 @@ func (s *Service) encrypts(ctx context.Context, bucket string, asked bool, custo
 	return s.cfg.Registry.Encrypts(ctx, bucket)
 }
 
-// admitPlain checks a write that builds on existing data: an append, a move, or a further step of a multipart
-// upload. Such a write cannot encrypt data that is already stored. admitPlain therefore refuses the write if the
-// existing data is unencrypted and the bucket has default encryption. h and dataKey describe the existing data.
-// advice is one of the messages below.
+// admitPlain checks a write that builds on existing data: an append, a move, or a request that continues a
+// multipart upload. Such a write cannot encrypt data that is already stored. admitPlain therefore refuses the
+// write if the existing data is unencrypted and the bucket has default encryption. h and dataKey describe the
+// existing data. advice is the text for the error message: plainSource, plainAppend or plainUpload.
 func (s *Service) admitPlain(ctx context.Context, bucket string, h metadata.Headers, dataKey []byte, advice string) error {
 	if len(dataKey) > 0 || Attributes(h).Encrypted() {
 		return nil
@@ -77,8 +77,9 @@ func (s *Service) newDataKey(of layout.UploadID) (*CustomerKey, []byte, error) {
 // renewSeal returns the data key of o, sealed with the newest key-encryption key, or nil if o has no data key.
 //
 // Copies and moves store this result instead of o.DataKey, because of key rotation. A rotation scans all objects
-// once and seals their data keys with the newest key. A copy could land in a range that the scan has already
-// passed. If that copy kept the old seal, it would still need the old key after the rotation.
+// once and seals their data keys with the newest key-encryption key. The scan misses a copy that is created under
+// a name that the scan has already passed. If that copy stored o.DataKey unchanged, it could still need the old
+// key-encryption key after the rotation.
 func (s *Service) renewSeal(o metadata.Object) ([]byte, error) {
 	if len(o.DataKey) == 0 {
 		return nil, nil

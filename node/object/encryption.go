@@ -164,8 +164,9 @@ func (s *sealingReader) next() {
 	s.block++
 	s.have = copy(s.plain, s.plain[n:s.have])
 	if !last && s.err != nil {
-		// EOF arrived together with the lookahead byte, which must become a final block of its own. Postpone EOF
-		// to the next call.
+		// The body returned io.EOF together with the lookahead byte, which still has to be encrypted as the last
+		// block. Clear the error so that Read calls next once more. The empty replacement body then returns io.EOF
+		// again.
 		s.p.Body, s.err = ended{}, nil
 	}
 }
@@ -175,8 +176,8 @@ type ended struct{}
 
 func (ended) Read([]byte) (int, error) { return 0, io.EOF }
 
-// openedBlocks is how many blocks a long read decrypts and sends at a time, provided that the read has been given
-// memory for several blocks (piece.run > 0). Other reads decrypt one block at a time.
+// openedBlocks is how many blocks a long read decrypts and sends at a time, provided that the read has reserved
+// memory for several blocks, which piece.run > 0 indicates. Other reads decrypt one block at a time.
 const openedBlocks = 8
 
 // openSealed returns a reader for the plaintext of p, which is a byte range of an encrypted part. It calls open to
@@ -245,15 +246,17 @@ func (o *openingReader) Next() ([]byte, error) {
 	return piece, nil
 }
 
-// next decrypts as many blocks as the buffer holds, in place. An encrypted block ends with an authentication tag,
-// which is not needed after decryption. next reads the following block over that tag, so the plaintext is
-// contiguous.
+// next reads as many blocks as the buffer holds, and decrypts them in place. An encrypted block ends with an
+// authentication tag, which is not needed after decryption. Each block is read into the buffer so that it
+// overwrites the tag of the previous block, which makes the plaintext contiguous.
 func (o *openingReader) next() {
 	filled, end := 0, int(min(int64(o.skip)+o.length, int64(len(o.buf)-layout.SealOverhead)))
 	for ; filled < end; o.block++ {
 		block := o.buf[filled:][:layout.SealedBlock+layout.SealOverhead]
 		n, err := io.ReadFull(o.sealed, block)
-		if err != nil && (err != io.ErrUnexpectedEOF || o.block != o.last) { //nolint:errorlint // only ReadFull's own error means a short last block
+		// The last block of a part may be short, in which case ReadFull returns io.ErrUnexpectedEOF itself. An
+		// error that only wraps io.ErrUnexpectedEOF comes from o.sealed, and means that the read failed.
+		if err != nil && (err != io.ErrUnexpectedEOF || o.block != o.last) { //nolint:errorlint // a wrapped error must not match
 			o.err = fmt.Errorf("block %d of an encrypted part: %w", o.block, err)
 			return
 		}

@@ -32,8 +32,8 @@ type Question struct {
 type Explanation struct {
 	Allowed bool
 	Reason  string   // such as "the key's scope does not allow s3:PutObject"
-	Decided Step     // the deciding layer
-	Steps   []Step   // the layers that exist for this caller and bucket
+	Decided Step     // the result of the layer that decided the request
+	Steps   []Step   // the result of each layer that exists for this caller and bucket
 	Missing []string // condition keys and token claims that a policy tested, but that had no value
 }
 

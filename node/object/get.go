@@ -16,7 +16,7 @@ import (
 )
 
 // This file implements the read path. It looks up an object's part records, and opens byte ranges of single parts.
-// rangereader.go streams the data. The parts of an encrypted object are called sealed.
+// rangereader.go streams the data. In identifiers, "sealed" means encrypted.
 
 // Open opens the current version of an object for reading. It checks no permissions.
 func (s *Service) Open(ctx context.Context, bucket, key string) (*Reader, error) {
@@ -71,10 +71,10 @@ type Reader struct {
 	service *Service
 	info    metadata.Object
 	parts   []metadata.Part // the consecutive parts that were loaded
-	before  int             // number of parts that precede them
+	before  int             // number of parts before the first loaded part
 	count   int             // total number of parts in the object
 	starts  []int64         // offset of each loaded part in the object
-	widest  layout.Scheme   // the maximum numbers of data and parity shards among the parts
+	widest  layout.Scheme   // the largest k and the largest m in the schemes of the loaded parts
 	key     *CustomerKey    // the SSE-S3 data key, or the SSE-C key from Unlock; nil if there is neither
 }
 
@@ -105,10 +105,12 @@ func (o *Reader) holds(offset, length int64) bool {
 	return last >= 0 && offset >= o.starts[0] && offset+length <= o.starts[last]+o.parts[last].Size
 }
 
-// PartChecksum returns the stored checksum of the nth part. Part(n) must have returned true. The result has the
-// same Composite flag as the object's checksum; that flag says that the object's checksum was computed from the
-// checksums of its parts. The result is the zero value if the object has no checksum, or if the part's checksum
-// uses another algorithm.
+// PartChecksum returns the stored checksum of the nth part. Part(n) must have returned true. The result is the
+// zero value if the object has no checksum, or if the part's checksum uses a different algorithm than the
+// object's.
+//
+// The result's Composite flag describes the object, not the part. It is set if the object's checksum was computed
+// from the checksums of its parts.
 func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	whole := o.info.Checksum
 	if o.count <= 1 && !whole.Composite {
@@ -122,8 +124,8 @@ func (o *Reader) PartChecksum(n int) metadata.Checksum {
 	return sum
 }
 
-// Unlock supplies the client's SSE-C key, or nil if the client sent none. It returns an error if the key does not
-// match the object. Call it before Range.
+// Unlock gives the Reader the client's SSE-C key. key is nil if the client sent none. Unlock returns an error if
+// the key does not match the object. Call it before Range.
 func (o *Reader) Unlock(key *CustomerKey) error {
 	if key != nil {
 		o.key = key

@@ -24,16 +24,18 @@ import (
 
 // Hosts are the host names in a node's settings.
 type Hosts struct {
-	API     front.Domains // BUCKET.DOMAIN addresses a bucket in the client APIs
-	Website front.Domains // BUCKET.DOMAIN is the website of a bucket
-	Custom  front.Domains // users may bind subdomains of these
+	API     front.Domains // API domains: in the client APIs, the host BUCKET.DOMAIN addresses a bucket
+	Website front.Domains // website domains: the host BUCKET.DOMAIN serves the website of a bucket
+	Custom  front.Domains // domains whose subdomains users may bind to their buckets
 	Own     []string      // host names of the console and the S3 API, normalized with front.NormalHost
 }
 
-// Reserved reports whether a host name belongs to the cluster. These names are reserved: localhost, the names in
-// h.Own, the website domains and custom domains themselves, and the API domains with their subdomains. If host is
-// under both an API domain and a website domain, it counts as an API name only if the API domain is the longer
-// one.
+// Reserved reports whether a host name belongs to the cluster. These names are reserved:
+//
+//   - localhost and the names in h.Own.
+//   - The domains in h.Website and h.Custom, but not their subdomains.
+//   - The domains in h.API and their subdomains. If host is also under a website domain, this case applies only if
+//     the API domain is longer than the website domain.
 //
 // A binding of a reserved name takes effect only for a bucket of the root user.
 func (h Hosts) Reserved(host string) bool {
@@ -60,8 +62,9 @@ func (h Hosts) Bindable(host string) bool {
 // Hosts returns the host names in the node's settings.
 func (s *Service) Hosts() Hosts { return s.cfg.Hosts }
 
-// hostRegistry looks up the claims on a host name. Both methods read this node's copy of the registry, and wait
-// for another node only if that copy is out of date.
+// hostRegistry looks up the claims on a host name. Both methods read this node's copy of the registry. If that
+// copy may be older than metadata.RightsAge, RecentDomain first waits for it to be brought up to date.
+// LocalBucketRights never waits.
 type hostRegistry interface {
 	RecentDomain(ctx context.Context, name string) (metadata.Domain, error)
 	LocalBucketRights(name string) (*metadata.BucketRights, error)

@@ -51,13 +51,17 @@ type IdleUploadRegistry interface {
 // IdleUploads is a worker that aborts multipart uploads that have received no part for MaxIdle. It is active only
 // on the registry's leader, and works in passes over all open uploads.
 //
-// MaxIdle must have passed on two clocks. On the wall clock, it is measured from when the last part finished
-// uploading. In registry time, it is measured from when the last part began uploading. Registry time is a clock
-// that the registry keeps. It never jumps, and it stops while the cluster is down. Downtime, during which no
-// client can continue its upload, therefore does not count.
+// An upload is idle only if MaxIdle has passed on two clocks:
 //
-// An upload without parts has no timestamp in registry time. For such an upload, the leader measures from when it
-// first saw the upload.
+//   - On the wall clock, since its last part finished uploading.
+//   - In registry time, since its last part began uploading. A part record has no registry time for the end of the
+//     upload.
+//
+// Registry time never jumps, and it stops while the cluster is down. The second condition therefore keeps
+// downtime, during which no client can continue its upload, from counting as idle time.
+//
+// An upload without parts has no timestamp in registry time. For such an upload, MaxIdle must instead have passed
+// since the leader first saw the upload.
 type IdleUploads struct {
 	Lifecycle *Lifecycle // lists the uploads, and rate-limits and counts the aborts
 	Registry  IdleUploadRegistry
@@ -75,8 +79,8 @@ type seenUpload struct {
 	pass             int       // number of the last pass that listed the upload
 }
 
-// Run runs passes periodically until ctx ends. The first pass starts within a minute, because a node may run only
-// briefly.
+// Run runs passes periodically until ctx ends. The first pass starts within a minute, so that idle uploads are
+// checked even on a node that never stays up for a whole interval.
 func (w *IdleUploads) Run(ctx context.Context) error {
 	interval := min(w.MaxIdle/4, lifecycleInterval)
 	for pause := min(interval, time.Minute); tick.Sleep(ctx, pause) == nil; pause = interval {

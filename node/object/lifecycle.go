@@ -19,7 +19,7 @@ import (
 
 const (
 	lifecycleInterval = time.Hour // minimum time between the starts of two passes
-	lifecycleSpacing  = 200       // minimum ratio of the time between passes to a pass's working time; see passPeriod
+	lifecycleSpacing  = 200       // the time between passes is this multiple of a pass's working time; see passPeriod
 	lifecyclePage     = 1000
 )
 
@@ -81,14 +81,14 @@ type LifecycleStatus struct {
 	Began   time.Time // start of the current pass; zero if none is running
 	Bucket  string    // the bucket being scanned
 	Passed  time.Time // end of the last pass without errors; zero if there was none
-	Failed  int       // buckets that failed in the current pass; between passes, in the last pass
+	Failed  int       // number of buckets that failed in the current pass, or in the last pass if none is running
 	Expired int64     // objects expired since the node started
 	Aborted int64
 
 	ExpiredVersions int64     // noncurrent versions deleted since the node started
 	ExpiredMarkers  int64     // delete markers deleted since the node started
 	Locked          int64     // expired versions that the last pass kept because of object lock
-	Next            time.Time // start of the next pass, if this node is the leader then; zero during a pass
+	Next            time.Time // when the next pass starts, provided that this node is the leader; zero during a pass
 }
 
 // Status returns the worker's progress.
@@ -158,8 +158,8 @@ func (w *Lifecycle) Run(ctx context.Context) error {
 }
 
 // passPeriod returns the time from the start of one pass to the start of the next. `worked` is how long the
-// earlier of the two passes took, without its pauses. The period limits scanning to 0.5% of a core, but is at
-// least an hour and at most a day.
+// earlier of the two passes took, without its pauses. The period is lifecycleSpacing times `worked`, so that
+// scanning uses about 0.5% of one CPU core. However, it is at least an hour and at most a day.
 func passPeriod(worked time.Duration) time.Duration {
 	return min(max(lifecycleInterval, lifecycleSpacing*worked), day)
 }
@@ -177,7 +177,7 @@ type lifecyclePass struct {
 
 	now    time.Time     // the time that the nodes agreed on at the start
 	paused time.Duration // total time spent in the method wait
-	busy   time.Duration // duration of the last batch of deletes; the method wait resets it to 0
+	busy   time.Duration // how long the last batch of deletes took; the next call of wait pauses that long and clears it
 	locked int64
 	failed []error
 }

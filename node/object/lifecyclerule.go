@@ -28,13 +28,13 @@ type LifecycleRule struct {
 
 	NotEmpty bool             // the rule skips empty objects; needed because Larger == 0 means no filter
 	Tags     TagFilter        // the rule applies only to objects with these tags
-	Since    metadata.Version // the cluster version that all nodes need to interpret the rule correctly
+	Since    metadata.Version // the lowest cluster version at which every node interprets the rule correctly
 
 	NoncurrentDays int  // delete versions this many days after they became noncurrent
 	KeepNoncurrent int  // keep this many of the newest noncurrent versions of each key
 	ExpireMarkers  bool // delete a delete marker that is the only version of its key
 	AllVersions    bool // when an object expires, delete all its versions
-	MarkerDays     int  // delete all versions of a key once its current version is a delete marker of this age in days
+	MarkerDays     int  // delete all versions of a key this many days after a delete marker became its current version
 }
 
 // Ready reports whether the rule is enabled and at least a day old. The delay gives the bucket's owner time to
@@ -96,7 +96,7 @@ func (r *LifecycleRule) currentDue(o *metadata.Object, now time.Time) bool {
 	return reached(r.expires(o), now) || o.DeleteMarker && r.ExpireMarkers && r.selects(o)
 }
 
-// keyDue reports whether all versions of a key have expired, given the current one.
+// keyDue reports whether the rule deletes all versions of a key now. `current` is the key's current version.
 func (r *LifecycleRule) keyDue(current *metadata.Object, now time.Time) bool {
 	if current.DeleteMarker {
 		return r.MarkerDays > 0 && r.selects(current) && reached(r.daysAfter(current.Modified, r.MarkerDays), now)

@@ -44,9 +44,9 @@ type bucketScan struct {
 	replicated bool                       // the bucket is the source of a replication; updated by the method check
 	batches    VersionedLifecycleRegistry // nil if objects must be expired one at a time
 	replica    retainedDeleter            // nil unless the bucket is a replica
-	objects    []ruleGroup                // groups of rules for objects that are still to be scanned; the first is in progress
+	objects    []ruleGroup                // rule groups whose objects remain to be scanned; the first is in progress
 	uploads    []ruleGroup
-	after      string // the last finished key of the group in progress; the scan continues after it
+	after      string // the last key that was fully scanned in objects[0]; the next turn continues after it
 
 	key     keyScan
 	pending []metadata.VersionDelete
@@ -56,9 +56,9 @@ type bucketScan struct {
 type keyScan struct {
 	current *metadata.Object // the key's current version; nil between keys
 	expired bool             // the current version has expired
-	purged  bool             // a rule says to delete all versions of the key
+	purged  bool             // a rule requires deleting all versions of the key
 	older   int              // noncurrent versions seen so far
-	kept    int              // how many of those are kept
+	kept    int              // how many of those noncurrent versions the scan does not delete
 }
 
 // turn scans about lifecycleTurn pages, and reports whether more remain. After the last page, it aborts the
@@ -91,7 +91,7 @@ func (s *bucketScan) start(ctx context.Context) error {
 		}
 		s.batches, s.versioned = r, b.Versioning != metadata.Unversioned || b.Replica
 		if b.Replica && r.Knows(metadata.Version8) {
-			s.replica, _ = r.(retainedDeleter) // if s.replica stays nil, the method check ends the scan
+			s.replica, _ = r.(retainedDeleter) // nil if the registry lacks DeleteRetained; s.check then ends the scan
 		}
 	}
 	s.objects = groupRules(rules, func(r *LifecycleRule) bool { return r.Ready(s.now) && r.needsScan(s.versioned, s.now) })
@@ -122,9 +122,10 @@ func (s *bucketScan) check(ctx context.Context) error {
 	return nil
 }
 
-// scanGroup scans the keys of the first group of rules, until it has finished or has listed the given number of
-// pages. It returns how many of those pages are left. It stops only between keys, so it never acts on versions
-// that were listed in an earlier turn.
+// scanGroup scans the keys under the prefix of the rule group s.objects[0], until it has finished or has used up
+// its budget of `pages` listing pages. It returns the unused budget. It stops only after the last version of a
+// key, even if that exceeds the budget. A later turn therefore never decides about a key from a listing that is
+// out of date by then.
 func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err error) {
 	g := s.objects[0]
 	q := metadata.VersionQuery{ListQuery: metadata.ListQuery{Prefix: g.prefix, Marker: s.after, Limit: lifecyclePage}}
@@ -137,7 +138,9 @@ func (s *bucketScan) scanGroup(ctx context.Context, pages int) (left int, err er
 			switch v := &page.Versions[i]; {
 			case !v.Latest:
 				s.visitNoncurrent(g, v)
-			case s.key.current != nil && s.key.current.Key == v.Key: // the listing has restarted at the newest version of this key
+			// the version that ended the previous page is gone, so the listing repeats this key from its current
+			// version
+			case s.key.current != nil && s.key.current.Key == v.Key:
 				s.visitCurrent(g, &v.Object)
 			default:
 				if s.finishKey(); pages <= 0 {
@@ -175,7 +178,7 @@ func (s *bucketScan) list(ctx context.Context, q metadata.VersionQuery) (metadat
 
 func (s *bucketScan) visitCurrent(g ruleGroup, o *metadata.Object) {
 	s.key = keyScan{current: o}
-	if o.Modified.After(s.now) || s.sourceHas(o) { // written during the pass, or still in the replica's source
+	if o.Modified.After(s.now) || s.sourceHas(o) { // keep a version that was written during the pass, or that the replica's source still has
 		return
 	}
 	s.key.expired = g.any(func(r *LifecycleRule) bool { return r.currentDue(o, s.now) })

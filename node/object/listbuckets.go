@@ -28,9 +28,10 @@ func (j *Judge) Buckets(ctx context.Context, who Subject, q metadata.BucketQuery
 		q.Owner = ""
 	}
 	named, allOwned, sees := q.Named, q.Owner != "", who.Visible()
-	// Some identities have their policies evaluated as MinIO does. Like MinIO, deny such an identity the listing
-	// if it can see no bucket at all. An identity with a permission for all buckets gets an empty listing instead.
-	// Only such a permission matches the empty bucket name, so that name is used to test for it.
+	// If the caller has a policy that is evaluated by MinIO's rules, and can see no bucket at all, deny the
+	// request as MinIO does. The exception is a caller with a permission that covers all buckets, who gets an
+	// empty listing. To detect such a permission, test the empty bucket name, which no narrower permission
+	// matches.
 	refused := who.Identity.FollowsMinIO() && !sees(&j.Effort, "", allOwned)
 	q.Named = func(name string) bool {
 		wanted := named == nil || named(name)

@@ -33,8 +33,8 @@ func (t Target) checkVersion() error {
 	return nil
 }
 
-// markerError returns a *MarkerError if a lookup succeeded and its result o is a delete marker. Otherwise it
-// returns the lookup's error unchanged.
+// markerError takes the two results of a lookup: the object o and the error `lookup`. It returns a *MarkerError if
+// the lookup succeeded and o is a delete marker. Otherwise it returns the lookup's error unchanged.
 func (t Target) markerError(o metadata.Object, lookup error) error {
 	if lookup == nil && o.DeleteMarker {
 		return &MarkerError{VersionID: o.Version(), Modified: o.Modified, ByID: t.VersionID != ""}
@@ -103,10 +103,12 @@ func (j *Judge) rowGrants() []rowGrant {
 	return *j.grants
 }
 
-// authorize takes the result o and the error of a lookup. For each recorded permission on the target, it compares
-// the tags and the ACL of o with those that the permission was granted for. If they differ, it evaluates the
-// permission again, and returns ErrDenied if the permission no longer holds. If all permissions hold, it returns
-// the result of markerError.
+// authorize checks that the request is still allowed for the row that a lookup returned. o and `lookup` are the
+// object and the error from that lookup.
+//
+// For each permission that the Judge has recorded for the target, authorize compares the tags and the ACL of o
+// with those that the permission was granted for. If they differ, it evaluates the permission again, and returns
+// ErrDenied if the permission no longer holds. If all permissions hold, it returns the result of markerError.
 func (t Target) authorize(o metadata.Object, lookup error) error {
 	row, err := t.facts(o, lookup)
 	if err != nil {

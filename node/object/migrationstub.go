@@ -199,7 +199,8 @@ func (r *stubReader) Read(p []byte) (int, error) {
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
-	return 0, r.fail(err) // drop the n bytes, which could make a failed response look complete
+	// withhold the n bytes: if they were the last ones, the client would take the failed response for complete
+	return 0, r.fail(err)
 }
 
 func (r *stubReader) Close() error { return r.body.Close() }

@@ -57,7 +57,7 @@ func (s *Service) Complete(ctx context.Context, c metadata.CompleteUpload) (meta
 	if err == nil {
 		err = cmp.Or(s.admitPlain(ctx, c.Bucket, u.Headers, u.DataKey, plainUpload), s.admitCustomerKey(ctx, c.Bucket, Attributes(u.Headers).Encrypted()))
 	}
-	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // if the upload is missing, this may be a repeated request, which CompleteUpload recognizes
+	if err != nil && !errors.Is(err, metadata.ErrUploadNotFound) { // a missing upload may have been completed already; CompleteUpload recognizes such a retry
 		return metadata.Object{}, err
 	}
 	if err := checkCommit(ctx); err != nil { // authorize again, because the API may have spent minutes verifying the parts' checksums

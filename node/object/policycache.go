@@ -4,8 +4,8 @@ import (
 	"github.com/partstore/partstore/internal/cache"
 )
 
-// maxParsedBytes limits the estimated memory of each policyCache. It is enough for 150 bucket policies, even if
-// each has the maximum size and is written so that its parsed form takes the most memory.
+// maxParsedBytes limits the estimated memory of each policyCache. It is enough for 150 bucket policies in the
+// worst case, where each has the maximum size and the content that needs the most memory when parsed.
 const maxParsedBytes = 32 << 20
 
 // policyCache caches parsed bucket policies, lifecycle rules or CORS rules. Parsing a document can take

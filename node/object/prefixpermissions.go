@@ -8,10 +8,11 @@ import (
 	"github.com/partstore/partstore/node/policy"
 )
 
-// This file checks permissions for all keys under a prefix at once. A Judge authorizes one request. Its method
-// RightsFor selects the policy statements for a caller, an action and a bucket, and Rights.decide then evaluates
-// them for one key. Widen and Relax change the selected statements, so that the result for one random key stands
-// for the whole prefix.
+// This file checks permissions for all keys under a prefix at once. A Judge authorizes one request.
+// Judge.RightsFor selects the policy statements for a caller, an action and a bucket, and Rights.decide then
+// evaluates them for one key. To check a prefix, the code adjusts the selected statements with policy.Ruling.Widen
+// or policy.Ruling.Relax, and evaluates them for one random key under the prefix. That result is used for the
+// whole prefix.
 
 // CheckPrefix returns nil if the caller `who` has a permission on every key that starts with prefix, whatever the
 // tags and ACLs of the objects are. The check is conservative: with complex patterns in a policy, it may deny
@@ -27,7 +28,8 @@ func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRigh
 		r.caller[i].Widen(prefix)
 	}
 	// After Widen, a Deny applies if it may match any key under the prefix, and an Allow applies only if it
-	// matches them all. The key has a random suffix, so that a statement for one particular key cannot match it.
+	// matches them all. The key that is tested has a random suffix, so that an Allow for one particular key cannot
+	// match it by chance.
 	return r.decide(prefix+rand.Text(), func() (rowFacts, error) { return rowFacts{}, nil })
 }
 
@@ -35,7 +37,8 @@ func (j *Judge) CheckPrefix(who Subject, need policy.Need, b metadata.BucketRigh
 // nodes write objects under prefix in the bucket b. The caller needs permission to write every key under prefix.
 //
 // If the caller owns b, the bucket policy of b is ignored unless it is an S3 policy in the current format
-// (metadata.PolicyForm). Policies in other formats do not restrict an owner's changes to any setting.
+// (metadata.PolicyForm). The reason is that policies in other formats never keep an owner from changing a bucket
+// setting.
 func (s *Service) CheckIndirectWrites(ctx context.Context, who Subject, b metadata.BucketRights, prefix string) error {
 	if who.User == b.Owner && len(b.Policy) > 0 && b.Policy[0] != metadata.PolicyForm {
 		b.Policy = nil

@@ -38,8 +38,8 @@ func (s *Service) PutPart(ctx context.Context, ref metadata.UploadRef, number la
 }
 
 // UploadPart stores one part of a multipart upload, encrypted with the upload's key if it has one. The upload may
-// have ended since the caller looked it up, so the registry checks it again at commit. "Writing a part" in
-// docs/design/architecture.md describes the steps.
+// have been completed or aborted since the caller looked it up, so the registry checks at commit that it is still
+// open. "Writing a part" in docs/design/architecture.md describes the steps.
 func (s *Service) UploadPart(ctx context.Context, u metadata.Upload, number layout.PartNumber, p Payload) (part metadata.Part, err error) {
 	if p.Key, err = s.partKey(ctx, u, p.Key); err != nil {
 		return part, err
@@ -150,15 +150,16 @@ func labelOf(put metadata.PutObject, number layout.PartNumber) label {
 // commitPut creates an object from one stored part. key is the key that the part is encrypted with, or nil.
 //
 // If the registry refuses the part because its slots were reassigned, Service.record writes the part again and
-// retries. Before each retry, it calls the second callback below, which gives the object a new upload ID. An
-// encrypted SSE-S3 data key is valid only for one upload ID, so the callback also encrypts the data key again.
+// retries. Before each retry, it calls the second callback below, which gives the object a new upload ID. The
+// SSE-S3 data key is stored in an encrypted form that is bound to the upload ID, so the callback also encrypts the
+// data key again for the new ID.
 func (s *Service) commitPut(ctx context.Context, put metadata.PutObject, part stored, key *CustomerKey) (o metadata.Object, err error) {
 	err = s.record(ctx, part, func(is metadata.Part) (err error) {
 		put.Part, put.Checksum = is, is.Checksum
 		o, err = s.cfg.Registry.PutObject(ctx, put)
 		return err
 	}, func(l *label) (err error) {
-		put.ID = layout.NewUploadID() // the registry would repeat its refusal for the old ID
+		put.ID = layout.NewUploadID() // the registry remembers that it refused the old ID, and would refuse it again
 		l.ref.ID = put.ID
 		if len(put.DataKey) > 0 {
 			put.DataKey, err = s.cfg.Sealing.SealDataKey(put.ID, sealing.DataKey(*key))
@@ -175,7 +176,7 @@ func (s *Service) storePayload(ctx context.Context, p Payload, l label) (part st
 	if err := s.admitChecksum(p.Checksum); err != nil {
 		return part, err
 	}
-	if !s.cfg.Attempts.Begun() { // just after a start, the node cannot create attempt IDs yet; Recheck waits for that
+	if !s.cfg.Attempts.Begun() { // a node that has just started cannot create attempt IDs yet; Recheck waits until it can
 		s.cfg.Recheck(ctx)
 	}
 	if p.Key != nil {
@@ -204,7 +205,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 	defer body.Close()
 	// Check that there are enough drives and memory before the body is read, so that a refused client does not
 	// have to send it.
-	peek := layout.SmallPartSize // if the size is unknown, read this much first, because small parts get another scheme
+	peek := layout.SmallPartSize // how much to read ahead if the size is unknown, to detect a part small enough for a different scheme
 	if p.Size != 0 {
 		place, err := s.place(ctx, layout.AttemptID{}, p.Size)
 		if err != nil {
@@ -216,7 +217,7 @@ func (s *Service) storePlain(ctx context.Context, p Payload, l label) (stored, e
 		}
 		defer release()
 		if place.Group.BySize {
-			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // in this group the scheme depends on the size; only one stripe of memory is reserved
+			peek = min(layout.BySizeLimit, place.Scheme.StripeSize()) // here the scheme depends on the size up to BySizeLimit, but the reserved memory holds only one stripe
 		}
 	}
 	if p.Size < 0 {

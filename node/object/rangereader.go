@@ -90,9 +90,9 @@ type rangeReader struct {
 	memory             *shares.Lease
 	begun              bool        // some data has been returned
 	stepMode           bool        // see the two modes above
-	wide               bool        // several blocks are read and sent at a time
-	stepReserved       bool        // in step mode, memory is still reserved for the next step
-	sent               int64       // bytes sent since the client was last slow; starts at fastAfterBytes
+	wide               bool        // the reader fetches and sends larger batches of blocks, because memory is plentiful
+	stepReserved       bool        // in step mode, r.memory still suffices to read the next block
+	sent               int64       // bytes sent since the client was last slow; initially fastAfterBytes, so a new client counts as fast
 	slow               *time.Timer // calls releaseReadAhead if a write blocks for slowAfter
 	pieces             []piece     // pieces that are planned, but not opened yet
 	now                payload
@@ -102,9 +102,9 @@ type rangeReader struct {
 	cancelPrefetch     context.CancelFunc
 	canceledPrefetches sync.WaitGroup
 
-	widest      layout.Scheme // the maximum numbers of data and parity shards among the parts
+	widest      layout.Scheme // the largest k and the largest m in the schemes of the parts
 	relocated   bool          // relocate has found that chunks moved during the read
-	relocatedAt int64         // the offset at which that last happened
+	relocatedAt int64         // r.offset when relocate last allowed a retry
 }
 
 type opened struct {
@@ -203,7 +203,7 @@ func (r *rangeReader) prefetch() {
 	next := make(chan opened, 1)
 	ctx, cancelPrefetch := context.WithCancel(r.ctx)
 	r.next, r.cancelPrefetch = next, cancelPrefetch
-	go func() { // the method advance or drop receives the result
+	go func() { // r.advance receives the result, or r.drop does if the prefetch is canceled
 		piece, err := r.object.service.openPiece(ctx, p)
 		next <- opened{piece, err}
 	}()
@@ -336,7 +336,7 @@ func (r *rangeReader) writeToClient(w io.Writer, blocks [][]byte) (int, error) {
 // call of plan then chooses step mode.
 func (r *rangeReader) releaseReadAhead() {
 	if !r.mu.TryLock() {
-		return // the write has just finished
+		return // the write has just finished, and writeToClient has locked r.mu again
 	}
 	defer r.mu.Unlock()
 	if r.ctx.Err() != nil {

@@ -40,8 +40,8 @@ func (j *Judge) RecordChecks() { j.log = &checkLog{began: time.Now()} }
 func (j *Judge) Reauthorize(ctx context.Context, keys Keyring, caller *Credential, bucket *metadata.BucketRights) (err error) {
 	if j.log != nil && time.Since(j.log.began) > metadata.RightsAge {
 		// The lookups below read the local copy of the registry, which may lag by up to metadata.RightsAge. This
-		// linearizable read brings that copy up to date. Its cost is negligible for a request that has already
-		// been running for longer than RightsAge.
+		// linearizable read is made only to bring that copy up to date. It is skipped for requests younger than
+		// RightsAge, because only in a longer request is the extra delay negligible.
 		if _, err := j.registry.Bucket(ctx, bucket.Name); err != nil && !errors.Is(err, metadata.ErrBucketNotFound) {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 // continue from the new location. A layout is the field of a part record that says where the chunks are. A piece
 // is a byte range within one part.
 
-// partRows reads part records from this node's copy of the registry, without a linearizable read. Old chunks are
-// deleted only a grace period after their record has changed. By the time a read misses them, the local copy
-// therefore normally has the new record.
+// partRows reads part records from this node's copy of the registry, without a linearizable read. That is normally
+// recent enough. Old chunks are deleted only a grace period after their part record has changed, so by the time a
+// read finds them missing, the change has usually reached the local copy.
 type partRows interface {
 	PartRows(upload layout.UploadID, after, limit int) ([]metadata.Part, error)
 }
@@ -41,9 +41,14 @@ func (s *Service) currentLayout(upload layout.UploadID, p metadata.Part) layout.
 }
 
 // relocate reports whether a read that failed with err should be retried. That is the case if too few chunks could
-// be read, and either the part has been re-encoded, or chunks have disappeared since the read began and so may
-// have moved. relocate then closes the open chunks, so that the next read uses the current layout. It allows only
-// one retry at each offset.
+// be read, and one of these conditions holds:
+//
+//   - The part has been re-encoded.
+//   - A chunk was not found after the reader had already returned data, so the chunk may have moved to another
+//     drive.
+//
+// relocate then closes the open chunks, so that the next read uses the current layout. It allows only one retry at
+// each offset.
 func (r *rangeReader) relocate(err error) bool {
 	if !errors.Is(err, erasure.ErrTooFewShards) || r.ctx.Err() != nil || r.relocated && r.relocatedAt == r.offset {
 		return false

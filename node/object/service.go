@@ -43,8 +43,10 @@ type Config struct {
 	Holders  *holders.Lookup
 	Attempts *Attempts
 
-	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while. Recheck
-	// tests whether the drives that writes are skipping work again, and returns once the test has finished.
+	// Avoid is called when a write to a drive fails, so that later writes skip the drive for a while.
+	//
+	// Recheck is called when a write cannot proceed. It blocks until the node has finished starting and has tested
+	// whether the skipped drives work again.
 	Avoid   func(layout.StoreID, error)
 	Recheck func(context.Context)
 	// GiveUp, if set, reports whether a write should stop waiting for a drive that has made no progress since the

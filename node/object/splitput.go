@@ -81,7 +81,7 @@ func (s *Service) putSplit(ctx context.Context, put metadata.PutObject, p Payloa
 // storeRest commits the first part to the hidden upload, and then stores and commits the others. A hidden upload
 // does not count against the bucket's quota, so storeRest checks the quota between the parts.
 func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload metadata.UploadRef, part stored, body *splitter) (err error) {
-	ctx = shares.Patient(ctx) // disable the memory queue's timeout, because failing now would waste the stored parts
+	ctx = shares.Patient(ctx) // wait longer than usual for memory, because a timeout now would waste the parts already stored
 	for {
 		if _, err := s.commitPart(ctx, upload, part); err != nil || body.ended {
 			return err
@@ -99,9 +99,9 @@ func (s *Service) storeRest(ctx context.Context, put metadata.PutObject, upload 
 // abortSplit discards the parts of a PUT that failed. If the PUT took effect despite the error, the hidden upload
 // no longer exists and nothing is discarded.
 //
-// abortSplit does not use the request's context, for two reasons. That context may have ended. It also carries the
-// identity of the bucket that was authorized, and the registry refuses commands with it if that bucket has since
-// been deleted.
+// abortSplit does not use the request's context, for two reasons. First, that context may have ended. Second, it
+// identifies the bucket for which the request was authorized. If that bucket has since been deleted, the registry
+// refuses any command that is proposed with the context.
 func (s *Service) abortSplit(upload metadata.UploadRef) {
 	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 	defer cancel()

@@ -23,7 +23,8 @@ var errSetsTags = Refuse(ErrDenied, "Access Denied: a policy tests a tag that th
 // CheckTags checks that the caller `who` may set the tags of a write that has passed all other checks. Judge.Check
 // calls it if the request's policy.Need says that the write sets tags.
 func (j *Judge) CheckTags(who Subject, b metadata.BucketRights, key string) error {
-	tagging := *j // check on a copy of the Judge, so that a denial that is ignored below does not affect j
+	// use a copy of the Judge, so that j is unaffected if this check is denied but the write is allowed anyway
+	tagging := *j
 	tagging.Effort = *NewEffort()
 	r, refusal := tagging.RightsFor(who, WriteTags.Need(), b)
 	if refusal == nil {
@@ -62,7 +63,7 @@ func (j *Judge) tagsDecide(who Subject, b metadata.BucketRights, key string) (bo
 		return true, nil
 	}
 	registry, ok := j.registry.(mentionRegistry)
-	if !ok { // such a registry stores no identity policies
+	if !ok { // a registry without Mentions has no identity policies or key scopes
 		return false, nil
 	}
 	found, err := registry.Mentions(j.ctx, policy.ExistingTagWord)
@@ -95,7 +96,7 @@ func (j *Judge) mayHaveAccess(holder *metadata.Principal, b metadata.BucketRight
 		}) ||
 		slices.ContainsFunc(holder.Policies, func(named metadata.NamedPolicy) bool {
 			p, err := j.service.identityPolicies.get(named.Document, policy.ParseIdentity)
-			return err != nil || p.MayAllowOn(b.Name, key) // a built-in policy has no document to parse, and applies to every bucket
+			return err != nil || p.MayAllowOn(b.Name, key) // parsing fails for a built-in policy, which has no document and applies to every bucket
 		})
 }
 

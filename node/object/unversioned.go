@@ -74,7 +74,8 @@ func (u unversioned) DeleteVersions(ctx context.Context, bucket string, list []m
 	return outcomes, nil
 }
 
-// ChangeVersion changes the tags or the ACL by moving the object onto its own key with the new values.
+// ChangeVersion changes the tags or the ACL of an object. It uses the registry's command for moving an object,
+// with the same key as source and destination, and with the new tags or ACL.
 func (u unversioned) ChangeVersion(ctx context.Context, c metadata.VersionChange) error {
 	if c.Retention != nil || c.Hold != 0 {
 		return metadata.ErrLockNotEnabled
