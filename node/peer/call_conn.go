@@ -51,8 +51,9 @@ func (c *callConns) close() {
 	c.pool.close()
 }
 
-// mayDial reports whether the caller should open a connection to the given node now, and if so records the dial.
-// It returns false if a dial that began less than redialAfter ago is still in progress or has failed.
+// mayDial reports whether the caller should open a connection to the given node now, and if so records the start
+// of the dial in c.dialed. It returns false if another dial to that node began less than redialAfter ago, and has
+// either failed or not finished yet.
 func (c *callConns) mayDial(to target) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -32,7 +32,7 @@ type chunkConn struct {
 	reused bool
 	idle   time.Time // when the connection was returned to the pool
 
-	release func() bool   // cancels the callback that closes the connection when the exchange's context ends
+	release func() bool   // stops the callback that would close the connection when the exchange's context ends
 	stream  *links.Stream // tracks the exchange's progress and enforces the timeout
 	vector  net.Buffers
 }
@@ -87,7 +87,7 @@ func (c *chunkConn) keep() {
 func (c *chunkConn) drop() {
 	c.stream.End(false)
 	c.release()
-	_ = tlsbatch.Abort(c.conn) // unsent data may be discarded
+	_ = tlsbatch.Abort(c.conn) // unlike Close on a TLS connection, Abort does not wait for a blocked write
 }
 
 // send writes all of bufs, with one system call if the connection supports that.
@@ -105,9 +105,9 @@ func (c *chunkConn) send(ctx context.Context, bufs ...[]byte) error {
 	return markDead(err)
 }
 
-// gather writes the buffers in c.vector. If the connection exposes its socket, gather uses a vectored write, which
-// copies nothing. If not, it copies the buffers into one buffer that holds about one block, and writes that buffer
-// each time it is full.
+// gather writes the buffers in c.vector. If the connection exposes its socket, gather passes them all to one
+// vectored write. If not, it copies them into a scratch buffer of about the size of a block, and writes the
+// scratch buffer whenever the next buffer does not fit in it.
 func (c *chunkConn) gather() error {
 	if c.raw != nil {
 		c.stream.Wait(true)

@@ -13,10 +13,10 @@ import (
 	"github.com/partstore/partstore/node/internal/links"
 )
 
-// This file is the client's side of reading a chunk from a drive on another node. One read on a connection is
-// called an exchange. The server responds with a sequence of records: one for each block, and then an end record.
-// If the server hits an error, it sends a failure record with that error and stops. The type records parses them.
-// See "Reading a chunk" in DESIGN.md.
+// This file is the client's side of reading a chunk from a drive on another node. One request to read a chunk,
+// together with its response, is called an exchange. The response is a sequence of records: one for each block,
+// and then an end record. If the server hits an error, it sends a failure record with that error and stops. The
+// parser for these records is in records.go. See "Reading a chunk" in DESIGN.md.
 
 // Open implements chunkstore.Store.
 func (s *remoteStore) Open(ctx context.Context, id layout.ChunkID, first, count int64) (chunkstore.Reader, error) {
@@ -150,7 +150,8 @@ func (r *remoteReader) readRun(buf []byte, dst [][]byte) ([][]byte, error) {
 	return r.records.run(buf, left, dst)
 }
 
-// end ends the exchange and sets r.err. err is errEndOfRecords if the read succeeded.
+// end finishes the exchange, and sets r.err to the error that later reads return. The argument is the result of
+// the exchange, which is errEndOfRecords if the whole response was read successfully.
 func (r *remoteReader) end(err error) {
 	r.release(err)
 	switch {

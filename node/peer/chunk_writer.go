@@ -94,7 +94,9 @@ func (w *remoteWriter) WriteRun(blocks [][]byte) error {
 	}
 	for _, block := range blocks {
 		if err := w.seq.Add(len(block)); err != nil {
-			w.err = fmt.Errorf("write chunk %s: %w", w.id, err) // the caller passed an invalid block; w.fail would blame the drive for it
+			// An invalid block is the caller's fault. Do not use w.fail, which would report the drive as
+			// unavailable.
+			w.err = fmt.Errorf("write chunk %s: %w", w.id, err)
 			return w.err
 		}
 	}
@@ -126,8 +128,8 @@ func (w *remoteWriter) send(number int64, blocks [][]byte) error {
 	w.framing = slices.Grow(w.framing[:0], len(blocks)*size)
 	for i, block := range blocks {
 		w.framing = w.seal.AppendChecksum(appendHead(w.framing, len(block)), number+int64(i), block)
-		// Each element of w.pieces becomes at least one TLS record. To save one, the checksum of the previous
-		// block and the head of this block are sent as one element.
+		// With TLS, each element of w.pieces is sent as at least one TLS record. The checksum of the previous
+		// block and the head of this block share one element, which saves one TLS record per block.
 		w.pieces = append(w.pieces, w.framing[max(i*size-chunkstore.ChecksumSize, 0):i*size+headSize], block)
 	}
 	w.pieces = append(w.pieces, w.framing[len(w.framing)-chunkstore.ChecksumSize:])
@@ -163,11 +165,11 @@ func (w *remoteWriter) checkEarlyResponse() error {
 	return w.awaitResponse(headAgreed)
 }
 
-// refusal is called with the error of a failed send. It returns the error that the server reported before closing
-// the connection, or the send error if the server reported none.
+// refusal finds out why a send failed with the error `broken`. The server may have refused the chunk and then
+// closed the connection. refusal returns the error that the server sent in that case, and `broken` otherwise.
 func (w *remoteWriter) refusal(broken error) error {
 	if isTimeout(broken) {
-		return broken // the server is stalled, so do not wait for it again
+		return broken // the server is stalled, so waiting for its response would only time out too
 	}
 	for {
 		if err := w.awaitResponse(headAgreed); err != nil {

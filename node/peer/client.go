@@ -47,8 +47,8 @@ type ClientConfig struct {
 	Timeout time.Duration
 
 	// Observe, if set, receives the duration of each request, whether or not it succeeded. The first argument is
-	// "call" for a small request, "read" for opening a chunk, or "commit" for committing one. Observe must not
-	// block.
+	// "read" for opening a chunk, "commit" for committing a chunk, or "call" for a service call or a request to
+	// stat, delete or list chunks. Observe must not block.
 	Observe func(do string, took time.Duration)
 
 	// Logger receives all logs of the client. Default: discard.
@@ -127,7 +127,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 			DialContext:         cfg.Dial,
 			DisableCompression:  true,
 			MaxIdleConnsPerHost: 64,
-			IdleConnTimeout:     idleTimeout / 2, // close before the server does
+			IdleConnTimeout:     idleTimeout / 2, // the client closes an idle connection before the server would
 		},
 	}
 	c.links = links.NewMonitor(cfg.Timeout, c.ping)
@@ -251,8 +251,8 @@ func (c *Client) request(ctx context.Context, to target, method, path string, bo
 }
 
 // roundTrip sends a request and returns the response if it is a success. The caller must close the response body.
-// ctx must be the caller's original context, without the client's Timeout, so that transportError can tell which
-// of the two deadlines has passed.
+// ctx must be the caller's original context, not the request's context, which also has the deadline from
+// ClientConfig.Timeout. transportError needs ctx to tell whether the caller gave up or the Timeout expired.
 func (c *Client) roundTrip(ctx context.Context, to target, req *http.Request) (*http.Response, error) {
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {

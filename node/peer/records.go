@@ -27,7 +27,7 @@ type records struct {
 	blocks  int64 // blocks read so far
 	head    [headSize]byte
 	started bool
-	ahead   []byte // bytes of an end or failure record that records.run has already read from the stream
+	ahead   []byte // bytes that follow the head of an end or failure record, if records.run has already read them
 }
 
 // errEndOfRecords reports that the stream is complete.
@@ -68,8 +68,9 @@ func (r *records) next() (int, error) {
 // payload. buf must have headSize bytes of spare capacity after the frame. If the head of the next record has
 // begun to arrive, the method reads that head too, which saves a system call.
 //
-// It does not wait for a head that has not begun to arrive. buf may be a drive's write buffer, and a slow sender
-// would then keep the drive from releasing that buffer.
+// If that head has not begun to arrive, the method returns without waiting for it. buf may be a drive's write
+// buffer, which the drive cannot release until the method returns. Waiting would let a slow sender tie up that
+// buffer.
 func (r *records) frame(buf []byte, size int) error {
 	const _ = uint(chunkstore.FrameSpare - headSize)
 	n := size + chunkstore.ChecksumSize
@@ -99,14 +100,15 @@ func (r *records) payload(buf []byte, size int) error {
 	return r.seal.Verify(r.first+r.blocks-1, buf[:size], tail[:])
 }
 
-// run reads blocks into buf, verifies them, and appends their payloads to dst. It waits for one block. It then
-// continues as long as the next block has begun to arrive and fits in buf. buf needs layout.BlockBufferSize bytes
-// for each block. left is the maximum number of blocks remaining in the stream, or -1 if that is unknown.
+// run reads blocks into buf, verifies them, and appends their payloads to dst. It always waits for the first
+// block. It reads each further block only if that block has begun to arrive and fits in buf. buf needs
+// layout.BlockBufferSize bytes for each block. left is the maximum number of blocks remaining in the stream, or -1
+// if that is unknown.
 func (r *records) run(buf []byte, left int64, dst [][]byte) ([][]byte, error) {
 	const size = chunkstore.MaxFrameSize + headSize // a frame and the head of the next record
 	const _ = uint(layout.BlockBufferSize - size - endSize)
 	if fit := int64(len(buf) / layout.BlockBufferSize); left < 0 || left > fit {
-		buf = buf[:fit*size] // do not read part of a block that would not fit
+		buf = buf[:fit*size] // limit the reads to whole blocks, so that buf never ends in the middle of one
 	} else {
 		buf = buf[:left*size+endSize]
 	}

@@ -14,9 +14,9 @@ import (
 // This file has the HTTP handlers with which a peer deletes, describes and lists the chunks on a drive of this
 // node. It also declares the buffers that server_stream.go and server_read.go use to transfer chunks.
 
-// sendBufferSize is the size of the buffer through which serverConn.read sends a chunk. It holds four blocks with
-// their headers and checksums, and has 4 KiB to spare for the final message, which marks the end or reports an
-// error.
+// sendBufferSize is the size of the buffer through which serverConn.read sends a chunk. It holds the records of
+// four full blocks, and has 4 KiB to spare for the last record of the response, which marks the end of the blocks
+// or reports an error.
 const sendBufferSize = 4*maxRecordSize + 4<<10
 
 var (

@@ -50,7 +50,7 @@ func (c *chunkConns) setBusy(conn net.Conn, busy bool) bool {
 
 // remove closes a connection and unregisters it.
 func (c *chunkConns) remove(conn net.Conn) {
-	_ = conn.Close() // all responses have been written
+	_ = conn.Close() // the error does not matter, because nothing more will be sent
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open[conn].cancel()

@@ -24,7 +24,8 @@ func (s *Server) upgradeStream(w http.ResponseWriter, r *http.Request, from layo
 	return s.serveUpgraded(w, r, from, streamUpgrade, func(ctx context.Context, c *serverConn) bool { return c.exchange(ctx) })
 }
 
-// serveUpgraded switches a connection to a protocol, and calls exchange until it returns false.
+// serveUpgraded upgrades the request's connection from HTTP to the given protocol. It then calls exchange, which
+// serves one request, repeatedly until exchange returns false.
 func (s *Server) serveUpgraded(w http.ResponseWriter, r *http.Request, from layout.NodeID, protocol string, exchange func(context.Context, *serverConn) bool) error {
 	if err := checkUpgrade(r, protocol); err != nil {
 		return err
@@ -110,7 +111,8 @@ func (c *serverConn) send(b []byte) error {
 }
 
 // lingerTime is how long the server keeps reading after it has refused a write. Closing the connection while the
-// client is still sending would reset it, and the client could lose the error.
+// client is still sending would cause a TCP reset, and the client might then never receive the server's error
+// response.
 const lingerTime = 500 * time.Millisecond
 
 // refuse sends an error to a client that may still be sending a chunk. The connection cannot be reused afterwards.

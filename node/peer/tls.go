@@ -39,7 +39,7 @@ type issuer struct {
 	key      ed25519.PrivateKey
 
 	mu      sync.Mutex
-	cluster layout.ClusterID // the cluster ID in the certificate below
+	cluster layout.ClusterID // the cluster ID in the certificate `current`
 	current *tls.Certificate // nil until the first certificate is created
 }
 
@@ -78,8 +78,8 @@ func sign(template, parent *x509.Certificate, key any, signKey ed25519.PrivateKe
 	return x509.ParseCertificate(der)
 }
 
-// certificate returns this node's certificate as a member of cluster. It creates a new one if the cluster ID has
-// changed.
+// certificate returns a certificate that identifies this node as a member of the given cluster. It creates a new
+// one if the cluster ID has changed since the last call.
 func (i *issuer) certificate(cluster layout.ClusterID) (tls.Certificate, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -137,12 +137,13 @@ func certificateIDs(state tls.ConnectionState) (node layout.NodeID, cluster layo
 	return node, cluster, err
 }
 
-// tlsConfig returns the server's TLS configuration. Other nodes are authenticated with certs, which is based on
-// the cluster secret.
+// tlsConfig returns the server's TLS configuration. Other nodes are authenticated with certs, whose CA key is
+// derived from the cluster secret.
 //
 // A machine that wants to join the cluster has no cluster secret yet, but only a join token (see Invitation). It
-// requests a special TLS server name, from which Server.invited derives the same token. Both ends of that
-// connection then use certificates that are based on the token.
+// requests a TLS server name that contains the token's expiry. From that expiry and the cluster secret,
+// Server.invited derives the same token. Both ends of that connection then use a CA key that is derived from the
+// token.
 func (s *Server) tlsConfig(certs *issuer) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -217,9 +218,9 @@ func (c *Client) dialPooled(ctx context.Context, network, name string) (net.Conn
 	return secured, nil
 }
 
-// secure performs the client's TLS handshake on conn. `want` is the ID that the server's node must have, and `own`
-// is the client's cluster, to which the server must belong. A zero ID skips the respective check. secure converts
-// known handshake failures to the errors of this package.
+// secure performs the client's TLS handshake on conn. The server must have the node ID `want`, and must belong to
+// the client's cluster, `own`. If either ID is zero, that ID is not checked. secure converts known handshake
+// failures to the errors of this package.
 func (i *issuer) secure(ctx context.Context, conn net.Conn, own layout.ClusterID, want layout.NodeID) (*tls.Conn, error) {
 	config, err := i.config(own, func(node layout.NodeID, callee layout.ClusterID) error {
 		if !want.IsZero() && node != want {

@@ -80,7 +80,7 @@ func (c *Client) upgrade(ctx context.Context, conn net.Conn, to target, path, pr
 	return &upgradedConn{Conn: conn, in: in}, nil
 }
 
-// checkUpgrade refuses a request that does not ask for the protocol of its path.
+// checkUpgrade returns an error unless the request's Upgrade header names the given protocol.
 func checkUpgrade(r *http.Request, protocol string) error {
 	if r.Header.Get("Upgrade") != protocol {
 		return fmt.Errorf("%w: want an upgrade to %s", ErrBadRequest, protocol)

@@ -11,8 +11,8 @@ import (
 
 // This file defines the formats of the peer protocol. Chunks are transferred on a chunk connection, which is
 // upgraded from HTTP. A chunk's label is the metadata that is stored with it. A chunkstore.Seal computes checksums
-// that cover the chunk ID and a block number as well as the data. The label and the end of a stream use special
-// block numbers for that.
+// that cover the chunk ID and a block number as well as the data. The label and the record that ends a stream are
+// not blocks, so their checksums use the reserved block numbers chunkstore.LabelNumber and endNumber.
 
 // MaxCallSize limits the size of a Call's request and of its response, in bytes.
 const MaxCallSize = 8 << 20
